@@ -18,7 +18,7 @@ const LAYERS: [(&str, &[&str]); 19] = [
     ("files", &["common", "pipeline", "identity", "bucket", "signon", "inbox"]),
     ("teamwork", &["common", "identity", "bucket", "inbox", "files"]),
     ("iam", &["common", "identity", "signon"]),
-    ("migrate", &["common", "identity"]),
+    ("migrate", &["common", "identity", "bucket"]),
     ("s3-wire", &["common", "pipeline", "identity", "bucket"]),
     ("s3", &["common", "pipeline", "identity", "bucket", "workers", "s3-wire"]),
     ("sync", &["common", "pipeline", "identity", "bucket", "files"]),

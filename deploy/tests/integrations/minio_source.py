@@ -86,8 +86,10 @@ def fill_history(s3: Any) -> None:
     s3.put_object(Bucket="history", Key="described", Body=b"x", Tagging=tags, Metadata=metadata, **headers)
     put_parts(s3, "history", "uneven-parts", {1: 7 * MIB + 1, 2: 5 * MIB, 3: 11})
     put_parts(s3, "history", "one-part", {1: 100})
-    put_parts(s3, "history", "numbered-with-gaps", {2: 5 * MIB, 5: 5 * MIB, 9: 7})
+    put_parts(s3, "history", "numbered-with-gaps", {2: 6 * MIB + 1, 5: 5 * MIB, 9: 7})
     mc("ilm rule add --expire-days 300 --prefix old/ m/history")
+    s3.put_object(Bucket="history", Key="summed", Body=b"x", ChecksumAlgorithm="SHA256")
+    mc("quota set m/history --size 10GiB")
     mc("tag set m/history team=docs")
     mc("anonymous set download m/history/described")
 

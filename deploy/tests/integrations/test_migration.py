@@ -35,6 +35,8 @@ def migrate(*options: str) -> tuple[Any, list[Any]]:
 
 def migrate_cleanly(*options: str) -> Any:
     summary, problems = migrate(*options)
+    # MinIO's count of objects lags behind this test's deletes.
+    problems = [problem for problem in problems if not problem["problem"].startswith("MinIO counted")]
     expect(not problems, f"no problems, not {problems[:5]}")
     return summary
 
@@ -95,6 +97,10 @@ def compare(source: Any, target: Any) -> None:
                 if kind == "Versions" and (bucket != "bulk" or random.randrange(200) == 0):
                     wanted, found = details(source, bucket, original), details(target, bucket, copy)
                     expect(wanted == found, f"{original['Key']} has its content and {wanted[1:]}, not {found[1:]}")
+    sums = [s3.head_object(Bucket="history", Key="summed", ChecksumMode="ENABLED")["ChecksumSHA256"] for s3 in (source, target)]
+    expect(sums[0] == sums[1], f"the same checksum, not {sums}")
+    first = next(entry for entry in versions(source, "history", "Versions") if entry["Key"] == "described")
+    expect(details(source, "history", first) == details(target, "history", first), "the old version ID reads its version")
     for bucket, getter, field in [
         ("history", "get_bucket_lifecycle_configuration", "Rules"),
         ("history", "get_bucket_tagging", "TagSet"),

@@ -60,6 +60,11 @@ pub fn plain_cause(cause: &str) -> String {
 
 /// Why a request failed, with the fix if CA certificates are the cause. The URL is left out: it may hold a secret.
 pub fn explain(error: reqwest::Error) -> String {
+    explain_with(error, "restart Holdfast")
+}
+
+/// [`explain`] for another program than the server. `reload` says how that program reads its CA certificates again.
+pub fn explain_with(error: reqwest::Error, reload: &str) -> String {
     let is_https = error.is_connect() && error.url().is_some_and(|url| url.scheme() == "https");
     let error = error.without_url();
     let causes = std::iter::successors(Some(&error as &dyn Error), |&error| error.source());
@@ -69,11 +74,11 @@ pub fn explain(error: reqwest::Error) -> String {
     if is_https && LACKS_CA_CERTIFICATES.load(Ordering::Relaxed) {
         format!(
             "{cause}. This host has no CA certificates, so it cannot use https. Install the ca-certificates package \
-             or set SSL_CERT_FILE to a PEM file, then restart Holdfast"
+             or set SSL_CERT_FILE to a PEM file, then {reload}"
         )
     } else if is_https && is_unknown_issuer {
         format!(
-            "{cause}. Add the server's CA to this host's CA certificates or to SSL_CERT_FILE, then restart Holdfast"
+            "{cause}. Add the server's CA to this host's CA certificates or to SSL_CERT_FILE, then {reload}"
         )
     } else {
         cause

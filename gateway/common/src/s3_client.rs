@@ -39,6 +39,14 @@ impl Signer {
         Self { base, region: region.to_owned(), credentials }
     }
 
+    /// Signs with temporary credentials, if there is a token.
+    pub fn with_session_token(self, token: Option<String>) -> Self {
+        let (access_key, secret_key) =
+            (self.credentials.access_key_id(), self.credentials.secret_access_key());
+        let credentials = Credentials::new(access_key, secret_key, token, None, "holdfast");
+        Self { credentials, ..self }
+    }
+
     /// `None` for a key with `.` or `..` between slashes, which a URL cannot hold.
     pub fn url(&self, bucket: &str, key: &str, query: &[(&str, &str)]) -> Option<Url> {
         let path = match key.is_empty() {
@@ -123,4 +131,19 @@ impl Signer {
 
 fn bad(error: &dyn std::fmt::Display) -> BadHeader {
     BadHeader(error.to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_session_token_is_sent_and_signed() {
+        let url = Url::parse("http://127.0.0.1:9000/").expect("a URL");
+        let signer =
+            Signer::new(url.clone(), "us-east-1", "a", "s").with_session_token(Some("token".to_owned()));
+        let headers = signer.sign(&Method::GET, &url, &[], None).expect("valid headers");
+        assert_eq!(headers["x-amz-security-token"], "token");
+        assert!(headers["authorization"].to_str().expect("text").contains("x-amz-security-token"));
+    }
 }

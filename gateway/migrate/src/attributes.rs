@@ -2,6 +2,7 @@
 
 use crate::{
     Error, Mode,
+    checksum::{Checksum, with_checksum},
     endpoint::{Endpoint, Request, children, header, text_of},
     key::Key,
     listing::{Version, parse_time},
@@ -114,12 +115,22 @@ pub async fn compare(
 ) -> Result<(), Error> {
     let migration = key.migration();
     let (in_source, in_target) = (key.in_source(original), key.in_target(copy));
-    let headers = migration.source.head(&in_source).await?;
+    let headers = migration.source.head(&with_checksum(in_source.clone())).await?;
+    if let Some(checksum) = Checksum::of(&headers)
+        && Checksum::of(copy_headers).as_ref() != Some(&checksum)
+    {
+        let advice = "To copy it again, delete the key's versions in Holdfast";
+        key.problem(
+            Some(original),
+            format!("the copy lacks the source's {} checksum. {advice}", checksum.name()),
+        );
+    }
     if migration.options.mode == Mode::Verify {
         let hashes =
             tokio::try_join!(hash(&migration.source, &in_source), hash(&migration.target, &in_target))?;
         if hashes.0 != hashes.1 {
-            key.problem(Some(original), "the content differs from the source");
+            let problem = "the content differs from the source. To copy it again, delete the key's versions in Holdfast";
+            key.problem(Some(original), problem);
         }
     }
     let wanted = Attributes::read(&migration.source, in_source, &headers).await?;
@@ -129,7 +140,7 @@ pub async fn compare(
         wanted.documents().into_iter().zip(stored.documents()).filter(|(new, old)| new != old)
     {
         let outcome = match migration.options.mode {
-            Mode::Verify => Err(String::new()),
+            Mode::Verify => Err(": run with --mirror, and without --verify or --quick".to_owned()),
             _ if !migration.options.mirror && !wanted.extends(&stored, name) => {
                 Err(": use --mirror to overwrite it".to_owned())
             }

@@ -1,15 +1,16 @@
 //! Migrates one bucket: merges the two listings, and hands each key to a task.
 
 use crate::{
-    Error, Migration,
-    endpoint::Request,
+    Error, Migration, Quota,
+    endpoint::{Endpoint, Request},
     key::{self, Histories, Key},
     listing::Listing,
+    run::Tally,
     settings::{self, AFTER_OBJECTS, BEFORE_OBJECTS},
 };
 use async_recursion::async_recursion as boxed;
 use reqwest::Method;
-use std::sync::{Arc, atomic::Ordering};
+use std::sync::{Arc, PoisonError, atomic::Ordering};
 use tokio::{sync::mpsc, task::JoinSet};
 
 /// Keys that are listed ahead, so that the copies go on while the next page is read.
@@ -20,16 +21,33 @@ const FAILURES_IN_A_ROW_MAX: u32 = 100;
 
 pub struct Bucket {
     pub migration: Arc<Migration>,
+    /// The name in the source, which reports use.
     pub name: String,
     /// Whether the source's bucket has ever kept versions.
     pub is_versioned: bool,
 }
 
+impl Bucket {
+    /// The name in Holdfast.
+    pub fn target_name(&self) -> &str {
+        self.migration.options.renames.target(&self.name)
+    }
+}
+
 #[boxed]
 pub async fn migrate(migration: &Arc<Migration>, name: &str, exists: bool) -> Result<(), Error> {
     let is_versioned = settings::is_versioned(&migration.source, name).await?;
+    let (product, target_name) = (migration.product(name).await?, migration.options.renames.target(name));
+    if !exists {
+        migration.check_name(name)?;
+    }
+    // A bucket that an earlier run has encrypted needs no choice.
+    if settings::default_encryption(&migration.source, name).await?.as_deref() == Some("AES256") {
+        let is_new = !exists || settings::default_encryption(&migration.target, target_name).await?.is_none();
+        migration.check_encryption_is_chosen(product, is_new)?;
+    }
     if migration.writes() && !exists {
-        let created = migration.target.set(Method::PUT, Request::new(name, ""), Vec::new()).await;
+        let created = migration.target.set(Method::PUT, Request::new(target_name, ""), Vec::new()).await;
         created
             .map(drop)
             .or_else(|error| if error.code() == "BucketAlreadyOwnedByYou" { Ok(()) } else { Err(error) })?;
@@ -37,17 +55,15 @@ pub async fn migrate(migration: &Arc<Migration>, name: &str, exists: bool) -> Re
     let exists = exists || migration.writes();
     // Without these, objects would lose their history, their locks or their encryption.
     for setting in BEFORE_OBJECTS {
-        settings::carry(migration, name, exists, setting).await?;
+        settings::carry(migration, name, product, exists, setting).await?;
     }
     let bucket = Arc::new(Bucket { migration: migration.clone(), name: name.to_owned(), is_versioned });
-    if settings::has_object_lock(&migration.source, name).await? {
-        check_locks_are_readable(&bucket).await?;
-    }
+    check_locks_are_readable(&migration.source, name).await?;
     let (keys, listed) = mpsc::channel(LISTED_AHEAD);
     let (listing, copying) = tokio::join!(list(&bucket, exists, keys), copy(&bucket, listed));
-    copying.and(listing)?;
+    let tally = copying.and(listing)?;
     for setting in AFTER_OBJECTS {
-        if let Err(error) = settings::carry(migration, name, exists, setting).await {
+        if let Err(error) = settings::carry(migration, name, product, exists, setting).await {
             migration.report.problem(
                 name,
                 None,
@@ -55,19 +71,26 @@ pub async fn migrate(migration: &Arc<Migration>, name: &str, exists: bool) -> Re
             );
         }
     }
-    settings::report_unsupported(migration, name).await;
+    settings::report_unsupported(migration, name, Some(&migration.target)).await;
+    migration.report_contents(name, product, &tally).await;
+    if let Some(bytes) = migration.quota(name, product).await {
+        let quota = Quota { bucket: name.to_owned(), bytes };
+        migration.quotas.lock().unwrap_or_else(PoisonError::into_inner).push(quota);
+    }
     Ok(())
 }
 
 /// Stores leave the locks out of a response, without an error, if the key may not read them.
-async fn check_locks_are_readable(bucket: &Bucket) -> Result<(), Error> {
-    let source = &bucket.migration.source;
-    let mut listing = Listing::new(source, &bucket.name, true);
+#[boxed]
+pub async fn check_locks_are_readable(source: &Endpoint, bucket: &str) -> Result<(), Error> {
+    if !settings::has_object_lock(source, bucket).await? {
+        return Ok(());
+    }
+    let mut listing = Listing::new(source, bucket, true);
     while let Some(history) = listing.next().await? {
         let Some(version) = history.versions.iter().find(|version| version.etag.is_some()) else { continue };
         for lock in ["retention", "legal-hold"] {
-            let request =
-                Request::new(&bucket.name, &history.key).query("versionId", &version.id).query(lock, "");
+            let request = Request::new(bucket, &history.key).query("versionId", &version.id).query(lock, "");
             if source.get(&request).await.is_err_and(|error| error.status() == Some(403)) {
                 return Err(Error::Unsupported(
                     "the source's key needs s3:GetObjectRetention and s3:GetObjectLegalHold".to_owned(),
@@ -81,14 +104,20 @@ async fn check_locks_are_readable(bucket: &Bucket) -> Result<(), Error> {
 
 /// If a store lists out of order, a key appears twice with one side empty. That is safe: Holdfast refuses an import that
 /// does not follow its newest version, and nothing is removed before the key is listed again.
-async fn list(bucket: &Bucket, exists: bool, keys: mpsc::Sender<(String, Histories)>) -> Result<(), Error> {
+async fn list(
+    bucket: &Bucket,
+    exists: bool,
+    keys: mpsc::Sender<(String, Histories)>,
+) -> Result<Tally, Error> {
+    let mut tally = Tally::default();
     let mut sources = Listing::new(&bucket.migration.source, &bucket.name, bucket.is_versioned);
-    let mut targets = Listing::new(&bucket.migration.target, &bucket.name, true);
+    let mut targets = Listing::new(&bucket.migration.target, bucket.target_name(), true);
     let mut source = sources.next().await?;
     let mut target = if exists { targets.next().await? } else { None };
     while let Some(key) = source.iter().chain(&target).map(|history| &history.key).min().cloned() {
         let mut histories = Histories::default();
         if let Some(history) = source.take_if(|history| history.key == key) {
+            tally.add(&history);
             (histories.source, source) = (history.versions, sources.next().await?);
         }
         if let Some(history) = target.take_if(|history| history.key == key) {
@@ -98,7 +127,7 @@ async fn list(bucket: &Bucket, exists: bool, keys: mpsc::Sender<(String, Histori
             break;
         }
     }
-    Ok(())
+    Ok(tally)
 }
 
 async fn copy(bucket: &Arc<Bucket>, mut listed: mpsc::Receiver<(String, Histories)>) -> Result<(), Error> {

@@ -29,12 +29,14 @@ const DOCUMENT_BYTES_MAX: usize = 64 << 20;
 const TEMPORARY_CODES: [&str; 5] =
     ["InternalError", "OperationAborted", "RequestTimeout", "ServiceUnavailable", "SlowDown"];
 
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub struct Connection {
     pub url: String,
     pub region: String,
     pub access_key: String,
     pub secret_key: String,
+    /// Part of temporary credentials.
+    pub session_token: Option<String>,
 }
 
 #[derive(Debug, Error)]
@@ -109,8 +111,10 @@ impl Endpoint {
             ))
         })?;
         let client = outbound::client(NO_TIMEOUT).map_err(|error| Error::Setup(error.to_string()))?;
-        let Connection { region, access_key, secret_key, .. } = connection;
-        Ok(Self { name, signer: Signer::new(base.clone(), region, access_key, secret_key), base, client })
+        let Connection { region, access_key, secret_key, session_token, .. } = connection;
+        let signer = Signer::new(base.clone(), region, access_key, secret_key)
+            .with_session_token(session_token.clone());
+        Ok(Self { name, signer, base, client })
     }
 
     pub fn address(&self) -> &Url {
@@ -124,6 +128,17 @@ impl Endpoint {
     /// The headers of a version or a delete marker.
     pub async fn head(&self, request: &Request<'_>) -> Result<HeaderMap, Error> {
         Ok(retry(|| self.read_once(Method::HEAD, request)).await?.headers().clone())
+    }
+
+    /// [`Self::head`], whose refusal has no error code. A GET supplies that.
+    #[boxed]
+    pub async fn head_with_cause(&self, request: &Request<'_>) -> Result<HeaderMap, Error> {
+        match self.head(request).await {
+            Err(error) if matches!(error.status(), Some(400 | 403)) => {
+                Err(self.get(request).await.err().unwrap_or(error))
+            }
+            result => result,
+        }
     }
 
     /// A whole response body. An error document is an error, even with status 200.
@@ -230,6 +245,9 @@ impl Endpoint {
             "InvalidAccessKeyId" | "SignatureDoesNotMatch" => {
                 detail = ": check its access key and secret key".to_owned()
             }
+            "ExpiredToken" | "InvalidToken" | "InvalidTokenId" => {
+                detail = ": renew its temporary credentials, then run the command again".to_owned()
+            }
             "AuthorizationHeaderMalformed" | "PermanentRedirect" => {
                 detail += " Check --region and the address"
             }
@@ -250,7 +268,7 @@ impl Endpoint {
             "the connection to {} at {} failed: {}",
             self.name,
             self.base,
-            outbound::explain(error)
+            outbound::explain_with(error, "run the command again")
         ))
     }
 }

@@ -3,6 +3,7 @@
 use crate::{
     Error, Migration, Mode, attributes,
     bucket::Bucket,
+    checksum::with_checksum,
     copy,
     endpoint::{ATTEMPTS, Request, back_off, header},
     listing::{Listing, Version, id_prefix, source_id},
@@ -15,6 +16,9 @@ use std::{
     collections::BTreeSet,
     sync::{Arc, Mutex, PoisonError, atomic::Ordering},
 };
+
+/// The error code for a read of an archived version.
+const ARCHIVED: &str = "InvalidObjectState";
 
 /// Oldest first.
 #[derive(Default)]
@@ -39,12 +43,14 @@ impl Key {
         &self.bucket.migration
     }
 
+    /// A request for this key in Holdfast.
     pub fn request(&self) -> Request<'_> {
-        Request::new(&self.bucket.name, &self.name)
+        Request::new(self.bucket.target_name(), &self.name)
     }
 
     pub fn in_source(&self, version: &Version) -> Request<'_> {
-        if self.bucket.is_versioned { self.in_target(version) } else { self.request() }
+        let request = Request::new(&self.bucket.name, &self.name);
+        if self.bucket.is_versioned { request.query("versionId", &version.id) } else { request }
     }
 
     pub fn in_target(&self, version: &Version) -> Request<'_> {
@@ -65,7 +71,8 @@ impl Key {
     async fn list(&self) -> Result<Histories, Error> {
         let Bucket { migration, name, is_versioned } = &*self.bucket;
         let source = Listing::of_key(&migration.source, name, *is_versioned, &self.name).await?;
-        Ok(Histories { source, target: Listing::of_key(&migration.target, name, true, &self.name).await? })
+        let target = Listing::of_key(&migration.target, self.bucket.target_name(), true, &self.name).await?;
+        Ok(Histories { source, target })
     }
 }
 
@@ -116,7 +123,7 @@ async fn attempt(
         let import_id = match trusts_listing {
             true => Some(source[at].import_id(&key.name)),
             false => {
-                heads.push(migration.target.head(&key.in_target(version)).await?);
+                heads.push(migration.target.head(&with_checksum(key.in_target(version))).await?);
                 header(&heads[at], IMPORT_HEADER)
                     .filter(|id| id.starts_with(&id_prefix(&key.name)))
                     .map(str::to_owned)
@@ -131,7 +138,12 @@ async fn attempt(
     for (original, copy) in plan.copied.iter().map(|(original, copy)| (&source[*original], *copy)) {
         copy::check_etag(key, original, target[copy].etag.as_deref());
         if original.etag.is_some() && !migration.options.quick {
-            attributes::compare(key, original, (&target[copy], &heads[copy])).await?;
+            match attributes::compare(key, original, (&target[copy], &heads[copy])).await {
+                Err(error) if error.code() == ARCHIVED => {
+                    key.problem(Some(original), "the content cannot be compared: the source has archived it");
+                }
+                result => result?,
+            }
         }
     }
     if plan.conflict {
@@ -141,7 +153,7 @@ async fn attempt(
         );
     }
     for at in plan.gaps {
-        key.problem(Some(&source[at]), "this version is missing at the destination and cannot be copied, because newer versions are already there");
+        key.problem(Some(&source[at]), "this version is missing at the destination and cannot be copied, because newer versions are already there. To copy it, delete the key's versions in Holdfast and run again");
     }
     let mut after = stored.last().and_then(|newest| newest.import_id.clone());
     for version in plan.missing.into_iter().map(|at| &source[at]) {
@@ -162,7 +174,10 @@ async fn add(key: &Key, version: &Version, after: Option<String>) -> Result<bool
         Mode::Copy => copy::version(key, version, after).await,
         Mode::DryRun => Ok(()),
         Mode::Verify => {
-            key.problem(Some(version), "the version is missing");
+            key.problem(
+                Some(version),
+                "the version is missing: a run without --verify copies it, or says why it cannot",
+            );
             return Ok(false);
         }
     };
@@ -174,16 +189,30 @@ async fn add(key: &Key, version: &Version, after: Option<String>) -> Result<bool
             Ok(true)
         }
         Err(error) if is_permanent(&error) => {
-            key.problem(Some(version), format!("the version is not copied: {error}"));
+            key.problem(Some(version), format!("the version is not copied: {}", skip_reason(&error)));
             Ok(false)
         }
         Err(error) => Err(error),
     }
 }
 
+/// Why a version cannot be read, and what to do about it.
+pub fn skip_reason(error: &Error) -> String {
+    let is_customer_key = matches!(error, Error::Refused { code, detail, .. }
+        if code == "InvalidRequest" && detail.to_ascii_lowercase().contains("encrypt"));
+    if error.code() == ARCHIVED {
+        "it is archived. Restore it in the source, then run the command again".to_owned()
+    } else if is_customer_key {
+        format!("{error} Copy an object under SSE-C with a client that has its key")
+    } else {
+        error.to_string()
+    }
+}
+
 fn is_permanent(error: &Error) -> bool {
     // `InvalidRequest` is the answer for an object under a customer's key (SSE-C).
-    const CODES: [&str; 5] = [
+    const CODES: [&str; 6] = [
+        ARCHIVED,
         "InvalidArgument",
         "InvalidRequest",
         "KeyTooLongError",

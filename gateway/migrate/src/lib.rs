@@ -6,26 +6,32 @@
 
 mod attributes;
 mod bucket;
+mod check;
+mod checksum;
 mod copy;
 mod endpoint;
 pub mod iam;
 mod key;
+mod lifecycle;
 mod listing;
 mod plan;
 mod renames;
 mod report;
+mod run;
 mod settings;
 
 pub use endpoint::{Connection, Error};
 pub use renames::Renames;
 pub use report::{Problem, Report, Totals};
+pub use run::Run;
 
 use async_recursion::async_recursion as boxed;
 use endpoint::{Endpoint, Request, Target, text_of};
 use holdfast_gateway_common::IMPORT_HEADER;
 use std::{
     collections::BTreeSet,
-    sync::{Arc, atomic::AtomicU32},
+    ops::Deref,
+    sync::{Arc, Mutex, PoisonError, atomic::AtomicU32},
 };
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -35,6 +41,22 @@ pub enum Mode {
     DryRun,
     /// Reads every version on both sides, and reports each difference.
     Verify,
+}
+
+/// What becomes of the source's SSE-S3 encryption.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum SseS3 {
+    Keep,
+    /// Stores the objects without encryption. Objects under SSE-KMS stay encrypted.
+    Drop,
+}
+
+/// A bucket's quota in the source. Only the admin API can set it.
+#[derive(Debug, Clone)]
+pub struct Quota {
+    /// The bucket's name in the source.
+    pub bucket: String,
+    pub bytes: u64,
 }
 
 #[derive(Debug, Clone)]
@@ -49,15 +71,24 @@ pub struct Options {
     /// Does not compare the tags and locks of versions that are already copied.
     pub quick: bool,
     pub renames: Renames,
+    /// Without a choice, SSE-S3 is kept, but a bucket with AWS's default encryption is refused.
+    pub sse_s3: Option<SseS3>,
 }
 
 pub struct Migration {
-    source: Endpoint,
+    run: Run,
     target: Target,
-    options: Options,
-    pub report: Report,
+    quotas: Mutex<Vec<Quota>>,
     /// Keys that have failed since the last one that succeeded.
     failures_in_a_row: AtomicU32,
+}
+
+impl Deref for Migration {
+    type Target = Run;
+
+    fn deref(&self) -> &Run {
+        &self.run
+    }
 }
 
 impl Migration {
@@ -66,24 +97,18 @@ impl Migration {
     /// # Errors
     /// If it is not, or cannot be reached.
     #[boxed]
-    pub async fn connect(
-        source: &Connection,
-        target: &Connection,
-        options: Options,
-        report: Report,
-    ) -> Result<Arc<Self>, Error> {
-        let (source, target) = (Endpoint::new("the source", source)?, Target::new(target)?);
-        if source.address() == target.address() {
+    pub async fn connect(run: Run, target: &Connection) -> Result<Arc<Self>, Error> {
+        let target = Target::new(target)?;
+        if run.source.address() == target.address() {
             return Err(Error::Setup("--from and --to name the same server".to_owned()));
         }
         let response = target.get(&Request::new("", "").header(IMPORT_HEADER, "?")).await?;
         let refusal = match response.headers().get(IMPORT_HEADER).map(|value| value.as_bytes()) {
             Some(b"ready") => {
                 return Ok(Arc::new(Self {
-                    source,
+                    run,
                     target,
-                    options,
-                    report,
+                    quotas: Mutex::default(),
                     failures_in_a_row: AtomicU32::new(0),
                 }));
             }
@@ -104,13 +129,9 @@ impl Migration {
     /// If the buckets cannot be listed, or every key fails.
     pub async fn buckets(self: &Arc<Self>) -> Result<(), Error> {
         let existing = bucket_names(&self.target).await?;
-        let wanted = match self.options.buckets.is_empty() {
-            true => bucket_names(&self.source).await?,
-            false => self.options.buckets.iter().cloned().collect(),
-        };
-        for name in wanted {
+        for name in self.selected_buckets().await? {
             self.report.start_bucket(&name);
-            match bucket::migrate(self, &name, existing.contains(&name)).await {
+            match bucket::migrate(self, &name, existing.contains(self.options.renames.target(&name))).await {
                 Ok(()) => {}
                 Err(error @ Error::Setup(_)) => return Err(error),
                 Err(error) => {
@@ -121,19 +142,9 @@ impl Migration {
         Ok(())
     }
 
-    /// Downloads the IAM export of a MinIO source.
-    ///
-    /// # Errors
-    /// If the source is not MinIO, or its key is not an administrator's.
-    #[boxed]
-    pub async fn minio_export(&self) -> Result<Vec<u8>, Error> {
-        let export = self.source.document(&Request::new("minio", "admin/v3/export-iam")).await;
-        export.map_err(|error| {
-            Error::Setup(format!(
-                "cannot download MinIO's users: {error}. Use an administrator's key, or pass the file from \
-                 \"mc admin cluster iam export\" to --users"
-            ))
-        })
+    /// The quotas of the buckets that have been migrated.
+    pub fn quotas(&self) -> Vec<Quota> {
+        self.quotas.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     fn writes(&self) -> bool {

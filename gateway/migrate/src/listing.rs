@@ -27,6 +27,8 @@ pub struct Version {
     pub bytes: u64,
     /// Without quotes. `None` for a delete marker.
     pub etag: Option<String>,
+    /// The storage class or tier, unless it is `STANDARD`.
+    pub class: Option<String>,
 }
 
 impl Version {
@@ -191,7 +193,8 @@ fn version_of(element: &Element) -> Option<Version> {
         ),
     };
     let id = text_of(element, "VersionId").unwrap_or_else(|| NULL.to_owned());
-    Some(Version { id, modified_ms: parse_time(&text_of(element, "LastModified")?)?, bytes, etag })
+    let class = text_of(element, "StorageClass").filter(|class| class != "STANDARD");
+    Some(Version { id, modified_ms: parse_time(&text_of(element, "LastModified")?)?, bytes, etag, class })
 }
 
 /// An RFC 3339 time in milliseconds since 1970. Earlier times become 0.

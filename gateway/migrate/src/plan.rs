@@ -64,6 +64,7 @@ mod tests {
             id: if name.is_ascii_digit() { NULL.to_owned() } else { name.to_ascii_lowercase().to_string() },
             modified_ms: 0,
             bytes: 1,
+            class: None,
             etag: Some(name.to_ascii_lowercase().to_string()),
         };
         let versions: Vec<Version> = target.chars().map(version).collect();

@@ -60,11 +60,11 @@ impl Report {
     }
 
     /// Lists something that no later run can check, so it does not make the run incomplete.
-    pub(crate) fn note(&self, item: &str, problem: String) {
+    pub fn note(&self, item: &str, problem: String) {
         (self.on_problem)(&Problem { item, version: None, problem });
     }
 
-    pub(crate) fn problem(&self, item: &str, version: Option<&str>, problem: String) {
+    pub fn problem(&self, item: &str, version: Option<&str>, problem: String) {
         self.count().problems += 1;
         (self.on_problem)(&Problem { item, version, problem });
     }

@@ -1,9 +1,11 @@
 //! Carries a bucket's settings over as the documents that S3 exchanges.
 
 use crate::{
-    Error, Migration, Mode,
-    endpoint::{Endpoint, Request, children, text_of},
+    Error, Migration, Mode, Run,
+    endpoint::{Endpoint, Request, Target, children, text_of},
     iam::policy::sort_strings,
+    lifecycle::{self, Rule},
+    run::Product,
 };
 use async_recursion::async_recursion as boxed;
 use reqwest::Method;
@@ -32,7 +34,8 @@ pub const AFTER_OBJECTS: &[Setting] = &[
 ];
 
 /// These name targets that exist only in the source.
-const UNSUPPORTED: [Setting; 2] = [
+const UNSUPPORTED: [Setting; 3] = [
+    Setting { subresource: "logging", title: "access logs" },
     Setting { subresource: "notification", title: "event notifications" },
     Setting { subresource: "replication", title: "replication rules" },
 ];
@@ -47,11 +50,49 @@ const IGNORE_PUBLIC_ACLS: &str = "<PublicAccessBlockConfiguration><BlockPublicAc
     <RestrictPublicBuckets>false</RestrictPublicBuckets></PublicAccessBlockConfiguration>";
 
 pub async fn is_versioned(source: &Endpoint, bucket: &str) -> Result<bool, Error> {
-    Ok(read(source, bucket, &VERSIONING).await?.is_some())
+    Ok(read(source, bucket, &VERSIONING).await?.as_deref().and_then(versioning_state).is_some())
+}
+
+/// The algorithm of a bucket's default encryption.
+pub async fn default_encryption(endpoint: &Endpoint, bucket: &str) -> Result<Option<String>, Error> {
+    Ok(read(endpoint, bucket, &ENCRYPTION).await?.as_deref().map(encryption_algorithm))
 }
 
 pub async fn has_object_lock(source: &Endpoint, bucket: &str) -> Result<bool, Error> {
     Ok(read(source, bucket, &OBJECT_LOCK).await?.is_some())
+}
+
+/// The source's setting as Holdfast should have it. Each change of its meaning is reported.
+#[boxed]
+pub async fn wanted(
+    run: &Run,
+    bucket: &str,
+    product: Product,
+    setting: &Setting,
+) -> Result<Option<Vec<u8>>, Error> {
+    let Some(document) = read(&run.source, bucket, setting).await? else { return Ok(None) };
+    let (translated, problems) = match setting.subresource {
+        "versioning" => (versioning_state(&document), Vec::from_iter(versioning_exclusions(&document))),
+        "encryption" => {
+            (run.keeps_encryption(&encryption_algorithm(&document)).then(|| SSE_S3.into()), Vec::new())
+        }
+        "lifecycle" => {
+            let lifecycle::Translation { rules, problems } =
+                lifecycle::translate(&document, product == Product::Minio);
+            ((!rules.is_empty()).then(|| lifecycle::document(&rules)), problems)
+        }
+        "policy" if product == Product::Minio => crate::iam::bucket_policy(&document, &run.options.renames),
+        "policy" if run.options.renames.target(bucket) != bucket => {
+            let problem =
+                "the bucket policy names the old bucket, so it is not carried over: set one for the new name";
+            (None, vec![problem.to_owned()])
+        }
+        _ => (Some(document), Vec::new()),
+    };
+    for problem in problems {
+        run.report.problem(bucket, None, problem);
+    }
+    Ok(translated)
 }
 
 /// Adds a setting that Holdfast lacks. One that differs may be the work of a user, so only `--mirror` replaces it.
@@ -59,59 +100,127 @@ pub async fn has_object_lock(source: &Endpoint, bucket: &str) -> Result<bool, Er
 pub async fn carry(
     migration: &Migration,
     bucket: &str,
+    product: Product,
     exists: bool,
     setting: &Setting,
 ) -> Result<(), Error> {
-    let wanted = read(&migration.source, bucket, setting).await?;
-    let stored = if exists { read(&migration.target, bucket, setting).await? } else { None };
+    let target_name = migration.options.renames.target(bucket);
+    let wanted = wanted(migration, bucket, product, setting).await?;
+    let mut stored = if exists { read(&migration.target, target_name, setting).await? } else { None };
+    if setting.subresource == "encryption" {
+        stored = stored.map(|_| SSE_S3.into());
+    }
     let is_permanent = BEFORE_OBJECTS.iter().any(|early| early.subresource == setting.subresource);
     if wanted.as_deref().map(meaning) == stored.as_deref().map(meaning) || (wanted.is_none() && is_permanent)
     {
         return Ok(());
     }
-    if migration.options.mode == Mode::Verify || (stored.is_some() && !migration.options.mirror) {
-        migration.report.problem(
-            bucket,
-            None,
-            format!("the {} differs from the source: use --mirror to overwrite it", setting.title),
-        );
+    let rules_of = |document: &Option<Vec<u8>>| match document {
+        Some(document) if setting.subresource == "lifecycle" => lifecycle::translate(document, false).rules,
+        Some(_) | None => Vec::new(),
+    };
+    let (rules, stored_rules) = (rules_of(&wanted), rules_of(&stored));
+    let is_wanted = |old: &Rule| {
+        rules.iter().any(|new| new.id == old.id && meaning(new.xml.as_bytes()) == meaning(old.xml.as_bytes()))
+    };
+    let only_adds = stored.is_none() || (!stored_rules.is_empty() && stored_rules.iter().all(is_wanted));
+    let problem = match migration.options.mode {
+        Mode::Verify if only_adds => {
+            Some("is missing or incomplete: a run without --verify sets it, or says why it cannot")
+        }
+        Mode::Verify => Some("differs from the source: use --mirror without --verify to overwrite it"),
+        Mode::Copy | Mode::DryRun => (!only_adds && !migration.options.mirror)
+            .then_some("differs from the source: use --mirror to overwrite it"),
+    };
+    if let Some(problem) = problem {
+        migration.report.problem(bucket, None, format!("the {} {problem}", setting.title));
         return Ok(());
     }
     if migration.writes() {
         let method = if wanted.is_some() { Method::PUT } else { Method::DELETE };
-        let request = Request::new(bucket, "").query(setting.subresource, "");
-        migration.target.set(method, request, wanted.unwrap_or_default()).await?;
+        let request = Request::new(target_name, "").query(setting.subresource, "");
+        match migration.target.set(method, request.clone(), wanted.unwrap_or_default()).await {
+            Err(Error::Refused { .. }) if !rules.is_empty() => {
+                set_each_rule(migration, bucket, &request, rules).await?
+            }
+            result => drop(result?),
+        }
     }
     migration.report.count().settings += 1;
     Ok(())
 }
 
+/// Adds lifecycle rules one at a time, so that a refused rule does not take the others with it.
+async fn set_each_rule(
+    migration: &Migration,
+    bucket: &str,
+    request: &Request<'_>,
+    rules: Vec<Rule>,
+) -> Result<(), Error> {
+    let mut accepted = Vec::new();
+    for rule in rules {
+        let id = rule.id.clone();
+        accepted.push(rule);
+        match migration.target.set(Method::PUT, request.clone(), lifecycle::document(&accepted)).await {
+            Err(error @ Error::Refused { .. }) => {
+                accepted.pop();
+                migration.report.problem(
+                    bucket,
+                    None,
+                    format!("the lifecycle rule {id} is not carried over: {error}"),
+                );
+            }
+            result => drop(result?),
+        }
+    }
+    Ok(())
+}
+
+/// Lists the settings that must be set up by hand, unless the bucket in `target` has them.
 #[boxed]
-pub async fn report_unsupported(migration: &Migration, bucket: &str) {
+pub async fn report_unsupported(run: &Run, bucket: &str, target: Option<&Target>) {
     for setting in &UNSUPPORTED {
-        let problem = match read(&migration.source, bucket, setting).await {
+        let problem = match read(&run.source, bucket, setting).await {
             Ok(None) => continue,
-            Ok(Some(_)) if matches!(read(&migration.target, bucket, setting).await, Ok(Some(_))) => continue,
             Ok(Some(_)) => format!("the {} are not carried over: set them up in Holdfast", setting.title),
             Err(error) => format!("the {} cannot be read: {error}", setting.title),
         };
-        migration.report.problem(bucket, None, problem);
-    }
-    if let Some(bytes) = minio_quota(&migration.source, bucket).await {
-        let command = format!("holdfast quota bucket {bucket} --size {bytes}");
-        migration.report.note(
-            bucket,
-            format!("its quota is not carried over: set it with \"{command}\", unless that is done"),
-        );
+        if let Some(target) = target
+            && matches!(read(target, run.options.renames.target(bucket), setting).await, Ok(Some(_)))
+        {
+            continue;
+        }
+        run.report.problem(bucket, None, problem);
     }
 }
 
-/// `None` if the bucket has no quota, the store is not MinIO, or its key is not an administrator's.
-async fn minio_quota(source: &Endpoint, bucket: &str) -> Option<u64> {
-    let request = Request::new("minio", "admin/v3/get-bucket-quota").query("bucket", bucket);
-    let quota: Value = serde_json::from_slice(&source.document_once(&request).await.ok()?).ok()?;
-    // Older releases call the size `quota`.
-    ["size", "quota"].into_iter().find_map(|name| quota[name].as_u64().filter(|bytes| *bytes > 0))
+/// The versioning state without the elements that MinIO adds.
+fn versioning_state(document: &[u8]) -> Option<Vec<u8>> {
+    let status = text_of(&Element::parse(document).ok()?, "Status")?;
+    Some(format!("<VersioningConfiguration><Status>{status}</Status></VersioningConfiguration>").into())
+}
+
+/// The report about keys that MinIO excludes from versioning.
+fn versioning_exclusions(document: &[u8]) -> Option<String> {
+    let root = Element::parse(document).ok()?;
+    let prefixes = children(&root).filter(|child| child.name == "ExcludedPrefixes");
+    let mut excluded: Vec<String> = prefixes.filter_map(|child| text_of(child, "Prefix")).collect();
+    if text_of(&root, "ExcludeFolders").as_deref() == Some("true") {
+        excluded.push("folders".to_owned());
+    }
+    (!excluded.is_empty()).then(|| {
+        format!(
+            "Holdfast also keeps the versions that MinIO excludes ({}): add a lifecycle rule that expires them",
+            excluded.join(", ")
+        )
+    })
+}
+
+fn encryption_algorithm(document: &[u8]) -> String {
+    let algorithm = |root: Element| {
+        text_of(root.get_child("Rule")?.get_child("ApplyServerSideEncryptionByDefault")?, "SSEAlgorithm")
+    };
+    Element::parse(document).ok().and_then(algorithm).unwrap_or_default()
 }
 
 /// `None` if the bucket has no such setting, or the store has no such feature.
@@ -130,14 +239,7 @@ async fn read(endpoint: &Endpoint, bucket: &str, setting: &Setting) -> Result<Op
         // A store that does not know a subresource may list the bucket instead.
         return Ok(None);
     }
-    Ok(match (setting.subresource, root) {
-        // MinIO adds elements of its own.
-        ("versioning", Some(root)) => text_of(&root, "Status").map(|status| {
-            format!("<VersioningConfiguration><Status>{status}</Status></VersioningConfiguration>").into()
-        }),
-        ("encryption", Some(_)) => Some(SSE_S3.into()),
-        _ => Some(document),
-    })
+    Ok(Some(document))
 }
 
 /// A form of a document that does not depend on its layout.

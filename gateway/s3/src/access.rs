@@ -27,7 +27,7 @@ use crate::{addressing::address_of, http::Visited};
 use actions::{Rule, is_for_anybody, rule_of};
 use facts::Facts;
 use holdfast_core::limits::LIST_KEYS_MAX;
-use holdfast_gateway_bucket::{Action, AuthContext, BucketView, auth::Grant, encryption::Told};
+use holdfast_gateway_bucket::{Action, AuthContext, BucketView, auth::Grant, encryption::Told, versions::show};
 use holdfast_gateway_common::Peer;
 use holdfast_gateway_identity::Who;
 use holdfast_gateway_s3_wire::preconditions;
@@ -35,7 +35,7 @@ use holdfast_gateway_workers::access_log::{Note, Noted};
 use holdfast_meta_raft_machine::{
     ask::{LookedUp, Object},
     prefetch::Prefetched,
-    records::{Extra, INITIATOR},
+    records::{Extra, INITIATOR, VersionName},
 };
 use hyper::{
     HeaderMap,
@@ -134,6 +134,15 @@ impl Scene {
         wanted && self.is_allowed(Action::BypassGovernanceRetention, Grant::None, Some(key), None)
     }
 
+    /// The version that the request means by its `id`. An old id was resolved when the request was authorized.
+    ///
+    /// # Errors
+    /// If the id is malformed.
+    pub fn version_name(&self, id: Option<&str>) -> S3Result<Option<VersionName>> {
+        let resolved = id.filter(|id| is_foreign(id)).and(self.facts.named.version.as_deref());
+        resolved.or(id).map(parse_version).transpose()
+    }
+
     /// Whether it may write a key of its bucket.
     pub fn may_write(&self, key: &str) -> bool {
         self.is_allowed(Action::PutObject, Grant::Write, Some(key), None)
@@ -165,6 +174,11 @@ impl Scene {
     /// The same request, of an object that it names elsewhere than in its head.
     pub fn naming(&self, named: Named) -> Self {
         self.with(Facts { named, ..Facts::clone(&self.facts) })
+    }
+
+    /// The same request, with Holdfast's id in place of an old one.
+    pub fn with_version(&self, name: VersionName) -> Self {
+        self.naming(Named { version: Some(show(name)), ..self.facts.named.clone() })
     }
 
     /// Whether it may learn what entity tag, size or date an object has: so does whoever writes or deletes on such a condition.
@@ -368,16 +382,17 @@ impl S3Door {
         let version = facts.query.get("versionId").filter(|version| !version.is_empty()).map(str::to_owned);
         // What cannot be here may be deleted by whoever may delete versions.
         let deletes = rule.of_version == Action::DeleteObjectVersion;
-        let known = version.as_deref().filter(|version| !(deletes && is_foreign(version)));
-        let name = known.map(parse_version).transpose()?;
-        let wanted = match (&key, rule.target) {
-            (Some(key), Target::Object | Target::Body) => Some((key.clone().into_bytes(), name)),
+        let reads_version = matches!(rule.target, Target::Object | Target::Body);
+        let old_id = version.as_deref().filter(|version| (deletes || reads_version) && is_foreign(version));
+        let name = version.as_deref().filter(|_| old_id.is_none()).map(parse_version).transpose()?;
+        let wanted = match &key {
+            Some(key) if reads_version && old_id.is_none() => Some((key.clone().into_bytes(), name)),
             _ => None,
         };
         // No bucket has an empty name: what is learned is whether identities changed.
         let (named, reads) =
             (bucket_name.as_deref().unwrap_or_default(), context.s3_op().name() == "GetObject");
-        let (bucket, object, prefetched) =
+        let (mut bucket, mut object, prefetched) =
             self.gateway.lookup_with(named, wanted, reads).await.map_err(error::gateway)?;
         let credentials = match &original {
             Some(original) => original.credentials.as_ref(),
@@ -386,6 +401,12 @@ impl S3Door {
         let who = self.sender(credentials, &facts.headers).await?;
         let credentials = credentials.cloned().map(Arc::new);
         self.charge_user(&who).await?;
+        if let (true, Some(view), Some(key), Some(id)) = (reads_version, &bucket, &key, old_id) {
+            // Policies and operations see Holdfast's id.
+            let name = self.resolve_version(view.bucket.id, key, id).await?;
+            facts.named.version = Some(show(name));
+            (bucket, object) = self.look(named, Some((key.clone().into_bytes(), Some(name)))).await?;
+        }
         if rule.target == Target::Service || rule.target == Target::NewBucket {
             if matches!(who, Who::Anonymous) {
                 return Err(error::denied());

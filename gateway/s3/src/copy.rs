@@ -13,7 +13,7 @@ use super::{
     multipart::{find, keeps_checksums, part_number, put_part},
     objects::{check_key, refuse_unknown, refuse_version},
     upload_checksums,
-    versions::{parse_version, shown_version, written_version},
+    versions::{is_foreign, parse_version, shown_version, written_version},
 };
 use futures::StreamExt;
 use holdfast_core::limits::PUT_BYTES_MAX;
@@ -65,7 +65,14 @@ impl Source {
         let CopySource::Bucket { bucket, key, version_id } = copied else {
             return Err(s3_error!(NotImplemented, "Copies from access points are not implemented"));
         };
-        let name = version_id.as_deref().map(parse_version).transpose()?;
+        let name = match version_id.as_deref() {
+            Some(id) if is_foreign(id) => {
+                let view = door.look(bucket, None).await?.0;
+                let view = view.ok_or_else(|| error::no_such_bucket().detail("BucketName", bucket))?;
+                Some(door.resolve_version(view.bucket.id, key, id).await?)
+            }
+            id => id.map(parse_version).transpose()?,
+        };
         let (view, object) = door.look(bucket, Some((key.as_bytes().to_vec(), name))).await?;
         let view = view.ok_or_else(|| error::no_such_bucket().detail("BucketName", bucket))?;
         if let Some(note) = note.filter(|_| view.logging.is_some()) {
@@ -73,7 +80,7 @@ impl Source {
             let version_id = version_id.as_deref().map(str::to_owned);
             note.take_source(access_log::CopySource { bucket: view.clone(), noted, version_id });
         }
-        let named = Named { version: version_id.as_deref().map(str::to_owned), if_match: None };
+        let named = Named { version: name.map(show), if_match: None };
         let of_source = scene.naming(named).about(view.clone(), object);
         of_source.may_read(key, name.is_some())?;
         let found = match of_source.found(name.is_some()) {

@@ -90,12 +90,15 @@ pub async fn delete_object(
     refuse_unknown(&request.uri, &request.headers)?;
     let input = request.input;
     check_key(&input.key)?;
-    if input.version_id.as_deref().is_some_and(is_foreign) {
+    let version = match input.version_id.as_deref() {
+        Some(id) if is_foreign(id) => door.resolve_deleted(&scene, &input.key, id).await?,
+        id => id.map(parse_version).transpose()?,
+    };
+    if version.is_none() && input.version_id.is_some() {
         // Gone already, as far as anybody can tell.
         let version_id = input.version_id;
         return Ok(S3Response::new(DeleteObjectOutput { version_id, ..Default::default() }));
     }
-    let version = input.version_id.as_deref().map(parse_version).transpose()?;
     let modified = input.if_match_last_modified_time.as_ref();
     let precondition = precondition(input.if_match.as_ref(), input.if_match_size, modified)?;
     check_demand(door, &scene, (&input.key, version), &precondition).await?;
@@ -153,8 +156,12 @@ async fn one(
     if !scene.may_delete(&object.key, version.is_some()) {
         return Err(error::denied());
     }
-    let version = version.map(parse_version).transpose();
-    let version = version.map_err(|_| error::no_such_version())?;
+    let version = match version {
+        Some(id) if is_foreign(id) => {
+            Some(door.resolve_deleted(scene, &object.key, id).await?.ok_or_else(error::no_such_version)?)
+        }
+        id => id.map(parse_version).transpose().map_err(|_| error::no_such_version())?,
+    };
     let wanted = precondition(etag.as_ref(), object.size, object.last_modified_time.as_ref())?;
     check_demand(door, scene, (&object.key, version), &wanted).await?;
     Ok(command(scene, bucket, &object.key, version, wanted, scene.bypasses(bypass, &object.key), author))

@@ -31,6 +31,7 @@ mod logging;
 mod multipart;
 mod notification;
 mod objects;
+mod old_version_ids;
 mod owners;
 mod replication;
 mod restores;

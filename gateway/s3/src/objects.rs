@@ -17,7 +17,7 @@ use super::{
     locks::hold_of,
     multipart::part_number,
     replication,
-    versions::{parse_version, shown_version, written_version},
+    versions::{shown_version, written_version},
 };
 use bytes::{Bytes, BytesMut};
 use futures::{Stream, StreamExt};
@@ -371,7 +371,7 @@ pub async fn get_object(
     let input = request.input;
     refuse_overrides(&scene, &request.uri)?;
     input.part_number.map(part_number).transpose()?;
-    let name = input.version_id.as_deref().map(parse_version).transpose()?;
+    let name = scene.version_name(input.version_id.as_deref())?;
     let mut again: Option<Scene> = None;
     // An object that is replaced between being resolved and being opened is resolved again.
     for _ in 0..8 {

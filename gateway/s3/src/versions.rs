@@ -35,12 +35,15 @@ use std::io::Write;
 /// The shortest text that other stores call a version by.
 const FOREIGN_LEN: usize = 20;
 
-/// Whether another store may have called a version so: there is no such version here.
+/// Whether another store may have called a version so. Only an imported version can have such an id.
 pub fn is_foreign(text: &str) -> bool {
     let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"._-".contains(&byte);
     // Words are none: ids are random, or times.
     let has_digit = text.bytes().any(|byte| byte.is_ascii_digit());
-    text.len() >= FOREIGN_LEN && has_digit && text.bytes().all(is_plain)
+    // One in 230 of AWS's ids has no digit.
+    let is_like_aws =
+        text.len() == 32 && text != text.to_ascii_lowercase() && text != text.to_ascii_uppercase();
+    text.len() >= FOREIGN_LEN && (has_digit || is_like_aws) && text.bytes().all(is_plain)
 }
 
 /// # Errors

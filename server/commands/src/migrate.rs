@@ -1,19 +1,21 @@
 //! `holdfast migrate`: problems and the summary go to standard output, progress to standard error.
 
 mod args;
+mod quotas;
 
 pub use args::{EXAMPLES, MigrateArgs};
 
 use bytesize::ByteSize;
 use holdfast_core::text::in_one_line;
 use holdfast_gateway_migrate::{
-    Connection, Migration, Mode, Options, Problem, Report, Totals,
-    iam::{Export, Keys},
+    Connection, Migration, Mode, Options, Problem, Renames, Report, Run, SseS3, Totals,
+    iam::{self, Export, Keys},
 };
 use holdfast_server_admin::{
     client::{AdminClient, Fallback, Target, TargetOptions},
     import::{ImportRequest, Imported},
 };
+use holdfast_server_config::flags::OPERATOR;
 use holdfast_server_node::system::{SystemError, io_at};
 use hyper::Method;
 use serde_json::json;
@@ -36,25 +38,52 @@ pub async fn run(server: TargetOptions, json: bool, args: MigrateArgs) -> Result
         region: region.to_owned(),
         access_key: access_key.trim().to_owned(),
         secret_key: secret_key.trim().to_owned(),
+        session_token: None,
     };
-    let source = connection(&args.from, &args.region, &args.source_access_key, &args.source_secret_key);
-    let target = connection(&args.to, "us-east-1", &args.access_key, &args.secret_key);
+    let mut source = connection(&args.from, &args.region, &args.source_access_key, &args.source_secret_key);
+    let token = args.source_session_token.as_deref().map(str::trim);
+    source.session_token = token.filter(|token| !token.is_empty()).map(str::to_owned);
+    let source_root = args.source_root.as_deref().unwrap_or(&source.access_key);
     let mode = match (args.verify, args.dry_run) {
         (true, _) => Mode::Verify,
         (false, true) => Mode::DryRun,
         (false, false) => Mode::Copy,
     };
     let (mirror, quick) = (args.mirror, args.quick);
-    let options = Options { mode, buckets: args.buckets, transfers: args.transfers.into(), mirror, quick };
+    let renames = Renames(args.renames.iter().cloned().collect());
+    if renames.0.len() < args.renames.len() {
+        return Err(failed("--rename names a bucket twice: give each bucket one new name"));
+    }
+    let options = Options {
+        mode,
+        buckets: args.buckets.clone(),
+        transfers: args.transfers.into(),
+        mirror,
+        quick,
+        renames: renames.clone(),
+        sse_s3: args.sse_s3.as_deref().map(|choice| if choice == "drop" { SseS3::Drop } else { SseS3::Keep }),
+    };
     let report = Report::new(move |problem| print_problem(json, problem));
-    let migration = Migration::connect(&source, &target, options, report).await.map_err(failed)?;
+    let run = Run::new(&source, options, report).map_err(failed)?;
+    let (false, Some(to), Some(access_key), Some(secret_key)) =
+        (args.check, &args.to, &args.access_key, &args.secret_key)
+    else {
+        return check(&run, json, &args, source_root, renames).await;
+    };
+    let target = connection(to, "us-east-1", access_key, secret_key);
+    let migration = Migration::connect(run, &target).await.map_err(failed)?;
+    // A server that no option names may be another one than --to. The import of users checks that it is the same.
+    let names_server =
+        server.data.is_some() || server.admin.is_some() || server.operator != Path::new(OPERATOR);
+    let connect = || Target::find(server, Fallback::Identity).and_then(AdminClient::new);
     let start = Instant::now();
     let mut imported = Imported::default();
-    if let Some(file) = &args.users {
+    let admin = if let Some(file) = &args.users {
         let export = read_export(&migration, file.as_deref()).await?;
-        let keys = Keys { source: &source.access_key, target: &target.access_key };
-        let request = ImportRequest::new(&export, &keys, mode, mirror);
-        let client = AdminClient::new(Target::find(server, Fallback::Identity)?)?;
+        let keys = Keys { source: source_root, target: &target.access_key };
+        let mut request = ImportRequest::new(&export, &keys, mode, mirror);
+        request.renames = renames.0.clone();
+        let client = connect()?;
         imported = client.send(Method::POST, "/v1/imports", &request).await?;
         for found in &imported.problems {
             print_problem(
@@ -62,12 +91,17 @@ pub async fn run(server: TargetOptions, json: bool, args: MigrateArgs) -> Result
                 &Problem { item: &found.item, version: None, problem: found.problem.clone() },
             );
         }
-    }
+        Some(Ok(client))
+    } else {
+        names_server.then(connect)
+    };
     let result = tokio::select! {
         result = migration.buckets() => result,
-        never = show_progress(&migration, start) => match never {},
+        never = show_progress(&migration.report, start) => match never {},
     };
+    let changed_quotas = quotas::carry(&migration, &renames, admin.as_ref(), mode, mirror).await;
     let mut totals = migration.report.totals();
+    totals.settings += changed_quotas;
     totals.identities += imported.identities;
     totals.problems += imported.problems.len() as u64;
     if json {
@@ -81,13 +115,55 @@ pub async fn run(server: TargetOptions, json: bool, args: MigrateArgs) -> Result
     if totals.problems == 0 { Ok(()) } else { Err(SystemError::Exit(INCOMPLETE)) }
 }
 
+/// `--check`: needs neither a Holdfast server nor its keys.
+async fn check(
+    run: &Run,
+    json: bool,
+    args: &MigrateArgs,
+    source_root: &str,
+    renames: Renames,
+) -> Result<(), SystemError> {
+    let start = Instant::now();
+    let is_minio = tokio::select! {
+        result = run.check() => result.map_err(failed)?,
+        never = show_progress(&run.report, start) => match never {},
+    };
+    if args.users.is_some() || (is_minio && args.buckets.is_empty()) {
+        let file = args.users.as_ref().and_then(Option::as_deref);
+        match read_export(run, file).await.and_then(|zip| Export::read(&zip).map_err(failed)) {
+            Ok(mut export) => {
+                export.renames = renames;
+                iam::check(&export, source_root, &run.report);
+            }
+            Err(error) => {
+                run.report.problem("the source", None, format!("the users are not checked: {error}"))
+            }
+        }
+    }
+    let totals = run.report.totals();
+    if json {
+        print(json!({ "summary": totals, "seconds": start.elapsed().as_secs_f64(), "finished": true }));
+    } else {
+        let (Totals { buckets, copied, problems, .. }, bytes) = (&totals, ByteSize(totals.copied_bytes));
+        print(format!(
+            "Checked the source. Nothing was copied.\n  buckets:  {buckets}\n  versions: {copied} ({bytes})\n{}",
+            verdict(*problems)
+        ));
+    }
+    if totals.problems == 0 { Ok(()) } else { Err(SystemError::Exit(INCOMPLETE)) }
+}
+
+fn verdict(problems: u64) -> String {
+    if problems == 0 { "No problems.".to_owned() } else { format!("Problems, listed above: {problems}") }
+}
+
 fn failed(error: impl Display) -> SystemError {
     SystemError::Cluster(in_one_line(&error.to_string()))
 }
 
 /// Reads the IAM export from a file or from the source. It is checked here, so that an error names the file.
-async fn read_export(migration: &Migration, file: Option<&Path>) -> Result<Vec<u8>, SystemError> {
-    let Some(path) = file else { return migration.minio_export().await.map_err(failed) };
+async fn read_export(run: &Run, file: Option<&Path>) -> Result<Vec<u8>, SystemError> {
+    let Some(path) = file else { return run.minio_export().await.map_err(failed) };
     let export = std::fs::read(path).map_err(io_at(path))?;
     Export::read(&export).map_err(|error| failed(format!("{}: {error}", path.display())))?;
     Ok(export)
@@ -110,13 +186,12 @@ fn print_problem(json: bool, problem: &Problem<'_>) {
     }
 }
 
-async fn show_progress(migration: &Migration, start: Instant) -> Infallible {
+async fn show_progress(report: &Report, start: Instant) -> Infallible {
     let is_terminal = std::io::stderr().is_terminal();
     let (before, after, period) = if is_terminal { ("\r\x1b[K", "", 1) } else { ("", "\n", 10) };
     loop {
         tokio::time::sleep(Duration::from_secs(period)).await;
-        let Totals { current_bucket, copied, copied_bytes, present, problems, .. } =
-            migration.report.totals();
+        let Totals { current_bucket, copied, copied_bytes, present, problems, .. } = report.totals();
         let rate = ByteSize((copied_bytes as f64 / start.elapsed().as_secs_f64()) as u64);
         let (bucket, bytes) = (in_one_line(&current_bucket), ByteSize(copied_bytes));
         let line =
@@ -134,11 +209,7 @@ fn summary(mode: Mode, totals: &Totals, took: Duration) -> String {
          tags or locks updated: {updated}\n  versions removed:      {removed}\n  bucket settings:       {settings}\n  \
          IAM records:           {identities}"
     );
-    let verdict = if *problems == 0 {
-        "No problems.".to_owned()
-    } else {
-        format!("Problems, listed above: {problems}")
-    };
+    let verdict = verdict(*problems);
     match mode {
         Mode::Copy => format!("Ran for {took}.\n{changes}\n{verdict}"),
         Mode::DryRun => format!("Dry run. A real run would report:\n{changes}\n{verdict}"),

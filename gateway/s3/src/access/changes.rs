@@ -1,7 +1,7 @@
 //! Changes of versions: what was judged is what is changed.
 
 use super::{Scene, rule_of};
-use crate::{S3Door, error, versions::parse_version};
+use crate::{S3Door, error};
 use holdfast_gateway_bucket::replication;
 use holdfast_gateway_pipeline::engine::EngineError;
 use holdfast_meta_raft_machine::{
@@ -28,7 +28,7 @@ impl S3Door {
         change: impl Fn(&Scene, &Object) -> S3Result<VersionChange>,
     ) -> S3Result<Object> {
         let rule = rule_of(operation).ok_or_else(error::denied)?;
-        let name = version.map(parse_version).transpose()?;
+        let name = scene.version_name(version)?;
         let bucket = scene.bucket()?;
         let mut again: Option<Scene> = None;
         for _ in 0..RETRIES {

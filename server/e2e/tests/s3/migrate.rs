@@ -148,6 +148,80 @@ fn a_later_run_catches_up_and_spares_what_clients_wrote() {
 }
 
 #[test]
+fn a_check_lists_what_stays_behind_and_a_renamed_bucket_keeps_its_checksums() {
+    const SHA256_OF_X: &str = "LXEWQrcmsEQBYnyp+6wy9chTD7GQPMTbAiWHF5IaSIE=";
+    let (_dir, source, target) = two_servers();
+    let (from, to) = (source.client(), target.client());
+    from.create_bucket("old");
+    assert_eq!(
+        from.with_headers("PUT", "/old/k", &[("x-amz-checksum-sha256", SHA256_OF_X)], b"x").status,
+        200
+    );
+    assert_eq!(summary(&source.s3, &target.s3, &["--check"])["copied"], 1);
+    for options in [&["--rename", "old=new"][..], &["--rename", "old=new", "--verify"]] {
+        assert_eq!(summary(&source.s3, &target.s3, options)["buckets"], 1);
+    }
+    let head = to.with_headers("HEAD", "/new/k", &[("x-amz-checksum-mode", "ENABLED")], b"");
+    assert_eq!(head.headers["x-amz-checksum-sha256"], SHA256_OF_X);
+
+    assert_eq!(
+        from.with_headers("PUT", "/old/cold", &[("x-amz-storage-class", "GLACIER")], b"x").status,
+        200
+    );
+    assert_eq!(from.request("POST", "/old/open", &[("uploads", "")], b"").status, 200);
+    let (code, output) = migrate(&source.s3, &target.s3, &["--check", "--rename", "old=xn--new"]);
+    for line in
+        ["old/cold: the version is archived", "tier GLACIER", "unfinished uploads", "--rename old=NEW"]
+    {
+        assert!(code == 3 && output.contains(line), "{line}: {output}");
+    }
+    assert_eq!(to.request("HEAD", "/old", &[], b"").status, 404);
+}
+
+#[test]
+fn old_version_ids_name_their_imported_versions() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let server = Server::start(&dir.path().join("data"), &[]);
+    let client = server.client();
+    client.create_bucket("docs");
+    assert_eq!(client.request("PUT", "/docs", &[("versioning", "")], VERSIONING.as_bytes()).status, 200);
+    let old = |number: u8| format!("3bf8aca3-3e32-4215-86d9-8760b31190{number:02}");
+    // More versions than the first page of the search holds.
+    for number in 0..20 {
+        let after = if number == 0 { String::new() } else { format!(" k-s-{}", old(number - 1)) };
+        let import = format!("1000 named k-s-{}{after}", old(number));
+        let headers = [("x-amz-holdfast-import", import.as_str())];
+        assert_eq!(client.with_headers("PUT", "/docs/k", &headers, &[number]).status, 200);
+    }
+    let send =
+        |method: &str, number: u8| client.request(method, "/docs/k", &[("versionId", &old(number))], b"");
+    for number in [0, 3, 4, 19] {
+        let read = send("GET", number);
+        assert_eq!((read.headers["x-amz-version-id"].len(), &read.body[..]), (16, &[number][..]));
+    }
+    let copy_source = format!("/docs/k?versionId={}", old(1));
+    assert_eq!(
+        client.with_headers("PUT", "/docs/copy", &[("x-amz-copy-source", &copy_source)], b"").status,
+        200
+    );
+    assert_eq!(client.get("/docs/copy"), [1]);
+    let tags = b"<Tagging><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Tagging>";
+    assert_eq!(
+        client.request("PUT", "/docs/k", &[("tagging", ""), ("versionId", &old(2))], tags).status,
+        200
+    );
+    assert_eq!(send("HEAD", 2).headers["x-amz-tagging-count"], "1");
+    let statuses = ["DELETE", "GET", "DELETE"].map(|method| send(method, 0).status);
+    assert_eq!((statuses, send("GET", 1).status), ([204, 404, 204], 200));
+
+    let (access, secret) = make_user(&["--data", &server.data.display().to_string()], "guest", &[]);
+    let guest = Client::with_keys(&server.s3, &access, &secret);
+    for (method, number) in [("GET", 0), ("GET", 1), ("DELETE", 1)] {
+        assert_eq!(guest.request(method, "/docs/k", &[("versionId", &old(number))], b"").status, 403);
+    }
+}
+
+#[test]
 fn wrong_arguments_name_their_fix() {
     let (dir, source, target) = two_servers();
     let not_zip = dir.path().join("source.log").display().to_string();
@@ -156,6 +230,8 @@ fn wrong_arguments_name_their_fix() {
         (&format!("{}/bucket", source.s3), vec![], "--bucket"),
         (&source.s3, vec!["--source-secret-key", "wrong"], "check its access key and secret key"),
         (&source.s3, vec!["--bucket", "absent"], "NoSuchBucket"),
+        (&source.s3, vec!["--rename", "absent=new"], "which the source does not have"),
+        (&source.s3, vec!["--bucket", "aaa,bbb", "--rename", "aaa=bbb"], "would both be named"),
         (&source.s3, vec!["--users"], "cannot download MinIO's users"),
         (&source.s3, vec!["--users", &not_zip], "mc admin cluster iam export"),
     ] {
