@@ -27,7 +27,9 @@ use crate::{addressing::address_of, http::Visited};
 use actions::{Rule, is_for_anybody, rule_of};
 use facts::Facts;
 use holdfast_core::limits::LIST_KEYS_MAX;
-use holdfast_gateway_bucket::{Action, AuthContext, BucketView, auth::Grant, encryption::Told, versions::show};
+use holdfast_gateway_bucket::{
+    Action, AuthContext, BucketView, auth::Grant, encryption::Told, versions::show,
+};
 use holdfast_gateway_common::Peer;
 use holdfast_gateway_identity::Who;
 use holdfast_gateway_s3_wire::preconditions;
