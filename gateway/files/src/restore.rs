@@ -211,7 +211,7 @@ impl Space {
         self.require_on_object(Operation::ReadVersion, &path, &extra)?;
         // What was told of a copy elsewhere is not so of this one, nor what it was called, nor where it ended.
         extra.documents.retain(|name, _| {
-            !name.starts_with("replica") && ![VERSION_NAME, ENDED_IN].contains(&name.as_str())
+            !name.starts_with("replica") && ![VERSION_NAME, ENDED_IN, "imported"].contains(&name.as_str())
         });
         let is_unsealed = self.bucket.encryption.is_some() && !extra.documents.contains_key(ENCRYPTION);
         if is_unsealed && !(long && version.bytes <= RESEALED_MAX) {

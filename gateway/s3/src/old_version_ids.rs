@@ -84,7 +84,7 @@ impl S3Door {
             if !names.is_empty() {
                 let wanted = names.iter().map(|name| (key.clone(), Some(*name))).collect();
                 let imports = self.ask(DocumentsOf { bucket, wanted, name: IMPORTED.to_owned() }).await?;
-                // The oldest match is the import. A restored copy of it has the same document.
+                // The oldest match is the import. Copies that earlier releases restored have its document too.
                 let at = imports.iter().rposition(|import| import.as_deref().and_then(old_id) == Some(id));
                 found = at.and_then(|at| names.get(at).copied()).or(found);
             }
