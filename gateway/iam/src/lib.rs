@@ -3,11 +3,15 @@
 mod actions;
 mod answer;
 mod audit;
+mod rest;
 mod signature;
 mod sts;
 
+pub use answer::Refusal;
+pub use rest::Verified;
+
 use actions::{Call, Params, Records};
-use answer::{Refusal, Xml};
+use answer::Xml;
 use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
 use holdfast_core::seats::{Seat, Seats, address_of};

@@ -30,6 +30,9 @@ pub struct Signed<'a> {
     signature: &'a str,
     date: &'a str,
     pub token: Option<&'a str>,
+    /// The method and the canonical query. They are those of a form, unless the caller replaces them.
+    pub method: &'a str,
+    pub query: &'a str,
 }
 
 fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
@@ -67,10 +70,12 @@ impl<'a> Signed<'a> {
             signature: field("Signature")?,
             date: header(headers, "x-amz-date").ok_or_else(incomplete)?,
             token: header(headers, "x-amz-security-token"),
+            method: "POST",
+            query: "",
         }))
     }
 
-    /// Whether the signature is right for a POST of `body` to `path`, now.
+    /// Whether the signature is right for a request with `body` to `path`, now.
     ///
     /// # Errors
     /// Where it is not.
@@ -102,7 +107,7 @@ impl<'a> Signed<'a> {
             lines.push_str(&format!("{name}:{value}\n"));
         }
         let (names, body) = (self.headers.join(";"), hex::encode(Sha256::digest(body)));
-        let canonical = format!("POST\n{path}\n\n{lines}\n{names}\n{body}");
+        let canonical = format!("{}\n{path}\n{}\n{lines}\n{names}\n{body}", self.method, self.query);
         let hash = hex::encode(Sha256::digest(canonical.as_bytes()));
         let to_sign = format!("{ALGORITHM}\n{}\n{}\n{hash}", self.date, self.scope);
         match is_signed(secret, self.scope, &to_sign, self.signature) {

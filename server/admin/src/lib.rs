@@ -26,6 +26,7 @@ pub mod kms;
 pub mod limits;
 pub mod links;
 pub mod mail;
+pub mod minio;
 pub mod object_requests;
 pub mod objects;
 mod orders;

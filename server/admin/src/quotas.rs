@@ -93,6 +93,23 @@ async fn cap_status(meta: &Meta, owner: &str) -> Result<CapStatus, AdminError> {
     Ok(meta.ask(CapsOf { owner: owner.to_owned() }).await?)
 }
 
+pub(crate) async fn set_bucket_quota(
+    meta: &Meta,
+    name: &str,
+    change: BucketQuotaChange,
+) -> Result<(), AdminError> {
+    require_support(meta).await?;
+    let view = find(meta, name).await?;
+    let stored = BucketQuota::of(&view.config);
+    let quota = BucketQuota {
+        bytes: change.bytes.or(stored.bytes).filter(|_| !change.no_bytes),
+        objects: change.objects.or(stored.objects).filter(|_| !change.no_objects),
+    };
+    // Not through `set_document`: an owner who has filled the bucket's settings must not prevent a quota.
+    let change = ConfigChange::Document(QUOTA.to_owned(), quota.document());
+    submit(meta, Command::ConfigureBucket { bucket: view.bucket.id, change }).await
+}
+
 impl Admin {
     /// A bucket's quota, and what counts towards it.
     pub async fn bucket_quota(&self, name: String) -> Result<BucketQuotaShown, AdminError> {
@@ -118,17 +135,7 @@ impl Admin {
                 "a quota cannot be both set and removed: give only one of the two fields",
             ));
         }
-        let meta = self.metadata();
-        require_support(&meta).await?;
-        let view = find(&meta, &name).await?;
-        let stored = BucketQuota::of(&view.config);
-        let quota = BucketQuota {
-            bytes: change.bytes.or(stored.bytes).filter(|_| !change.no_bytes),
-            objects: change.objects.or(stored.objects).filter(|_| !change.no_objects),
-        };
-        // Not through `set_document`: an owner who has filled the bucket's settings must not prevent a quota.
-        let change = ConfigChange::Document(QUOTA.to_owned(), quota.document());
-        submit(&meta, Command::ConfigureBucket { bucket: view.bucket.id, change }).await?;
+        set_bucket_quota(&self.metadata(), &name, change).await?;
         self.bucket_quota(name).await
     }
 
