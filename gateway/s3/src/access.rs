@@ -27,7 +27,9 @@ use crate::{addressing::address_of, http::Visited};
 use actions::{Rule, is_for_anybody, rule_of};
 use facts::Facts;
 use holdfast_core::limits::LIST_KEYS_MAX;
-use holdfast_gateway_bucket::{Action, AuthContext, BucketView, auth::Grant, encryption::Told};
+use holdfast_gateway_bucket::{
+    Action, AuthContext, BucketView, auth::Grant, encryption::Told, versions::show,
+};
 use holdfast_gateway_common::Peer;
 use holdfast_gateway_identity::Who;
 use holdfast_gateway_s3_wire::preconditions;
@@ -35,7 +37,7 @@ use holdfast_gateway_workers::access_log::{Note, Noted};
 use holdfast_meta_raft_machine::{
     ask::{LookedUp, Object},
     prefetch::Prefetched,
-    records::{Extra, INITIATOR},
+    records::{Extra, INITIATOR, VersionName},
 };
 use hyper::{
     HeaderMap,
@@ -114,12 +116,33 @@ impl Scene {
 
     /// Whether somebody may give tags to what it writes: where a list of grants lets it write, that is enough.
     pub fn may_tag_new(&self, key: &str) -> bool {
-        self.is_allowed(Action::PutObjectTagging, Grant::Write, Some(key), None)
+        self.has_minio_rules() || self.is_allowed(Action::PutObjectTagging, Grant::Write, Some(key), None)
+    }
+
+    /// Whether ListBuckets shows a bucket to a MinIO user who may not list all buckets.
+    pub fn may_see_bucket(&self, name: &str) -> bool {
+        let (listing, resource) = (self.as_listing(""), format!("arn:aws:s3:::{name}"));
+        listing.is_allowed_on(Action::ListBucket, &resource)
+            || listing.is_allowed_on(Action::GetBucketLocation, &resource)
+    }
+
+    /// Whether ListBuckets shows all buckets of the caller's account.
+    pub fn may_see_all_buckets(&self) -> bool {
+        !self.has_minio_rules() || self.is_allowed_on(Action::ListAllMyBuckets, "arn:aws:s3:::*")
     }
 
     /// Whether governance may be gone around, as the request asks for.
     pub fn bypasses(&self, wanted: bool, key: &str) -> bool {
         wanted && self.is_allowed(Action::BypassGovernanceRetention, Grant::None, Some(key), None)
+    }
+
+    /// The version that the request means by its `id`. An old id was resolved when the request was authorized.
+    ///
+    /// # Errors
+    /// If the id is malformed.
+    pub fn version_name(&self, id: Option<&str>) -> S3Result<Option<VersionName>> {
+        let resolved = id.filter(|id| is_foreign(id)).and(self.facts.named.version.as_deref());
+        resolved.or(id).map(parse_version).transpose()
     }
 
     /// Whether it may write a key of its bucket.
@@ -155,6 +178,11 @@ impl Scene {
         self.with(Facts { named, ..Facts::clone(&self.facts) })
     }
 
+    /// The same request, with Holdfast's id in place of an old one.
+    pub fn with_version(&self, name: VersionName) -> Self {
+        self.naming(Named { version: Some(show(name)), ..self.facts.named.clone() })
+    }
+
     /// Whether it may learn what entity tag, size or date an object has: so does whoever writes or deletes on such a condition.
     pub fn may_compare(&self, key: &str, names_version: bool, found: &LookedUp) -> bool {
         let action = if names_version { Action::GetObjectVersion } else { Action::GetObject };
@@ -169,6 +197,7 @@ impl Scene {
     /// Whether it may do something to an upload in progress. Whoever began it may, where no policy denies that.
     pub fn may_to_upload(&self, action: Action, key: &str, upload: Option<&Extra>) -> bool {
         let initiator = upload.and_then(|extra| extra.documents.get(INITIATOR));
+        let initiator = initiator.filter(|_| !self.has_minio_rules());
         let began = initiator.is_some_and(|arn| self.who.arn() == Some(arn));
         began && !self.is_denied(action, key) || self.is_allowed(action, Grant::None, Some(key), None)
     }
@@ -355,16 +384,17 @@ impl S3Door {
         let version = facts.query.get("versionId").filter(|version| !version.is_empty()).map(str::to_owned);
         // What cannot be here may be deleted by whoever may delete versions.
         let deletes = rule.of_version == Action::DeleteObjectVersion;
-        let known = version.as_deref().filter(|version| !(deletes && is_foreign(version)));
-        let name = known.map(parse_version).transpose()?;
-        let wanted = match (&key, rule.target) {
-            (Some(key), Target::Object | Target::Body) => Some((key.clone().into_bytes(), name)),
+        let reads_version = matches!(rule.target, Target::Object | Target::Body);
+        let old_id = version.as_deref().filter(|version| (deletes || reads_version) && is_foreign(version));
+        let name = version.as_deref().filter(|_| old_id.is_none()).map(parse_version).transpose()?;
+        let wanted = match &key {
+            Some(key) if reads_version && old_id.is_none() => Some((key.clone().into_bytes(), name)),
             _ => None,
         };
         // No bucket has an empty name: what is learned is whether identities changed.
         let (named, reads) =
             (bucket_name.as_deref().unwrap_or_default(), context.s3_op().name() == "GetObject");
-        let (bucket, object, prefetched) =
+        let (mut bucket, mut object, prefetched) =
             self.gateway.lookup_with(named, wanted, reads).await.map_err(error::gateway)?;
         let credentials = match &original {
             Some(original) => original.credentials.as_ref(),
@@ -373,6 +403,12 @@ impl S3Door {
         let who = self.sender(credentials, &facts.headers).await?;
         let credentials = credentials.cloned().map(Arc::new);
         self.charge_user(&who).await?;
+        if let (true, Some(view), Some(key), Some(id)) = (reads_version, &bucket, &key, old_id) {
+            // Policies and operations see Holdfast's id.
+            let name = self.resolve_version(view.bucket.id, key, id).await?;
+            facts.named.version = Some(show(name));
+            (bucket, object) = self.look(named, Some((key.clone().into_bytes(), Some(name)))).await?;
+        }
         if rule.target == Target::Service || rule.target == Target::NewBucket {
             if matches!(who, Who::Anonymous) {
                 return Err(error::denied());
@@ -423,7 +459,8 @@ impl Scene {
     /// who is nobody changes no more than objects.
     pub fn check_stranger(&self, operation: &str) -> S3Result<()> {
         // The system's owner mends what tenants have locked.
-        if self.is_cross_account() && !matches!(self.who, Who::Owner) && operation.ends_with("BucketPolicy") {
+        let is_stranger = self.auth.bucket().is_some_and(|bucket| !bucket.is_own_account(&self.who));
+        if is_stranger && !matches!(self.who, Who::Owner) && operation.ends_with("BucketPolicy") {
             return Err(s3_error!(
                 MethodNotAllowed,
                 "The specified method is not allowed against this resource."
@@ -440,6 +477,8 @@ impl Scene {
     fn check(&self, rule: Rule, key: Option<&str>, names_version: bool) -> S3Result<()> {
         match rule.target {
             Target::Service if self.is_allowed_on(rule.action, "arn:aws:s3:::*") => return Ok(()),
+            // The listing is filtered by `may_see_bucket`.
+            Target::Service if self.has_minio_rules() => return Ok(()),
             Target::Service => return Err(error::denied()),
             // With all that it is set to.
             Target::NewBucket => return Ok(()),
@@ -478,7 +517,8 @@ impl Scene {
         // Whether a key exists is known to whoever may list.
         let listing = self.as_listing(key.unwrap_or_default());
         // A website tells everybody who may read the page, were it there.
-        let told = self.visit && self.is_allowed(action, rule.grant(names_version), key, None);
+        let told = (self.visit || self.has_minio_rules())
+            && self.is_allowed(action, rule.grant(names_version), key, None);
         if told || listing.is_allowed(Action::ListBucket, Grant::Read, None, None) {
             Ok(())
         } else {

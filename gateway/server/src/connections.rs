@@ -3,6 +3,7 @@
 use crate::{
     idle::HeadTimer,
     listener::usable,
+    minio::MinioRoutes,
     patience,
     routes::Routes,
     streams::{OfConnection, Streams},
@@ -28,6 +29,7 @@ use holdfast_gateway_web::{Links, WebApp};
 use hyper::{
     Method, Request, Response, StatusCode,
     body::Incoming,
+    header::{CONNECTION, HeaderValue},
     server::conn::{http1, http2},
     service::service_fn,
 };
@@ -38,7 +40,10 @@ use hyper_util::{
 use rustls::ProtocolVersion;
 use std::{
     net::{IpAddr, SocketAddr},
-    sync::{Arc, Once},
+    sync::{
+        Arc, Once,
+        atomic::{AtomicBool, Ordering},
+    },
     time::{Duration, Instant},
 };
 use tokio::{
@@ -99,7 +104,9 @@ pub async fn serve(
     listener: TcpListener,
     web: Option<(TcpListener, WebApp, Option<TunnelSender>)>,
     files: Files,
+    minio: MinioRoutes,
     doorway: Doorway,
+    closing: Arc<AtomicBool>,
     mut stop: BoxFuture<'static, ()>,
 ) {
     let Doorway { domains, tls, proxies, idle_timeout, web_path } = doorway;
@@ -111,6 +118,7 @@ pub async fn serve(
             listener,
             Arc::new(WebRoutes {
                 base: web_path,
+                availability: minio.availability.clone(),
                 app,
                 dav: Dav::new(files),
                 links: links.clone(),
@@ -119,7 +127,7 @@ pub async fn serve(
             }),
         )
     });
-    let routes = Routes { iam: Iam::new(gateway.meta().clone(), gateway.identities.clone()), links };
+    let routes = Routes { iam: Iam::new(gateway.meta().clone(), gateway.identities.clone()), links, minio };
     let front = Front::new(gateway.clone(), domains, Arc::new(routes), (REQUESTS_MAX, REQUESTS_OF_ONE));
     let server = Connections {
         front,
@@ -128,6 +136,7 @@ pub async fn serve(
         streams: Streams::new(),
         proxies,
         idle_timeout,
+        closing,
     };
     let graceful = GracefulShutdown::new();
     let (connections, of_address) =
@@ -203,6 +212,8 @@ struct Connections {
     streams: Streams,
     proxies: Proxies,
     idle_timeout: Duration,
+    /// Set shortly before a stop. HTTP/1 clients are then asked to reconnect; HTTP/2 clients get GOAWAY at the stop.
+    closing: Arc<AtomicBool>,
 }
 
 /// Runs each stream of an HTTP/2 connection at the priority of its caller.
@@ -361,7 +372,8 @@ impl Connections {
         };
         let metrics = self.engine.metrics();
         let span = crate::traces::start(&request);
-        let response = match client {
+        let is_http1 = streams.is_none();
+        let mut response = match client {
             Ok(peer) => span.handle().wrap(self.answer_patiently(peer, request, streams)).await?,
             Err(error) => {
                 tracing::warn!(proxy = %origin.peer.address, %error, "request refused");
@@ -370,6 +382,9 @@ impl Connections {
                 refusal.map(|body| if request.method() == Method::HEAD { s3s::Body::empty() } else { body })
             }
         };
+        if is_http1 && self.closing.load(Ordering::Relaxed) && !response.status().is_informational() {
+            response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
+        }
         metrics.operations.with_label_values(&[operation.name(), response.status().as_str()]).inc();
         metrics
             .operation_seconds
@@ -385,7 +400,10 @@ impl Connections {
         meter: Meter,
     ) -> Result<Response<s3s::Body>, s3s::HttpError> {
         let response = match &self.web {
-            Some(web) => meter.scope(web.answer(peer, request)).await,
+            Some(web) => match crate::minio_health::web_probe(&request, &web.availability) {
+                Some(response) => response,
+                None => meter.scope(web.answer(peer, request)).await,
+            },
             None => meter.scope(self.front.answer(peer, request)).await?,
         };
         if !meter.is_used() || hyper::body::Body::is_end_stream(response.body()) {
