@@ -26,7 +26,8 @@ const ACTIVITY_PAGES: usize = 5;
 const DATED_BUCKETS_MAX: usize = 200;
 
 /// A comment, as it is stored.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
 pub struct StoredComment {
     pub author: String,
     pub text: String,
@@ -36,6 +37,9 @@ pub struct StoredComment {
     pub edited_ms: Option<u64>,
     /// The file's version when the comment was added to it.
     pub version: u64,
+    /// The folders around the file then, written as in `ENDED_IN`, and the numbers of its file shares.
+    pub folders: String,
+    pub file_shares: Vec<u64>,
 }
 
 /// A share that the caller may know of.
@@ -85,7 +89,20 @@ impl Space {
         Ok(since.max(pruned.unwrap_or(0)))
     }
 
-    /// Copies the comments of files that are being moved to `target`. Each has its old key, old node and new key.
+    /// The `folders` and `file_shares` of a new comment on the file at `key`.
+    ///
+    /// # Errors
+    /// If the metadata service does not answer.
+    pub async fn comment_audience(&self, key: &[u8]) -> Result<(String, Vec<u64>)> {
+        let mut folders = Vec::new();
+        for end in (0..key.len()).filter(|end| key[*end] == b'/') {
+            folders.extend(self.directory_at(&key[..=end]).await?.map(|node| node.0.to_string()));
+        }
+        let shares = self.files.file_shares(Some(self.bucket.bucket.id), None).await?;
+        Ok((folders.join(" "), shares.iter().filter(|it| it.2.path == key).map(|it| it.1).collect()))
+    }
+
+    /// Copies the visible comments of files that are being moved to `target`. Each has its old key, old node and new key.
     #[boxed]
     pub(crate) async fn carry_comments(
         &self,
@@ -96,7 +113,9 @@ impl Space {
         let counts = attached::counts(self.meta(), &holders).await?;
         for ((from, node, to), count) in moved.into_iter().zip(counts) {
             if count > 0 {
-                target.attach_comments(to, self.comments_of(&from, node).await?).await?;
+                let mut comments = self.comments_of(&from, node).await?;
+                self.hide_comments(&from, &mut comments).await?;
+                target.attach_comments(to, comments).await?;
             }
         }
         Ok(())

@@ -3,7 +3,7 @@
 //! To its owner a move into a share is a rename. To the guests it is a copy: the file comes without its past, and a directory
 //! without its trash. No move has to be looked at for that, as each version says where it ended.
 
-use crate::{Operation, Space};
+use crate::{Operation, Space, StoredComment, file_share::parse_space_name};
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_bucket::Result;
 use holdfast_meta_raft_machine::{
@@ -58,6 +58,20 @@ impl Space {
     pub(crate) async fn is_hidden(&self, key: &[u8], version: &Extra) -> Result<bool> {
         let shared = self.shared_in().await?;
         Ok(shared.is_some_and(|shared| shared.hides(self, key, version, version.documents.get(ENDED_IN))))
+    }
+
+    /// Removes the comments that were written outside a guest's share, unless they are by or mention that guest.
+    ///
+    /// # Errors
+    /// If the metadata service does not answer.
+    pub async fn hide_comments(&self, key: &[u8], all: &mut Vec<(String, StoredComment)>) -> Result<()> {
+        let (shared, user, object) = (self.shared_in().await?, &self.caller.user, Extra::default());
+        let is_hidden = |it: &StoredComment| match parse_space_name(&self.name) {
+            Some((_, number)) => !it.file_shares.contains(&number),
+            None => shared.as_ref().is_some_and(|own| own.hides(self, key, &object, Some(&it.folders))),
+        };
+        all.retain(|(_, it)| it.author == *user || it.mentions.contains(user) || !is_hidden(it));
+        Ok(())
     }
 
     /// Whether a key has more versions than the caller has `seen`.

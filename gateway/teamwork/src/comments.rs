@@ -1,8 +1,9 @@
-//! Comments on files. Every user who may read a file may read its comments and add to them.
+//! Comments on files. Every user who may read a file may comment on it. Guests read only the comments that were written
+//! within their share.
 
 use crate::{
     details::leads_to,
-    mentions::{login_in, mentioned_words},
+    mentions::{mentioned_login, mentioned_words},
     readers::{Named, if_reachable, may_find, readers_among},
 };
 use async_recursion::async_recursion as boxed;
@@ -67,6 +68,13 @@ pub struct SavedComment {
     pub comment: Comment,
     /// Mentioned users who cannot read the file, as far as the author may find them.
     pub not_notified: Vec<Named>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Added {
+    Saved(SavedComment),
+    /// Nothing was saved. The author can comment again after this time.
+    RateLimited(Duration),
 }
 
 /// The comments of a file that the caller may read.
@@ -138,7 +146,7 @@ pub(crate) async fn count_comments(
     let Some(thread) = if_reachable(open_thread(files, caller, space, &path).await)? else { return Ok(0) };
     let records = thread.record_count().await?;
     // The only other record of a file is `REPLACED_AT`, and with it `since` is not 0.
-    if records == 0 || thread.since().await? == 0 {
+    if records == 0 || (space.is_owned_by_caller() && thread.since().await? == 0) {
         return Ok(records);
     }
     Ok(thread.list().await?.len() as u64)
@@ -195,7 +203,8 @@ impl Thread<'_> {
     /// If the metadata service does not answer.
     #[boxed]
     pub async fn list(&self) -> Result<Vec<Comment>> {
-        let stored = self.stored().await?;
+        let mut stored = self.stored().await?;
+        self.space.hide_comments(&self.key, &mut stored).await?;
         let since = if stored.is_empty() { 0 } else { self.since().await? };
         let all = stored.into_iter().map(|(id, comment)| self.present(id, comment, since));
         Ok(all.filter(|comment| !comment.earlier_file || comment.can_delete).collect())
@@ -209,8 +218,7 @@ impl Thread<'_> {
             return invalid(format!("a comment can mention at most {MENTIONS_MAX} people: split it"));
         }
         let is_user = |name: &str| identities.users.contains_key(name);
-        let mut users: Vec<String> =
-            words.iter().filter_map(|word| login_in(word, is_user)).map(str::to_owned).collect();
+        let mut users: Vec<String> = words.iter().filter_map(|word| mentioned_login(word, is_user)).collect();
         users.sort();
         users.dedup();
         let readers = readers_among(self.files, self.caller, self.node, &users).await?;
@@ -271,18 +279,13 @@ impl Thread<'_> {
         readers_among(self.files, self.caller, self.node, &users).await
     }
 
-    /// Applies the limits for a new comment on a file that has `count`.
-    async fn admit(&self, count: usize) -> Result<()> {
+    /// Applies the limits for a new comment on a file that has `count`. Returns the time that the author must wait, if any.
+    async fn admit(&self, count: usize) -> Result<Option<Duration>> {
         if count >= COMMENTS_MAX as usize {
             return invalid(format!("a file can have at most {COMMENTS_MAX} comments: delete some"));
         }
         let key = format!("comment/{}", self.caller.user);
-        match self.files.count_attempt(&key, COMMENTS_AT_ONCE, COMMENT_PAUSE).await? {
-            Some(wait) => {
-                invalid(format!("too many comments in a short time: try again in {} s", wait.as_secs() + 1))
-            }
-            None => Ok(()),
-        }
+        self.files.count_attempt(&key, COMMENTS_AT_ONCE, COMMENT_PAUSE).await
     }
 
     /// Adds a comment. A repeated request with the same `id` returns the stored comment and notifies no one again.
@@ -290,15 +293,18 @@ impl Thread<'_> {
     /// # Errors
     /// `Invalid` beyond a limit, and `Exists` if another user's comment has the id.
     #[boxed]
-    pub async fn add(&self, id: Option<String>, text: &str) -> Result<SavedComment> {
+    pub async fn add(&self, id: Option<String>, text: &str) -> Result<Added> {
         let id = id.unwrap_or_else(|| format!("{:032x}", rand::random::<u128>()));
         let (name, text) = (record_name(&id)?, checked_text(text)?);
         attached::require_available(self.files.gateway().meta()).await?;
         let (mentions, not_notified) = self.resolve_mentions(text).await?;
         let (earlier, since) = (self.stored().await?, self.since().await?);
-        if earlier.iter().all(|(known, _)| *known != id) {
-            self.admit(earlier.len()).await?;
+        if earlier.iter().all(|(known, _)| *known != id)
+            && let Some(wait) = self.admit(earlier.len()).await?
+        {
+            return Ok(Added::RateLimited(wait));
         }
+        let (folders, file_shares) = self.space.comment_audience(&self.key).await?;
         let followers = self.followers(&earlier, since, &mentions).await?;
         let mut comment = StoredComment {
             author: self.caller.user.clone(),
@@ -308,6 +314,8 @@ impl Thread<'_> {
             created_ms: unix_ms().max(earlier.last().map_or(0, |(_, last)| last.created_ms + 1)),
             edited_ms: None,
             version: self.version,
+            folders,
+            file_shares,
         };
         let value = Some(attached::to_text(&comment)?);
         if self.records.edit(vec![Edit { name: name.clone(), expect: Expect::Value(None), value }]).await? {
@@ -318,7 +326,7 @@ impl Thread<'_> {
             let existing = self.records.get::<StoredComment>(&name).await?;
             comment = existing.filter(|existing| existing.author == self.caller.user).ok_or_else(taken)?;
         }
-        Ok(SavedComment { comment: self.present(id, comment, since), not_notified })
+        Ok(Added::Saved(SavedComment { comment: self.present(id, comment, since), not_notified }))
     }
 
     /// Changes the text of the caller's own comment. Only newly mentioned users are notified.

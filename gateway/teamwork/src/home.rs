@@ -13,6 +13,9 @@ use std::{cmp::Reverse, collections::BTreeSet};
 const FAVOURITE_PREFIX: &str = "favourite/";
 const RECENT: &str = "recent";
 
+/// A visitor's upload is saved in the name of the link's creator, with a device name that starts with this.
+const UPLOAD_LINK_DEVICE: &str = "Upload link";
+
 /// Favourites of a user. They are listed in one response, and each costs a lookup.
 const FAVOURITES_MAX: u32 = 500;
 
@@ -153,7 +156,9 @@ async fn changed_in(files: &Files, caller: &Caller, space: String) -> Result<Vec
     let Some(page) = if_reachable(space.activity(None).await)? else { return Ok(Vec::new()) };
     let own = page.events.into_iter().filter(|event| {
         event.kind == EventKind::Saved
-            && event.author.as_ref().is_some_and(|author| author.user == caller.user)
+            && event.author.as_ref().is_some_and(|author| {
+                author.user == caller.user && !author.device.starts_with(UPLOAD_LINK_DEVICE)
+            })
     });
     Ok(own.filter_map(|event| event.node.zip(event.at_ms)).collect())
 }

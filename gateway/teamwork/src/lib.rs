@@ -6,7 +6,7 @@ mod home;
 mod mentions;
 mod readers;
 
-pub use comments::{Comment, SavedComment, Thread, open_thread};
+pub use comments::{Added, Comment, SavedComment, Thread, open_thread};
 pub use details::{Access, Grant, Marks, Reason, access, marks};
 pub use home::{
     HomeItem, HomeList, add_favourite, favourites, recent_files, recent_shares, record_opened,

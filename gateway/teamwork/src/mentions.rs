@@ -22,11 +22,17 @@ pub(crate) fn mentioned_words(text: &str) -> Vec<String> {
 }
 
 /// The longest login that `word` is, apart from punctuation at its end.
-pub(crate) fn login_in(mut word: &str, is_user: impl Fn(&str) -> bool) -> Option<&str> {
+fn login_in(mut word: &str, is_user: impl Fn(&str) -> bool) -> Option<&str> {
     while !is_user(word) {
         word = word.strip_suffix(PUNCTUATION)?;
     }
     Some(word)
+}
+
+/// The login that `word` is as it was typed, or else in lower case.
+pub(crate) fn mentioned_login(word: &str, is_user: impl Fn(&str) -> bool) -> Option<String> {
+    let lower = word.to_ascii_lowercase();
+    login_in(word, &is_user).or_else(|| login_in(&lower, &is_user)).map(str::to_owned)
 }
 
 #[cfg(test)]
@@ -36,7 +42,7 @@ mod tests {
 
     fn logins(text: &str) -> Vec<String> {
         let is_user = |name: &str| ["bob", "bob.", "eve", "a+b@example.com"].contains(&name);
-        mentioned_words(text).iter().filter_map(|word| login_in(word, is_user)).map(str::to_owned).collect()
+        mentioned_words(text).iter().filter_map(|word| mentioned_login(word, is_user)).collect()
     }
 
     #[test]
@@ -45,6 +51,7 @@ mod tests {
             ("@bob, ask @eve...", "bob eve"),
             ("(@bob,@eve) @bob", "bob eve"),
             ("@bob.", "bob."),
+            ("@Bob, @EVE", "bob eve"),
             ("_@eve_", "eve"),
             ("Grüße @a+b@example.com.", "a+b@example.com"),
             ("mail@bob @bob.smith @bobby @ @@", ""),

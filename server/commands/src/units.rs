@@ -34,7 +34,7 @@ impl Unit {
 }
 
 /// Fields of the admin API, each with its heading and its unit in a table.
-const FIELDS: [(&str, &str, Unit); 16] = [
+const FIELDS: [(&str, &str, Unit); 18] = [
     ("bytes", "size", Unit::Bytes),
     ("max_bytes", "max_size", Unit::Bytes),
     ("live", "live", Unit::Bytes),
@@ -50,6 +50,8 @@ const FIELDS: [(&str, &str, Unit); 16] = [
     ("estimate_s", "estimate_s", Unit::Seconds),
     ("created_ms", "created", Unit::UnixMs),
     ("expires_ms", "expires", Unit::UnixMs),
+    ("oldest_ms", "oldest", Unit::UnixMs),
+    ("last_sent_ms", "last_sent", Unit::UnixMs),
     ("scrubbed", "scrubbed", Unit::Percent),
 ];
 

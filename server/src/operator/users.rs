@@ -48,7 +48,7 @@ pub async fn run(options: TargetOptions, json: bool, command: UsersCommand) -> R
             Ok(())
         }
         UsersCommand::Mail(command) => {
-            let print = |columns: &[&str], answer: Value| show(json, columns, answer);
+            let print = |columns: &[&str], answer: Value| show_readable(json, columns, answer);
             Ok(holdfast_server_commands::mail::run(client, json, command, print).await?)
         }
         UsersCommand::Audit(command) => super::audit::run(client, json, command).await,
@@ -63,6 +63,15 @@ fn show(json: bool, columns: &[&str], answer: Value) {
         (false, Value::Array(rows)) => show_rows(columns, &rows),
         (false, Value::Null) => say("done"),
         (false, one) => show_rows(columns, &[one]),
+    }
+}
+
+/// Like [`show`], but a table of one object has readable times.
+fn show_readable(json: bool, columns: &[&str], answer: Value) {
+    if json || !answer.is_object() {
+        show(json, columns, answer);
+    } else {
+        show_with_units(columns, vec![answer]);
     }
 }
 
@@ -220,7 +229,7 @@ async fn user(client: &AdminClient, json: bool, command: UserCommand) -> Result<
         }
         UserCommand::People(command) => {
             let (columns, answer) = holdfast_server_commands::people::run(client, command).await?;
-            show(json, columns, answer);
+            show_readable(json, columns, answer);
             return Ok(());
         }
         UserCommand::ResetTotp { name } => {

@@ -1,9 +1,8 @@
 import { useQuery } from '@tanstack/react-query';
 import { Menu as MenuIcon } from 'lucide-react';
-import { Suspense, useEffect, useMemo, useState } from 'react';
+import { Suspense, useMemo, useState } from 'react';
 import { Dialog, Modal, ModalOverlay } from 'react-aria-components';
 import { spacesQuery, type Profile } from '../api';
-import { reportLanguage } from '../features/account/preferences';
 import { NotificationBell } from '../features/notifications/NotificationBell';
 import { SearchBox } from '../features/search/SearchBox';
 import { UploadPanel } from '../features/uploads';
@@ -30,7 +29,6 @@ export function Shell({ user }: { user: Profile }) {
   const address = useMemo(() => new URL(href), [href]);
   const [drawerAt, setDrawerAt] = useState<URL>();
   const closeDrawer = () => setDrawerAt(undefined);
-  useEffect(() => void reportLanguage(), []);
   const sidebar = (onClose?: () => void) =>
     inConsole ? (
       <ConsoleSidebar onClose={onClose} />

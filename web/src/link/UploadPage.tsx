@@ -205,7 +205,12 @@ export function UploadPage({ model, draft, refusal }: Props) {
           </LinkButton>
         )}
         {snapshot.items.length > 0 && (
-          <UploadStatus queue={uploader.queue} snapshot={snapshot} owner={link.owner} />
+          <UploadStatus
+            queue={uploader.queue}
+            snapshot={snapshot}
+            owner={link.owner}
+            notSent={tooLarge.length + leftOut.unreadable.length}
+          />
         )}
         <Form
           className="stack"

@@ -9,6 +9,8 @@ interface Props {
   queue: UploadQueue;
   snapshot: Snapshot;
   owner: string;
+  /** Chosen files that were left out, because they are too large or cannot be read. */
+  notSent: number;
 }
 
 /** Screen readers announce this, so it has no running figures. */
@@ -25,13 +27,13 @@ function headline({ items, counts, remaining, stop }: Snapshot): string {
 }
 
 /** The progress of an upload, and then its receipt. */
-export function UploadStatus({ queue, snapshot, owner }: Props) {
+export function UploadStatus({ queue, snapshot, owner, notSent }: Props) {
   const { items, counts, remaining, stop } = snapshot;
   const isComplete = remaining === 0 && counts.failed === 0 && counts.done > 0;
   return (
     <section className="stack link-status" aria-label={t('Uploads')}>
       <div className="row">
-        {isComplete && <CircleCheck className="upload-done" size={28} aria-hidden />}
+        {isComplete && notSent === 0 && <CircleCheck className="upload-done" size={28} aria-hidden />}
         <div className="grow">
           <h2 aria-live="polite">{headline(snapshot)}</h2>
           <p className="muted small">{progressText(snapshot)}</p>
@@ -48,6 +50,11 @@ export function UploadStatus({ queue, snapshot, owner }: Props) {
       )}
       {remaining > 0 && !stop && (
         <p className="muted">{t('Keep this page open until the upload has finished.')}</p>
+      )}
+      {remaining === 0 && notSent > 0 && (
+        <Notice tone="warning">
+          {t('{count, plural, one {# file was} other {# files were}} not sent.', { count: notSent })}
+        </Notice>
       )}
       {isComplete && <p>{t('{owner} can now see what you sent. You can close this page.', { owner })}</p>}
       {stop === 'quota' && (

@@ -61,8 +61,8 @@ fn headline(identities: &Identities, language: Language, event: &Event) -> Strin
             };
             // Visitors choose their own names, so a name must not look like a user's.
             let visitor = match sender {
-                Some(sender) => say!(language, "A visitor (“{sender}”)", "Ein Gast („{sender}“)"),
-                None => say!(language, "A visitor", "Ein Gast"),
+                Some(sender) => say!(language, "A visitor (“{sender}”)", "Ein Besucher („{sender}“)"),
+                None => say!(language, "A visitor", "Ein Besucher"),
             };
             say!(
                 language,

@@ -44,6 +44,11 @@ fn is_late(job: &Job, bundle_seconds: u64, now_ms: u64) -> bool {
     now_ms.saturating_sub(job.created_ms).saturating_sub(QUOTE_DELAY_MS_MAX) / 1000 > bundle_seconds
 }
 
+/// Whether a failure may have delayed the mail. A server that cannot be reached costs no mail an attempt.
+fn is_retried(job: &Job, last_error_ms: Option<u64>) -> bool {
+    job.attempts > 1 || last_error_ms.is_some_and(|error_ms| error_ms >= job.created_ms)
+}
+
 fn backoff_ms(failures: u32, max_ms: u64) -> u64 {
     (FIRST_RETRY_MS << failures.saturating_sub(1).min(20)).min(max_ms)
 }
@@ -69,6 +74,7 @@ async fn compose(
     meta: &Meta,
     settings: &Settings,
     job: &Job,
+    last_error_ms: Option<u64>,
 ) -> Result<Option<(String, message::Draft)>, IdentityError> {
     let identities = current(meta).await?;
     if is_obsolete(job, &identities, unix_ms()) {
@@ -83,7 +89,8 @@ async fn compose(
             let mut events =
                 list::update(meta, user, |list: &mut list::List| list.take_for_mail(&job.id)).await?;
             events.retain(|event| wanted.channels(event).mail);
-            let may_quote = !is_late(job, settings.bundle_seconds, unix_ms());
+            let may_quote =
+                !is_retried(job, last_error_ms) && !is_late(job, settings.bundle_seconds, unix_ms());
             for event in &mut events {
                 if let Event::Mentioned { target, comment, excerpt, .. }
                 | Event::Commented { target, comment, excerpt, .. } = event
@@ -112,6 +119,7 @@ async fn send_all(
     due: Vec<Queued>,
     report: &mut QueueStatus,
 ) -> Result<bool, IdentityError> {
+    let last_error_ms = outbox::status(meta).await?.last_error_ms;
     let mut connection = match Connection::open(settings).await {
         Ok(connection) => connection,
         Err(failure) => {
@@ -122,7 +130,7 @@ async fn send_all(
     for queued in due {
         let Some(claimed) = queued.claim(meta, unix_ms() + LEASE_MS).await? else { continue };
         let job = &claimed.job;
-        let Some((to, draft)) = compose(meta, settings, job).await? else {
+        let Some((to, draft)) = compose(meta, settings, job, last_error_ms).await? else {
             claimed.remove(meta).await?;
             continue;
         };
@@ -269,6 +277,9 @@ mod tests {
             [(1, 9 * DAY_MS, false), (99, DAY_MS, false), (20, 5 * DAY_MS, true)]
         {
             assert_eq!(is_given_up(&job(attempts), now_ms), expected, "{attempts} {now_ms}");
+        }
+        for (attempts, last_error_ms, expected) in [(1, None, false), (2, None, true), (1, Some(5), true)] {
+            assert_eq!(is_retried(&job(attempts), last_error_ms), expected, "{attempts} {last_error_ms:?}");
         }
         for (bundle_seconds, now_ms, expected) in
             [(0, 5000, false), (60, HOUR_MS, true), (3600, HOUR_MS, false)]

@@ -1,14 +1,14 @@
 //! Comments on files, and suggestions for mentions.
 
 use super::{
-    error::ApiResult,
+    error::{ApiError, ApiResult},
     extract::{Json, Query, User},
     model::AtPath,
 };
 use crate::app::App;
 use axum::http::StatusCode;
 use holdfast_gateway_bucket::admission::Work;
-use holdfast_gateway_teamwork::{self as teamwork, open_thread};
+use holdfast_gateway_teamwork::{self as teamwork, Added, open_thread};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::{router::OpenApiRouter, routes};
@@ -108,7 +108,14 @@ async fn add_comment(user: User, Json(new): Json<NewComment>) -> ApiResult<Json<
     let _turn = user.reserve(Work::Listing).await?;
     let space = user.open(&new.space).await?;
     let thread = open_thread(&user.files, &user.caller, &space, new.path.as_bytes()).await?;
-    Ok(Json(thread.add(new.id, &new.text).await?.into()))
+    match thread.add(new.id, &new.text).await? {
+        Added::Saved(saved) => Ok(Json(saved.into())),
+        Added::RateLimited(wait) => {
+            let seconds = wait.as_secs() + 1;
+            let message = format!("too many comments in a short time: try again in {seconds} s");
+            Err(ApiError::rate_limited(message, seconds))
+        }
+    }
 }
 
 #[derive(Deserialize, ToSchema)]

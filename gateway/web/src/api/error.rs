@@ -48,6 +48,13 @@ impl ApiError {
         Self::new(StatusCode::UNAUTHORIZED, "unauthenticated", message)
     }
 
+    pub fn rate_limited(message: impl Into<String>, retry_after_seconds: u64) -> Self {
+        Self {
+            retry_after_seconds: Some(retry_after_seconds),
+            ..Self::new(StatusCode::TOO_MANY_REQUESTS, "busy", message)
+        }
+    }
+
     /// For a signed-in user who is asked for the password again. Not 401, because the session is still valid.
     pub fn of_confirmation(error: LoginError) -> Self {
         if matches!(error, LoginError::Wrong) {

@@ -92,4 +92,29 @@ fn comments_follow_the_file_and_obey_its_access() {
     assert!(!texts(&bob, "docs/plans", "a.txt").contains(&"Hello @bob.".to_owned()));
     ok(alice.send("DELETE", &url("/comments", &[("space", other), ("path", "b.txt"), ("id", "r1")]), b""));
     assert_eq!(texts(&alice, other, "b.txt"), ["Hello @bob."]);
+
+    // A guest does not read or count the comments from before a move into the shared folder.
+    alice.put("docs", "private/offer.txt", b"one");
+    comment(&alice, "docs", "private/offer.txt", "Internal");
+    ok(alice.json(
+        "POST",
+        "/files/move",
+        json!({ "space": "docs", "from": "private/offer.txt", "to": "plans/offer.txt" }),
+    ));
+    comment(&alice, "docs", "plans/offer.txt", "Open");
+    assert_eq!(texts(&alice, "docs", "plans/offer.txt"), ["Internal", "Open"]);
+    assert_eq!(texts(&bob, "docs/plans", "offer.txt"), ["Open"]);
+    let asked = json!({ "space": "docs/plans", "path": "", "names": ["offer.txt"] });
+    assert_eq!(ok(bob.json("POST", "/files/marks", asked))["comments"][0]["count"], 1);
+
+    // The guest of a single file reads only the comments since it was shared.
+    ok(alice.json(
+        "PUT",
+        "/shares",
+        json!({ "space": "docs", "path": "copy.txt", "user": "bob", "role": "viewer" }),
+    ));
+    comment(&alice, "docs", "copy.txt", "Later");
+    let id = ok(alice.get("/files/entry", &[("space", "docs"), ("path", "copy.txt")]))["id"].clone();
+    let found = ok(bob.get("/files/by-id", &[("id", id.as_str().expect("an id"))]));
+    assert_eq!(texts(&bob, found["space"].as_str().expect("a space"), "copy.txt"), ["Later"]);
 }

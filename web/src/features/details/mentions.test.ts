@@ -5,6 +5,7 @@ const [bob, eve, address] = [{ user: 'bob' }, { user: 'eve' }, { user: 'a+b@exam
 
 test.each<[string, unknown[]]>([
   ['@bob, ask @eve...', [bob, ', ask ', eve, '...']],
+  ['@Bob, @EVE', [bob, ', ', eve]],
   ['(@bob,@eve)', ['(', bob, ',', eve, ')']],
   ['Hello @a+b@example.com.', ['Hello ', address, '.']],
   ['mail@bob @bob.smith @bobby <b>@</b>', ['mail@bob @bob.smith @bobby <b>@</b>']],

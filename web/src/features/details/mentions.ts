@@ -10,7 +10,9 @@ export function splitMentions<P extends { user: string }>(text: string, people: 
   let done = 0;
   for (const { 1: word = '', index } of text.matchAll(MENTION)) {
     const person = longestFirst.find(
-      ({ user }) => word.startsWith(user) && PUNCTUATION.test(word.slice(user.length)),
+      ({ user }) =>
+        (word.startsWith(user) || word.toLowerCase().startsWith(user)) &&
+        PUNCTUATION.test(word.slice(user.length)),
     );
     if (!person) continue;
     parts.push(text.slice(done, index), person);

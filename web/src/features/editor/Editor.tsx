@@ -13,7 +13,7 @@ import { spaceTree } from '../preview/server-source';
 import { ConflictDialog } from './ConflictDialog';
 import { draftKey, dropDraft, keepDraft, type Draft } from './drafts';
 import { EditorFrame } from './EditorFrame';
-import { encodeText, isLegacy } from './encode';
+import { encodeText, isLegacy, savedFormat } from './encode';
 import { baseOf, save, saveCopy, type Base, type Found, type Loaded } from './file';
 import { useBack } from './useBack';
 
@@ -48,11 +48,12 @@ export function Editor({ space, user, loaded, draft, onClose }: Props) {
 
   const { base, decoded } = file;
   const name = baseName(base.path);
+  const format = savedFormat(decoded, name);
   const isNew = base.version === undefined;
 
   const saving = useMutation({
     mutationFn: async (target: Base | 'copy') => {
-      const bytes = encodeText(text, decoded);
+      const bytes = encodeText(text, format);
       if (bytes.length > EDITABLE_BYTES) {
         const size = formatBytes(EDITABLE_BYTES);
         throw new ApiError(413, 'too_large', t('Only files up to {size} can be edited here.', { size }));
@@ -71,8 +72,7 @@ export function Editor({ space, user, loaded, draft, onClose }: Props) {
         return false;
       }
       unconfirmed.current = [];
-      const encoding = isLegacy(decoded) ? 'utf-8' : decoded.encoding;
-      setFile({ base: baseOf(outcome.file), bytes, decoded: { ...decoded, encoding } });
+      setFile({ base: baseOf(outcome.file), bytes, decoded: format });
       setSavedText(text);
       if (outcome.file.path !== base.path)
         toast(t('Saved as {name}', { name: displayName(outcome.file.path) }));
@@ -146,7 +146,7 @@ export function Editor({ space, user, loaded, draft, onClose }: Props) {
 
   function download() {
     const url = URL.createObjectURL(
-      new Blob([encodeText(text, decoded)], { type: 'application/octet-stream' }),
+      new Blob([encodeText(text, format)], { type: 'application/octet-stream' }),
     );
     startDownload(url, name);
     setTimeout(() => URL.revokeObjectURL(url), 60_000);
@@ -171,9 +171,10 @@ export function Editor({ space, user, loaded, draft, onClose }: Props) {
     if (!isDirty || isClosing.current) return;
     keepText();
     toast(
-      t('Your changes are not saved. Edit {name} again in this tab to get them back.', {
-        name: displayName(name),
-      }),
+      t(
+        'Your changes to {name} are not saved, and your access may have ended. Download your text. If you still have access, you can also edit the file again in this tab.',
+        { name: displayName(name) },
+      ),
       {
         isError: true,
         action: { label: t('Download my text'), onAction: download },

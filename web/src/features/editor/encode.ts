@@ -8,6 +8,11 @@ export function isLegacy({ encoding }: Decoded): boolean {
   return !encoding.startsWith('utf-');
 }
 
+/** The format that a file is saved in. Excel reads a table as UTF-8 only if it has a byte order mark. */
+export function savedFormat(original: Decoded, name: string): Decoded {
+  return isLegacy(original) ? { ...original, encoding: 'utf-8', hasBom: /\.[ct]sv$/i.test(name) } : original;
+}
+
 /** Unchanged lines at the start and the end keep their endings. Other lines get the file's most common one. */
 function restoreNewlines(text: string, original: string): string {
   const endings: string[] = original.match(/\r\n?|\n/g) ?? [];

@@ -21,6 +21,10 @@ async function subjectOf(text: string): Promise<string> {
 export function AddPeopleForm({ space, path }: { space: Space; path: string }) {
   const id = useId();
   const input = useRef<HTMLInputElement>(null);
+  // Arrow keys in the dialog's tabs keep their focus, and a phone's keyboard would cover the list of people.
+  const [takesFocus] = useState(
+    () => document.activeElement?.getAttribute('role') !== 'tab' && !matchMedia('(pointer: coarse)').matches,
+  );
   const [text, setText] = useState('');
   const [chosen, setChosen] = useState<Person[]>([]);
   const [role, setRole] = useState<Role>('viewer');
@@ -81,6 +85,7 @@ export function AddPeopleForm({ space, path }: { space: Space; path: string }) {
             {...suggestions.fieldProps}
             id={id}
             ref={input}
+            autoFocus={takesFocus}
             role="combobox"
             aria-expanded={suggestions.isOpen}
             placeholder={chosen.length === 0 ? t('Name or email address') : undefined}
