@@ -96,6 +96,15 @@ impl AuthContext {
         matches!(&self.who, Who::User(principal) if principal.minio_name.is_some())
     }
 
+    /// Whether the caller has `action` as a right that MinIO implies. That holds only in the buckets of its own account,
+    /// and not against a `Deny` in the bucket's policy.
+    pub fn has_implied_right(&self, action: Action, key: &str, object: Option<&Extra>) -> bool {
+        let Some(bucket) = self.bucket.as_ref().filter(|_| self.has_minio_rules()) else { return false };
+        let resource = bucket.resource(Some(key));
+        let request = PolicyRequest::new(self, action, &resource, object);
+        bucket.is_own_account(&self.who) && says(&request, bucket) != Some(Effect::Deny)
+    }
+
     /// Whether the bucket belongs to another account than the caller's.
     pub fn is_cross_account(&self) -> bool {
         self.bucket.as_ref().is_some_and(|bucket| self.who.canonical() != Some(&bucket.config.owner))

@@ -106,6 +106,28 @@ mod tests {
     }
 
     #[test]
+    fn implied_rights_end_at_other_accounts_and_at_a_denial_by_the_bucket() {
+        let denial = r#"{"Statement":{"Effect":"Deny","Principal":"*","Action":"s3:PutObjectTagging","Resource":"arn:aws:s3:::box/*"}}"#;
+        for (owner, documents, expected) in [
+            ("", &[][..], true),
+            ("anna", &[(DOCUMENT, "[]")][..], true),
+            ("anna", &[][..], false),
+            ("anna", &[(DOCUMENT, "[]"), ("policy", denial)][..], false),
+        ] {
+            let mut user = Principal::account("", OWNER_ACCOUNT, Vec::new());
+            user.minio_name = Some("app".to_owned());
+            let peer = Peer { address: ([127, 0, 0, 1], 1).into(), tls: None };
+            let bucket = Some(Arc::new(view(owner, documents)));
+            let auth = AuthContext::for_peer(Who::User(Arc::new(user)), bucket, peer);
+            assert_eq!(
+                auth.has_implied_right(Action::PutObjectTagging, "k", None),
+                expected,
+                "{owner} {documents:?}"
+            );
+        }
+    }
+
+    #[test]
     fn only_the_webhook_addresses_of_the_root_account_are_kept() {
         let webhooks = [(
             "notification",

@@ -24,7 +24,7 @@ const LIFE_S: u64 = 3600;
 const LIFE_OF_TOKENS_S: u64 = 12 * 3600;
 const LIFE_OF_TOKENS_MAX_S: u64 = 36 * 3600;
 
-/// The longest session of AssumeRole without a role, as in MinIO.
+/// The longest session of AssumeRole without a role, as in MinIO, for root and for users with MinIO's rules.
 const LIFE_WITHOUT_ROLE_MAX_S: u64 = 365 * 24 * 3600;
 
 /// The account number in AWS's examples, which clients of MinIO copy into their placeholders.
@@ -332,6 +332,9 @@ impl Iam {
             }
             "GetSessionToken" => {
                 let holder = self.own_holder(who, holder, "GetSessionToken")?;
+                if is_service_account(&self.identities.directory.now(), who) {
+                    return Err(may_not(arn, "sts:GetSessionToken", "*"));
+                }
                 let life = life_s(params, LIFE_OF_TOKENS_S, LIFE_OF_TOKENS_MAX_S)?;
                 let made = self.temporary(holder, Limit::Own(None), source, now_ms + life * 1000).await?;
                 let mut answer = Xml::default();
@@ -355,7 +358,7 @@ impl Iam {
                     {
                         return Err(may_not(arn, "sts:AssumeRole", role_arn));
                     }
-                    return self.assume_own_rights(holder, source, (account, arn), params, now_ms).await;
+                    return self.assume_own_rights(who, holder, source, (account, arn), params, now_ms).await;
                 }
                 let restricted = matches!(who, Who::User(principal) if principal.is_restricted());
                 let identities = self.identities.directory.now();
@@ -401,6 +404,7 @@ impl Iam {
     /// AssumeRole without a role: a session with the caller's own rights, which a session policy can only reduce.
     async fn assume_own_rights(
         &self,
+        who: &Who,
         holder: Holder,
         source: Option<SourceKey>,
         (account, arn): (&str, &str),
@@ -408,7 +412,21 @@ impl Iam {
         now_ms: u64,
     ) -> Result<Xml, Refusal> {
         let limit = session_policy(params, &self.identities.directory.now(), account)?;
-        let life = life_s(params, LIFE_S, LIFE_WITHOUT_ROLE_MAX_S)?;
+        let may_last = match who {
+            Who::Owner => true,
+            Who::User(principal) => principal.minio_name.is_some(),
+            Who::Anonymous => false,
+        };
+        let life =
+            life_s(params, LIFE_S, if may_last { LIFE_WITHOUT_ROLE_MAX_S } else { LIFE_OF_TOKENS_MAX_S })?;
+        // Older gateways serve a session after its key is deleted.
+        if life > LIFE_OF_TOKENS_MAX_S
+            && !self.meta.has_version(MINIO_COMPATIBILITY).await.map_err(IdentityError::from)?
+        {
+            return Err(Refusal::invalid(format!(
+                "DurationSeconds can exceed {LIFE_OF_TOKENS_MAX_S} after all hosts are upgraded"
+            )));
+        }
         // Older gateways reject a root session that has a policy.
         let is_limited_root =
             matches!(holder, Holder::Owner | Holder::RootKey(_)) && !matches!(limit, Limit::Own(None));

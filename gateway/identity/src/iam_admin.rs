@@ -164,7 +164,8 @@ pub fn ids_of(entries: &[IamEntry]) -> String {
     entries.iter().take(NAMES_SHOWN).map(|entry| entry.id.as_str()).collect::<Vec<_>>().join(", ")
 }
 
-/// Disables or enables an IAM user. Its keys work again after it is enabled, and its STS sessions do not.
+/// Disables or enables an IAM user. Its keys work again after it is enabled, and the STS sessions of it and of
+/// its service accounts do not.
 ///
 /// # Errors
 /// If there is no such IAM user, or a host is not upgraded yet.
@@ -175,11 +176,19 @@ pub async fn set_disabled(
     disabled: bool,
 ) -> Result<(), IdentityError> {
     require_version(meta, CREDENTIAL_REVOCATION).await?;
+    let identities = crate::current(meta).await?;
+    let services =
+        identities.accounts.get(account).map(|found| found.service_accounts_of(name)).unwrap_or_default();
     change(meta, |records| {
         let key = record_key(account, Kind::User, name);
         let user: Entity = read(records, &key, "user")?;
         if disabled {
             cut_off(records, &user.id, unix_ms());
+            for service in &services {
+                if let Some(service) = records.parse::<Entity>(&record_key(account, Kind::User, service)) {
+                    cut_off(records, &service.id, unix_ms());
+                }
+            }
         }
         write(records, key, &Entity { disabled, ..user })
     })

@@ -62,15 +62,20 @@ pub async fn has_object_lock(source: &Endpoint, bucket: &str) -> Result<bool, Er
     Ok(read(source, bucket, &OBJECT_LOCK).await?.is_some())
 }
 
+#[derive(Default)]
+pub struct Wanted {
+    /// The setting as the source has it.
+    original: Option<Vec<u8>>,
+    translated: Option<Vec<u8>>,
+    /// Whether the translation has reported a change, which the operator may have made up for in Holdfast.
+    is_incomplete: bool,
+}
+
 /// The source's setting as Holdfast should have it. Each change of its meaning is reported.
 #[boxed]
-pub async fn wanted(
-    run: &Run,
-    bucket: &str,
-    product: Product,
-    setting: &Setting,
-) -> Result<Option<Vec<u8>>, Error> {
-    let Some(document) = read(&run.source, bucket, setting).await? else { return Ok(None) };
+pub async fn wanted(run: &Run, bucket: &str, product: Product, setting: &Setting) -> Result<Wanted, Error> {
+    let Some(document) = read(&run.source, bucket, setting).await? else { return Ok(Wanted::default()) };
+    let original = Some(document.clone());
     let (translated, problems) = match setting.subresource {
         "versioning" => (versioning_state(&document), Vec::from_iter(versioning_exclusions(&document))),
         "encryption" => {
@@ -87,15 +92,35 @@ pub async fn wanted(
                 "the bucket policy names the old bucket, so it is not carried over: set one for the new name";
             (None, vec![problem.to_owned()])
         }
+        "policy"
+            if serde_json::from_slice::<serde_json::Value>(&document)
+                .is_ok_and(|policy| crate::iam::policy::depends_on_version_ids(&policy)) =>
+        {
+            let problem = "the bucket policy compares s3:versionid with version IDs, which are different in \
+                           Holdfast, so it is not carried over: set one without them";
+            (None, vec![problem.to_owned()])
+        }
         _ => (Some(document), Vec::new()),
     };
+    let is_incomplete = !problems.is_empty();
     for problem in problems {
         run.report.problem(bucket, None, problem);
     }
-    Ok(translated)
+    if setting.subresource == "policy"
+        && translated.is_some()
+        && product == Product::Other
+        && run.may_be_minio(bucket).await
+    {
+        let problem = "the source may be MinIO, but its bucket policy is not translated. In Holdfast the policy also \
+                       applies to signed requests, so it can grant or deny more: review it. For MinIO, run again with \
+                       --mirror, an administrator's key and no proxy";
+        run.report.problem(bucket, None, problem.to_owned());
+    }
+    Ok(Wanted { original, translated, is_incomplete })
 }
 
 /// Adds a setting that Holdfast lacks. One that differs may be the work of a user, so only `--mirror` replaces it.
+/// `has_classes` says that the report suggests lifecycle rules for storage classes.
 #[boxed]
 pub async fn carry(
     migration: &Migration,
@@ -103,12 +128,19 @@ pub async fn carry(
     product: Product,
     exists: bool,
     setting: &Setting,
+    has_classes: bool,
 ) -> Result<(), Error> {
     let target_name = migration.options.renames.target(bucket);
-    let wanted = wanted(migration, bucket, product, setting).await?;
+    let Wanted { original, translated: mut wanted, is_incomplete } =
+        wanted(migration, bucket, product, setting).await?;
     let mut stored = if exists { read(&migration.target, target_name, setting).await? } else { None };
     if setting.subresource == "encryption" {
         stored = stored.map(|_| SSE_S3.into());
+    }
+    let title = setting.title;
+    let report = |problem: String| migration.report.problem(bucket, None, problem);
+    if setting.subresource == "encryption" && original.is_some() && wanted.is_none() && stored.is_some() {
+        report("--sse-s3 drop has no effect, because the bucket has default encryption in Holdfast: remove that first".to_owned());
     }
     let is_permanent = BEFORE_OBJECTS.iter().any(|early| early.subresource == setting.subresource);
     if wanted.as_deref().map(meaning) == stored.as_deref().map(meaning) || (wanted.is_none() && is_permanent)
@@ -119,11 +151,35 @@ pub async fn carry(
         Some(document) if setting.subresource == "lifecycle" => lifecycle::translate(document, false).rules,
         Some(_) | None => Vec::new(),
     };
-    let (rules, stored_rules) = (rules_of(&wanted), rules_of(&stored));
-    let is_wanted = |old: &Rule| {
-        rules.iter().any(|new| new.id == old.id && meaning(new.xml.as_bytes()) == meaning(old.xml.as_bytes()))
-    };
-    let only_adds = stored.is_none() || (!stored_rules.is_empty() && stored_rules.iter().all(is_wanted));
+    let (mut rules, stored_rules) = (rules_of(&wanted), rules_of(&stored));
+    // Earlier releases stored the source's document without translating it.
+    let may_be_edited =
+        stored.is_some() && stored.as_deref().map(meaning) != original.as_deref().map(meaning);
+    let mut added = without_ids_of(&stored_rules, &rules);
+    if may_be_edited
+        && !added.is_empty()
+        && (is_incomplete || has_classes || excludes_keys(&migration.source, bucket).await?)
+    {
+        report(format!(
+            "lifecycle rules that may have been added by hand are kept ({}): delete those that you do not want",
+            ids(&added)
+        ));
+        added.append(&mut rules);
+        rules = added;
+        wanted = Some(lifecycle::document(&rules));
+    }
+    if !rules.is_empty()
+        && meaning(&lifecycle::document(&rules)) == meaning(&lifecycle::document(&stored_rules))
+    {
+        return Ok(());
+    }
+    if is_incomplete && may_be_edited && wanted.is_none() {
+        report(format!(
+            "the {title} in Holdfast is kept, because the source's cannot be carried over: compare them"
+        ));
+        return Ok(());
+    }
+    let only_adds = stored.is_none();
     let problem = match migration.options.mode {
         Mode::Verify if only_adds => {
             Some("is missing or incomplete: a run without --verify sets it, or says why it cannot")
@@ -133,8 +189,13 @@ pub async fn carry(
             .then_some("differs from the source: use --mirror to overwrite it"),
     };
     if let Some(problem) = problem {
-        migration.report.problem(bucket, None, format!("the {} {problem}", setting.title));
+        let missing = ids(&without_ids_of(&rules, &stored_rules));
+        let detail = if missing.is_empty() { missing } else { format!(" (missing rules: {missing})") };
+        report(format!("the {title} {problem}{detail}"));
         return Ok(());
+    }
+    if is_incomplete && may_be_edited && !is_permanent {
+        report(format!("--mirror replaces the {title} in Holdfast: repeat any changes that you made to it"));
     }
     if migration.writes() {
         let method = if wanted.is_some() { Method::PUT } else { Method::DELETE };
@@ -148,6 +209,19 @@ pub async fn carry(
     }
     migration.report.count().settings += 1;
     Ok(())
+}
+
+fn without_ids_of(rules: &[Rule], others: &[Rule]) -> Vec<Rule> {
+    rules.iter().filter(|rule| others.iter().all(|other| other.id != rule.id)).cloned().collect()
+}
+
+fn ids(rules: &[Rule]) -> String {
+    rules.iter().map(|rule| rule.id.as_str()).collect::<Vec<_>>().join(", ")
+}
+
+/// Whether MinIO excludes keys from versioning, for which the report suggests a lifecycle rule.
+async fn excludes_keys(source: &Endpoint, bucket: &str) -> Result<bool, Error> {
+    Ok(read(source, bucket, &VERSIONING).await?.as_deref().and_then(versioning_exclusions).is_some())
 }
 
 /// Adds lifecycle rules one at a time, so that a refused rule does not take the others with it.

@@ -116,7 +116,8 @@ impl Scene {
 
     /// Whether somebody may give tags to what it writes: where a list of grants lets it write, that is enough.
     pub fn may_tag_new(&self, key: &str) -> bool {
-        self.has_minio_rules() || self.is_allowed(Action::PutObjectTagging, Grant::Write, Some(key), None)
+        self.has_implied_right(Action::PutObjectTagging, key, None)
+            || self.is_allowed(Action::PutObjectTagging, Grant::Write, Some(key), None)
     }
 
     /// Whether ListBuckets shows a bucket to a MinIO user who may not list all buckets.
@@ -267,6 +268,19 @@ impl Scene {
         tagging.is_allowed(action, Grant::None, Some(key), object)
     }
 
+    /// [`Self::may_tag`] for the tags that a copy keeps, which MinIO does not check.
+    pub fn may_copy_tags(
+        &self,
+        action: Action,
+        key: &str,
+        object: Option<&Extra>,
+        tags: &[(String, String)],
+    ) -> bool {
+        let tagging = self.with(Facts { new_tags: Some(tags.to_vec()), ..Facts::clone(&self.facts) });
+        tagging.has_implied_right(action, key, object)
+            || tagging.is_allowed(action, Grant::None, Some(key), object)
+    }
+
     /// The same request, which says in its body what others say in headers: what its own headers say of that is not heard.
     pub fn with_body(&self, said: &[(&'static str, Option<String>)]) -> Self {
         let mut headers = self.facts.headers.clone();
@@ -405,7 +419,7 @@ impl S3Door {
         self.charge_user(&who).await?;
         if let (true, Some(view), Some(key), Some(id)) = (reads_version, &bucket, &key, old_id) {
             // Policies and operations see Holdfast's id.
-            let name = self.resolve_version(view.bucket.id, key, id).await?;
+            let name = self.resolve_version(&who, view, key, id).await?;
             facts.named.version = Some(show(name));
             (bucket, object) = self.look(named, Some((key.clone().into_bytes(), Some(name)))).await?;
         }

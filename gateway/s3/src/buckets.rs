@@ -86,6 +86,11 @@ impl<'xml> Deserialize<'xml> for FirstTags {
     }
 }
 
+/// The public access block of a bucket that a user with MinIO's rules creates. In MinIO, no ACL makes anything public.
+const IGNORE_PUBLIC_ACLS: &str = "<PublicAccessBlockConfiguration><BlockPublicAcls>false</BlockPublicAcls>\
+    <IgnorePublicAcls>true</IgnorePublicAcls><BlockPublicPolicy>false</BlockPublicPolicy>\
+    <RestrictPublicBuckets>false</RestrictPublicBuckets></PublicAccessBlockConfiguration>";
+
 fn first_tags(body: &RawBody) -> Vec<Tag> {
     let text = body.bytes().and_then(|bytes| crate::documents::plain_xml(bytes).ok()).unwrap_or_default();
     from_xml::<FirstTags>(&text).map(|FirstTags(tags)| tags).unwrap_or_default()
@@ -144,6 +149,9 @@ pub async fn create_bucket(
     let is_told = region.as_ref().is_some_and(|region| region != REGION) || !tags.is_empty();
     if let Some(region) = region.filter(|region| region != REGION) {
         config.documents.insert(LOCATION.to_owned(), region);
+    }
+    if scene.has_minio_rules() {
+        config.documents.insert("public-access-block".to_owned(), IGNORE_PUBLIC_ACLS.to_owned());
     }
     let new = NewBucket { name: name.clone(), chunker: wanted_chunker.unwrap_or(ChunkerProfile::V1), config };
     let request_id = door.engine.new_request_id().await.map_err(error::engine)?;

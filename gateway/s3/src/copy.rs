@@ -69,7 +69,7 @@ impl Source {
             Some(id) if is_foreign(id) => {
                 let view = door.look(bucket, None).await?.0;
                 let view = view.ok_or_else(|| error::no_such_bucket().detail("BucketName", bucket))?;
-                Some(door.resolve_version(view.bucket.id, key, id).await?)
+                Some(door.resolve_version(&scene.who, &view, key, id).await?)
             }
             id => id.map(parse_version).transpose()?,
         };
@@ -102,14 +102,14 @@ impl Source {
     /// Where the caller may not read the source's tags, or not write them.
     fn check_tags(&self, scene: &Scene, object: &Object, target: &str) -> S3Result<()> {
         let tags = &object.extra.tags;
-        if tags.is_empty() || scene.has_minio_rules() {
+        if tags.is_empty() {
             return Ok(());
         }
         let read =
             if self.name.is_some() { Action::GetObjectVersionTagging } else { Action::GetObjectTagging };
         let of_source = scene.about(self.bucket.clone(), LookedUp::NotAsked);
-        let may = of_source.may_tag(read, &self.key, Some(&object.extra), tags)
-            && scene.may_tag(Action::PutObjectTagging, target, None, tags);
+        let may = of_source.may_copy_tags(read, &self.key, Some(&object.extra), tags)
+            && scene.may_copy_tags(Action::PutObjectTagging, target, None, tags);
         if may { Ok(()) } else { Err(error::denied()) }
     }
 

@@ -165,7 +165,10 @@ fn grants(
             if bucket.block.block_public_acls && acl.as_ref().is_some_and(Acl::is_public) {
                 return Err(error::denied());
             }
-            Ok((writer, acl))
+            // MinIO ignores ACLs, so its applications may send `public-read` without meaning it.
+            let is_ignored =
+                |acl: &Acl| scene.has_minio_rules() && (acl.is_public() || bucket.is_own_account(&scene.who));
+            Ok((writer, acl.filter(|acl| !is_ignored(acl))))
         }
     }
 }

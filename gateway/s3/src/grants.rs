@@ -120,6 +120,12 @@ pub async fn put_object_acl(
         let of = Of::ObjectIn(&bucket.config.owner);
         let acl = wanted(door, &request.headers, body.clone(), owner, of)?;
         check(bucket, &acl)?;
+        if scene.has_minio_rules() && acl.is_public() {
+            return Err(s3_error!(
+                AccessDenied,
+                "A user with MinIO's rules cannot set a public ACL on an object. Use a bucket policy."
+            ));
+        }
         Ok(VersionChange::Document(ACL.to_owned(), Some(acl.to_text().map_err(crate::error::gateway)?)))
     });
     set.await?;

@@ -5,6 +5,8 @@
 use crate::{S3Door, access::Scene, error};
 use async_recursion::async_recursion as boxed;
 use holdfast_core::ids::{BucketId, VersionId};
+use holdfast_gateway_bucket::{BucketView, settings::Ownership};
+use holdfast_gateway_identity::Who;
 use holdfast_meta_raft_machine::{
     ask::{DocumentsOf, VersionListing},
     list::{ListRequest, VersionItem},
@@ -41,8 +43,19 @@ impl S3Door {
     ///
     /// # Errors
     /// If the metadata service does not answer.
-    pub async fn resolve_version(&self, bucket: BucketId, key: &str, id: &str) -> S3Result<VersionName> {
-        Ok(match self.search_old_id(bucket, key, id).await? {
+    pub async fn resolve_version(
+        &self,
+        who: &Who,
+        view: &BucketView,
+        key: &str,
+        id: &str,
+    ) -> S3Result<VersionName> {
+        // The search precedes authorization, so a request that is certain to be refused does not get one.
+        let ignores_acls = view.block.ignore_public_acls || view.ownership == Ownership::BucketOwnerEnforced;
+        if matches!(who, Who::Anonymous) && view.policy.is_none() && ignores_acls {
+            return Ok(NO_VERSION);
+        }
+        Ok(match self.search_old_id(view.bucket.id, key, id).await? {
             Search::Found(name) => name,
             Search::Absent | Search::CutOff => NO_VERSION,
         })

@@ -5,17 +5,21 @@ use crate::{
     buckets::{BucketShown, change_owner, find, new_owner},
     submit,
 };
-use holdfast_gateway_bucket::{BucketView, acl::Acl, notification, root_access, settings::Ownership};
+use holdfast_gateway_bucket::{
+    Action, AuthContext, BucketView, acl::Acl, auth::Grant, notification, root_access, settings::Ownership,
+};
+use holdfast_gateway_common::Peer;
 use holdfast_gateway_identity::{
-    Identities, IdentityError, OWNER, change::change, current, groups, shown, targets::Remote,
+    Identities, IdentityError, OWNER, Who, change::change, current, groups, shown, targets::Remote,
 };
 use holdfast_meta_raft_machine::{
     cluster_version::MINIO_COMPATIBILITY,
     command::{Command, ConfigChange},
+    records::BucketConfig,
 };
 use holdfast_meta_raft_server::Meta;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, sync::Arc};
 use utoipa::{IntoParams, ToSchema};
 
 /// Names that a report lists for one account, which can have 100,000 IAM users.
@@ -28,7 +32,8 @@ pub struct BucketHandOver {
     /// A user, `group:NAME`, or `holdfast` for the root account.
     pub to: String,
     /// Whether the root account's IAM users and roles may use the bucket as far as their policies allow. By default, they
-    /// keep the access that they have. To change only this, give the current owner as `to`.
+    /// may if an earlier hand-over kept their access, or if a key from MinIO or `mc admin` can use this bucket of the root
+    /// account. To change only this, give the current owner as `to`.
     pub keep_root_access: Option<bool>,
 }
 
@@ -134,6 +139,24 @@ fn effects(
     HandOverEffects { root_access: document.is_some(), affected, stops }
 }
 
+/// Whether the policies of a key from MinIO or `mc admin` allow it to use the bucket or a part of it.
+fn serves_minio_keys(identities: &Identities, view: &BucketView) -> bool {
+    let actions = [Action::GetObject, Action::PutObject, Action::DeleteObject];
+    // Without the bucket's settings, only the keys' own policies count.
+    let bucket = Arc::new(BucketView::new(view.bucket.clone(), BucketConfig::default()));
+    let keys = identities.iam_keys_of(OWNER);
+    let users = keys.iter().filter_map(|(_, key)| identities.principal(&key.user));
+    users.filter(|user| user.minio_name.is_some()).any(|user| {
+        let peer = Peer { address: ([127, 0, 0, 1], 0).into(), tls: None };
+        let auth = AuthContext::for_peer(Who::User(user), Some(bucket.clone()), peer);
+        auth.is_allowed(Action::ListBucket, Grant::None, None, None)
+            || actions.iter().any(|action| auth.is_allowed(*action, Grant::None, Some("key"), None))
+            // This also matches policies for other buckets that have variables, so it counts only for a bucket that
+            // ignores public ACLs, as those from MinIO do.
+            || (view.block.ignore_public_acls && auth.varies_under(actions, ""))
+    })
+}
+
 /// The new owner as it is stored, and the document of the root access, if that is kept.
 async fn resolve(
     meta: &Meta,
@@ -147,8 +170,12 @@ async fn resolve(
             "keeping the root account's access needs this release on every host: finish the upgrade first";
         return Err(AdminError::new(Code::Conflict, text));
     }
-    let has_access = view.config.owner.is_empty() || root_access::is_kept(&view.config);
-    let keeps = is_supported && order.to != OWNER && order.keep_root_access.unwrap_or(has_access);
+    let wanted = match order.keep_root_access {
+        Some(wanted) => wanted,
+        None if view.config.owner.is_empty() => serves_minio_keys(&*current(meta).await?, view),
+        None => root_access::is_kept(&view.config),
+    };
+    let keeps = is_supported && order.to != OWNER && wanted;
     Ok((to, keeps.then(|| root_access::document(view))))
 }
 

@@ -338,13 +338,14 @@ def without_a_role():
     for s3, pair, bucket in [(alice, pairs[1], "own-rights"), (owner, pairs[0], "root-rights")]:
         s3.create_bucket(Bucket=bucket)
         own = client(pair, "sts")
-        session(own.assume_role(DurationSeconds=365 * 86400, **placeholder)).put_object(Bucket=bucket, Key="k", Body=b"x")
+        longest = 365 * 86400 if s3 is owner else 36 * 3600
+        fails("ValidationError", 400, own.assume_role, DurationSeconds=longest + 1, **placeholder)
+        session(own.assume_role(DurationSeconds=longest, **placeholder)).put_object(Bucket=bucket, Key="k", Body=b"x")
         limited = own.assume_role(Policy=reads, **placeholder)
         assert read(session(limited), bucket, "k") == b"x"
         fails("AccessDenied", 403, session(limited).put_object, Bucket=bucket, Key="k", Body=b"y")
         fails("AccessDenied", 403, session(limited, "sts").assume_role, **placeholder)
         fails("AccessDenied", 403, session(limited, "iam").list_users)
-    fails("ValidationError", 400, sts.assume_role, DurationSeconds=365 * 86400 + 1, **placeholder)
     account = sts.get_caller_identity()["Account"]
     fails("AccessDenied", 403, sts.assume_role, RoleArn=f"arn:aws:iam::{account}:role/mistyped", RoleSessionName="app")
     iam.create_user(UserName="reader-app")

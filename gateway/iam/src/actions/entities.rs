@@ -184,6 +184,12 @@ fn rename(call: &Call<'_>, kind: Kind, records: &mut Records, mut known: Entity)
         Some(_) => call.name(&format!("New{}Name", kind.title()))?,
         None => &known.name.clone(),
     };
+    // Its `aws:username` and its service accounts would keep the old name.
+    if known.minio.is_some() && new != known.name.as_str() {
+        return Err(Refusal::invalid(
+            "A user from MinIO or mc admin cannot be renamed. Create a new user instead.",
+        ));
+    }
     let old = std::mem::replace(&mut known.name, new.to_owned());
     if let Some(path) = call.maybe("NewPath") {
         let params = super::Params::from([("Path".to_owned(), path.to_owned())]);

@@ -28,6 +28,9 @@ pub fn translate(policy: &Value) -> Result<Translated, String> {
     {
         return Err("it uses aws:groups, aws:userid or aws:principaltype, which have different values in Holdfast: write a policy without them".to_owned());
     }
+    if depends_on_version_ids(policy) {
+        return Err("it compares s3:versionid with version IDs, which are different in Holdfast: write a policy without them".to_owned());
+    }
     let (mut statements, mut dropped) = (Vec::new(), Vec::new());
     for mut statement in list(&policy["Statement"]) {
         let is_allow = statement["Effect"] == "Allow";
@@ -79,6 +82,21 @@ pub fn translate(policy: &Value) -> Result<Translated, String> {
     let mut original = policy.clone();
     sort_strings(&mut original);
     Ok(Translated { document, original: original.to_string(), dropped })
+}
+
+/// Whether a policy depends on the value of `s3:versionid`, and not only on whether a request names a version.
+pub fn depends_on_version_ids(policy: &Value) -> bool {
+    let is_id = |value: &Value| !matches!(value.as_str(), Some("" | "null" | "*" | "?*"));
+    let compares = |statement: &Value| {
+        let operators = statement["Condition"].as_object().into_iter().flatten();
+        operators
+            .filter(|(operator, _)| *operator != "Null")
+            .filter_map(|(_, keys)| keys.as_object())
+            .flatten()
+            .any(|(key, values)| key.eq_ignore_ascii_case("s3:versionid") && list(values).iter().any(is_id))
+    };
+    policy.to_string().to_ascii_lowercase().contains("${s3:versionid")
+        || list(&policy["Statement"]).iter().any(compares)
 }
 
 pub(super) fn with_implied(patterns: &Value, implied: fn(&str) -> Vec<String>) -> Value {
@@ -194,6 +212,21 @@ mod tests {
             statement["Resource"],
             json!(["arn:aws:s3:::b", "arn:aws:s3:::b/*", "arn:aws:s3:::c/d/*"])
         );
+    }
+
+    #[test]
+    fn a_condition_on_a_version_id_is_refused() {
+        let old = "0b1c2d3e-0000-4000-8000-000000000000";
+        for (condition, is_refused) in [
+            (json!({"StringEquals": {"s3:versionid": [old]}}), true),
+            (json!({"StringNotEquals": {"s3:VersionId": ["null", old]}}), true),
+            (json!({"StringLike": {"s3:versionid": "0b1c*"}}), true),
+            (json!({"StringEquals": {"s3:versionid": ["null"]}}), false),
+            (json!({"Null": {"s3:versionid": ["false"]}}), false),
+        ] {
+            let denial = json!({"Effect": "Deny", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::b/*", "Condition": condition});
+            assert_eq!(translate(&json!({"Statement": [denial]})).is_err(), is_refused, "{condition}");
+        }
     }
 
     #[test]

@@ -17,14 +17,14 @@ use std::collections::{BTreeMap, BTreeSet};
 const VERSIONS_MAX: usize = 5;
 
 pub(super) enum IamStep {
-    PutPolicy(String),
+    Policy(String),
     /// Creates the user or the group if it is missing. The policies are names.
-    PutEntity {
+    Entity {
         kind: Kind,
         policies: Option<BTreeSet<String>>,
         members: Option<BTreeSet<String>>,
     },
-    PutKey {
+    Key {
         user: String,
         secret: String,
     },
@@ -87,7 +87,7 @@ fn new_entity(kind: Kind, name: &str) -> Result<Entity, IdentityError> {
 
 impl IamStep {
     pub(super) async fn make(&self, meta: &Meta, name: &str, issuer: &str) -> Result<(), AdminError> {
-        if matches!(self, Self::PutKey { .. }) {
+        if matches!(self, Self::Key { .. }) {
             let (first, rotated) = (meta.ask(AccessKeys {}).await?, root_key::list(meta).await?);
             if first.iter().any(|key| key.access == name) || rotated.iter().any(|key| key.access == name) {
                 return Err(IdentityError::Exists("access key").into());
@@ -99,8 +99,8 @@ impl IamStep {
 
     fn edit(&self, records: &mut Records, name: &str, issuer: &str) -> Result<(), IdentityError> {
         match self {
-            Self::PutPolicy(document) => put_policy(records, name, document),
-            Self::PutEntity { kind, policies, members } => {
+            Self::Policy(document) => put_policy(records, name, document),
+            Self::Entity { kind, policies, members } => {
                 let mut stored = entity(records, *kind, name).map_or_else(|| new_entity(*kind, name), Ok)?;
                 if let Some(policies) = policies {
                     let arns: Option<_> = policies.iter().map(|name| policy_arn(records, name)).collect();
@@ -113,7 +113,7 @@ impl IamStep {
                 }
                 write(records, record_key(OWNER_ACCOUNT, *kind, name), &stored)
             }
-            Self::PutKey { user, secret } => {
+            Self::Key { user, secret } => {
                 let user =
                     holder(&entity(records, Kind::User, user).ok_or(IdentityError::Unknown("user"))?.name);
                 let stored = records.access_key(name);

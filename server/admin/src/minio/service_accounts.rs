@@ -96,6 +96,13 @@ pub(super) fn add(call: &Call, records: &mut Records) -> Outcome {
     add_detail("user", target);
     add_detail("accessKey", access);
     let parent = if call.is_root(target) { None } else { Some(user(records, target)?) };
+    // A service account has MinIO's implied rights, and must not have more than its parent.
+    if parent.as_ref().is_some_and(|parent| parent.minio.is_none()) {
+        let text = format!(
+            "{target} was not created by mc or migrate, so it cannot have service accounts: create an access key for it with the IAM API"
+        );
+        return Err(Error::refused("XMinioIAMServiceAccountNotAllowed", text));
+    }
     let mut account = new_entity(Kind::User, access, call.now_ms);
     if records.contains_key(&path(Kind::User, access)) || is_key_taken(call, records, &account) {
         let text = format!("the access key {access} is already taken: choose another one");

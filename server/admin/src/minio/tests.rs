@@ -56,6 +56,9 @@ fn calls_that_would_take_over_or_lose_something_are_refused() {
     let mut records = provisioned();
     records
         .insert("key/theirs".to_owned(), json!({"user": "ann", "secret": "s", "created_ms": 0}).to_string());
+    let plain = json!({"name": "plain", "path": "/", "id": "plain", "created_ms": 0});
+    records
+        .insert(super::records::path(holdfast_gateway_identity::iam::Kind::User, "plain"), plain.to_string());
     let (taken, invalid) = ("XMinioIAMServiceAccountNotAllowed", "XMinioAdminInvalidArgument");
     for (request, body, code) in [
         ("PUT add-user?accessKey=theirs", new_user(), "XMinioInvalidIAMCredentials"),
@@ -68,6 +71,7 @@ fn calls_that_would_take_over_or_lose_something_are_refused() {
         ("PUT add-service-account", json!({"accessKey": "theirs"}), taken),
         ("PUT add-service-account", json!({"accessKey": "Alice"}), taken),
         ("PUT add-service-account", json!({"accessKey": "root-key"}), taken),
+        ("PUT add-service-account", json!({"targetUser": "plain"}), taken),
         ("PUT add-service-account", json!({"targetUser": "app"}), "XMinioAdminNoSuchUser"),
         ("PUT add-service-account", json!({"expiration": "2000-01-01T00:00:00Z"}), invalid),
         ("PUT add-service-account", json!({"policy": {"statement": []}}), "XMinioMalformedIAMPolicy"),

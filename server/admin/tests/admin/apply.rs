@@ -185,7 +185,9 @@ async fn a_hand_over_keeps_the_root_accounts_keys_until_they_are_removed() {
     });
     apply(&service, "uid:0", json!({ "state": state })).await.expect("the state applies");
     for (order, access, kept) in [
-        (json!({ "to": "ann" }), "kept", true),
+        (json!({ "to": "ann" }), "lost", false),
+        (json!({ "to": "holdfast" }), "gained", false),
+        (json!({ "to": "ann", "keep_root_access": true }), "kept", true),
         (json!({ "to": "bob" }), "kept", true),
         (json!({ "to": "bob", "keep_root_access": false }), "lost", false),
         (json!({ "to": "holdfast" }), "gained", false),

@@ -74,7 +74,7 @@ impl Planner<'_> {
                 Some(_) => "iam-policy.update",
                 None => "iam-policy.create",
             };
-            self.push(action, name, "", Step::Iam(IamStep::PutPolicy(document.clone())));
+            self.push(action, name, "", Step::Iam(IamStep::Policy(document.clone())));
         }
         for (name, wanted) in &state.iam.users {
             let was_disabled = iam::entity(&self.records, Kind::User, name).is_some_and(|user| user.disabled);
@@ -148,12 +148,12 @@ impl Planner<'_> {
             (false, true) => "iam-group.update",
             (false, false) => "iam-group.create",
         };
-        self.push(action, name, detail, Step::Iam(IamStep::PutEntity { kind, policies, members }));
+        self.push(action, name, detail, Step::Iam(IamStep::Entity { kind, policies, members }));
     }
 
     pub(super) fn iam_key(&mut self, access: &str, user: &str, wanted: &state::Key) {
         self.require_iam_user(user, &format!("key {access}"));
-        let step = Step::Iam(IamStep::PutKey { user: user.to_owned(), secret: wanted.secret.clone() });
+        let step = Step::Iam(IamStep::Key { user: user.to_owned(), secret: wanted.secret.clone() });
         match self.records.access_key(access) {
             None => self.push("key.create", access, format!("user {}", wanted.user), step),
             Some(key) if !key.user.eq_ignore_ascii_case(&iam::holder(user)) => self.conflicts.push(format!(

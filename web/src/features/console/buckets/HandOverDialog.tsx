@@ -49,13 +49,13 @@ export function HandOverDialog({ bucket, endsRootAccess = false, onClose }: Prop
   const [to, setTo] = useState(endsRootAccess ? bucket.owner : '');
   const [keeps, setKeeps] = useState(!endsRootAccess);
   const path = { bucket: bucket.name };
-  const order = keeps ? { to: to.trim() } : { to: to.trim(), keep_root_access: false };
+  const canKeep = (bucket.owner === ROOT_OWNER || bucket.root_access) && to.trim() !== ROOT_OWNER;
+  const order = { to: to.trim(), keep_root_access: canKeep && keeps };
   const { data: effects } = useAdminQuery(
     '/v1/buckets/{bucket}/hand-over',
     { path, query: order },
     { enabled: order.to !== '' },
   );
-  const canKeep = (bucket.owner === ROOT_OWNER || bucket.root_access) && order.to !== ROOT_OWNER;
   const name = bucket.name;
   return (
     <ConfirmChange
