@@ -107,11 +107,13 @@ impl Attributes {
 }
 
 /// Gives a copy the current attributes of its original. In a verification, it compares those and the content.
+/// `advice` says what to do about content that differs.
 #[boxed]
 pub async fn compare(
     key: &Key,
     original: &Version,
     (copy, copy_headers): (&Version, &HeaderMap),
+    advice: &str,
 ) -> Result<(), Error> {
     let migration = key.migration();
     let (in_source, in_target) = (key.in_source(original), key.in_target(copy));
@@ -119,18 +121,13 @@ pub async fn compare(
     if let Some(checksum) = Checksum::of(&headers)
         && Checksum::of(copy_headers).as_ref() != Some(&checksum)
     {
-        let advice = "To copy it again, delete the key's versions in Holdfast";
-        key.problem(
-            Some(original),
-            format!("the copy lacks the source's {} checksum. {advice}", checksum.name()),
-        );
+        key.count_missing_checksum(original);
     }
     if migration.options.mode == Mode::Verify {
         let hashes =
             tokio::try_join!(hash(&migration.source, &in_source), hash(&migration.target, &in_target))?;
         if hashes.0 != hashes.1 {
-            let problem = "the content differs from the source. To copy it again, delete the key's versions in Holdfast";
-            key.problem(Some(original), problem);
+            key.problem(Some(original), format!("the content differs from the source. {advice}"));
         }
     }
     let wanted = Attributes::read(&migration.source, in_source, &headers).await?;

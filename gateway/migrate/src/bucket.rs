@@ -10,7 +10,10 @@ use crate::{
 };
 use async_recursion::async_recursion as boxed;
 use reqwest::Method;
-use std::sync::{Arc, PoisonError, atomic::Ordering};
+use std::sync::{
+    Arc, PoisonError,
+    atomic::{AtomicU32, AtomicU64, Ordering},
+};
 use tokio::{sync::mpsc, task::JoinSet};
 
 /// Keys that are listed ahead, so that the copies go on while the next page is read.
@@ -25,6 +28,10 @@ pub struct Bucket {
     pub name: String,
     /// Whether the source's bucket has ever kept versions.
     pub is_versioned: bool,
+    /// Copies that lack their original's checksum.
+    pub without_checksum: AtomicU64,
+    /// Keys that a quota has refused.
+    pub over_quota: AtomicU32,
 }
 
 impl Bucket {
@@ -40,11 +47,7 @@ pub async fn migrate(migration: &Arc<Migration>, name: &str, exists: bool) -> Re
     let (product, target_name) = (migration.product(name).await?, migration.options.renames.target(name));
     if !exists {
         migration.check_name(name)?;
-    }
-    // A bucket that an earlier run has encrypted needs no choice.
-    if settings::default_encryption(&migration.source, name).await?.as_deref() == Some("AES256") {
-        let is_new = !exists || settings::default_encryption(&migration.target, target_name).await?.is_none();
-        migration.check_encryption_is_chosen(product, is_new)?;
+        migration.note_default_encryption(name, product).await?;
     }
     if migration.writes() && !exists {
         let created = migration.target.set(Method::PUT, Request::new(target_name, ""), Vec::new()).await;
@@ -53,17 +56,42 @@ pub async fn migrate(migration: &Arc<Migration>, name: &str, exists: bool) -> Re
             .or_else(|error| if error.code() == "BucketAlreadyOwnedByYou" { Ok(()) } else { Err(error) })?;
     }
     let exists = exists || migration.writes();
+    // The quota is set after the run, even if this bucket's copy fails.
+    match migration.quota(name, product).await {
+        Ok(Some(bytes)) => {
+            let quota = Quota { bucket: name.to_owned(), bytes };
+            migration.quotas.lock().unwrap_or_else(PoisonError::into_inner).push(quota);
+        }
+        Ok(None) => {}
+        Err(error) => migration.report.problem(name, None, format!("its quota cannot be read: {error}")),
+    }
     // Without these, objects would lose their history, their locks or their encryption.
     for setting in BEFORE_OBJECTS {
-        settings::carry(migration, name, product, exists, setting).await?;
+        settings::carry(migration, name, product, exists, setting, false).await?;
     }
-    let bucket = Arc::new(Bucket { migration: migration.clone(), name: name.to_owned(), is_versioned });
+    let bucket = Arc::new(Bucket {
+        migration: migration.clone(),
+        name: name.to_owned(),
+        is_versioned,
+        without_checksum: AtomicU64::new(0),
+        over_quota: AtomicU32::new(0),
+    });
     check_locks_are_readable(&migration.source, name).await?;
     let (keys, listed) = mpsc::channel(LISTED_AHEAD);
     let (listing, copying) = tokio::join!(list(&bucket, exists, keys), copy(&bucket, listed));
+    let without_checksum = bucket.without_checksum.load(Ordering::Relaxed);
+    if without_checksum > 0 {
+        let problem = format!(
+            "copies lack the source's checksum, which earlier releases did not keep (versions: {without_checksum}). \
+             This affects only applications that read stored checksums; --verify compares the content"
+        );
+        migration.report.problem(name, None, problem);
+    }
     let tally = copying.and(listing)?;
     for setting in AFTER_OBJECTS {
-        if let Err(error) = settings::carry(migration, name, product, exists, setting).await {
+        if let Err(error) =
+            settings::carry(migration, name, product, exists, setting, tally.has_classes()).await
+        {
             migration.report.problem(
                 name,
                 None,
@@ -73,10 +101,6 @@ pub async fn migrate(migration: &Arc<Migration>, name: &str, exists: bool) -> Re
     }
     settings::report_unsupported(migration, name, Some(&migration.target)).await;
     migration.report_contents(name, product, &tally).await;
-    if let Some(bytes) = migration.quota(name, product).await {
-        let quota = Quota { bucket: name.to_owned(), bytes };
-        migration.quotas.lock().unwrap_or_else(PoisonError::into_inner).push(quota);
-    }
     Ok(())
 }
 
@@ -137,6 +161,12 @@ async fn copy(bucket: &Arc<Bucket>, mut listed: mpsc::Receiver<(String, Historie
     while let Some((name, histories)) = listed.recv().await {
         if tasks.len() >= migration.options.transfers {
             tasks.join_next().await.transpose().map_err(crashed)?;
+        }
+        if bucket.over_quota.load(Ordering::Relaxed) >= FAILURES_IN_A_ROW_MAX {
+            while tasks.join_next().await.transpose().map_err(crashed)?.is_some() {}
+            return Err(Error::Unsupported(format!(
+                "a quota has refused {FAILURES_IN_A_ROW_MAX} keys. Raise it with \"holdfast quota\", then run the command again"
+            )));
         }
         if migration.failures_in_a_row.load(Ordering::Relaxed) >= FAILURES_IN_A_ROW_MAX {
             return Err(Error::Setup(format!(

@@ -33,10 +33,6 @@ impl Run {
                 }
             }
         }
-        if is_minio && self.usage().await.is_none() {
-            let problem = "quotas and unlisted objects cannot be checked: use an administrator's key";
-            self.report.problem("the source", None, problem.to_owned());
-        }
         Ok(is_minio)
     }
 
@@ -44,12 +40,8 @@ impl Run {
     async fn check_bucket(&self, name: &str) -> Result<Product, Error> {
         let is_versioned = settings::is_versioned(&self.source, name).await?;
         let product = self.product(name).await?;
-        let is_sse_s3 = settings::default_encryption(&self.source, name).await?.as_deref() == Some("AES256");
-        let obstacles = [
-            self.check_name(name),
-            self.check_encryption_is_chosen(product, is_sse_s3),
-            check_locks_are_readable(&self.source, name).await,
-        ];
+        self.note_default_encryption(name, product).await?;
+        let obstacles = [self.check_name(name), check_locks_are_readable(&self.source, name).await];
         for error in obstacles.into_iter().filter_map(Result::err) {
             self.report.problem(name, None, format!("the bucket cannot be migrated: {error}"));
         }

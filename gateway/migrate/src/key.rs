@@ -68,6 +68,14 @@ impl Key {
         }
     }
 
+    /// Counts a copy that lacks its original's checksum, once for all attempts.
+    pub fn count_missing_checksum(&self, version: &Version) {
+        let entry = (Some(version.id.clone()), "checksum".to_owned());
+        if self.reported.lock().unwrap_or_else(PoisonError::into_inner).insert(entry) {
+            self.bucket.without_checksum.fetch_add(1, Ordering::Relaxed);
+        }
+    }
+
     async fn list(&self) -> Result<Histories, Error> {
         let Bucket { migration, name, is_versioned } = &*self.bucket;
         let source = Listing::of_key(&migration.source, name, *is_versioned, &self.name).await?;
@@ -82,7 +90,9 @@ pub async fn migrate(key: Key, histories: Histories) {
     match with_retries(&key, histories).await {
         Ok(()) => failures.store(0, Ordering::Relaxed),
         Err(error) => {
-            failures.fetch_add(1, Ordering::Relaxed);
+            // A quota stops only its bucket.
+            let counter = if error.code() == "QuotaExceeded" { &key.bucket.over_quota } else { failures };
+            counter.fetch_add(1, Ordering::Relaxed);
             key.problem(None, format!("the key is not fully migrated: {error}"));
         }
     }
@@ -135,10 +145,15 @@ async fn attempt(
     if !is_relisted && (!plan.stale.is_empty() || !plan.gaps.is_empty()) {
         return Err(Error::Temporary("the key's versions changed after they were listed".to_owned()));
     }
+    let advice = if stored.iter().all(|version| version.import_id.is_some()) {
+        "To copy it, delete the key's versions in Holdfast and run again"
+    } else {
+        "A client has written this key in Holdfast, so keep its versions there"
+    };
     for (original, copy) in plan.copied.iter().map(|(original, copy)| (&source[*original], *copy)) {
         copy::check_etag(key, original, target[copy].etag.as_deref());
         if original.etag.is_some() && !migration.options.quick {
-            match attributes::compare(key, original, (&target[copy], &heads[copy])).await {
+            match attributes::compare(key, original, (&target[copy], &heads[copy]), advice).await {
                 Err(error) if error.code() == ARCHIVED => {
                     key.problem(Some(original), "the content cannot be compared: the source has archived it");
                 }
@@ -153,7 +168,7 @@ async fn attempt(
         );
     }
     for at in plan.gaps {
-        key.problem(Some(&source[at]), "this version is missing at the destination and cannot be copied, because newer versions are already there. To copy it, delete the key's versions in Holdfast and run again");
+        key.problem(Some(&source[at]), format!("this version is missing at the destination and cannot be copied, because newer versions are already there. {advice}"));
     }
     let mut after = stored.last().and_then(|newest| newest.import_id.clone());
     for version in plan.missing.into_iter().map(|at| &source[at]) {

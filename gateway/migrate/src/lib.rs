@@ -71,7 +71,7 @@ pub struct Options {
     /// Does not compare the tags and locks of versions that are already copied.
     pub quick: bool,
     pub renames: Renames,
-    /// Without a choice, SSE-S3 is kept, but a bucket with AWS's default encryption is refused.
+    /// Without a choice, SSE-S3 is kept, with a note for AWS's default encryption.
     pub sse_s3: Option<SseS3>,
 }
 
@@ -142,7 +142,19 @@ impl Migration {
         Ok(())
     }
 
-    /// The quotas of the buckets that have been migrated.
+    /// Reads the source's quotas before the copy. [`Self::buckets`] reports those that cannot be read.
+    #[boxed]
+    pub async fn source_quotas(&self) -> Vec<Quota> {
+        let mut quotas = Vec::new();
+        for bucket in self.selected_buckets().await.unwrap_or_default() {
+            let Ok(product) = self.product(&bucket).await else { continue };
+            let bytes = self.quota(&bucket, product).await.unwrap_or_default();
+            quotas.extend(bytes.map(|bytes| Quota { bucket, bytes }));
+        }
+        quotas
+    }
+
+    /// The quotas of the buckets that the run has reached.
     pub fn quotas(&self) -> Vec<Quota> {
         self.quotas.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }

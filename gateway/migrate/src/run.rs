@@ -8,7 +8,10 @@ use crate::{
 use async_recursion::async_recursion as boxed;
 use holdfast_gateway_bucket::buckets::{is_reserved, is_valid_name};
 use serde_json::Value;
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::atomic::{AtomicBool, Ordering},
+};
 use tokio::sync::OnceCell;
 use xmltree::Element;
 
@@ -29,6 +32,9 @@ pub struct Run {
     pub report: Report,
     /// MinIO's usage report, if the source sends one.
     usage: OnceCell<Option<Value>>,
+    /// Whether the source has sent an IAM export, which only MinIO does.
+    has_sent_export: AtomicBool,
+    has_reported_missing_usage: AtomicBool,
 }
 
 /// A summary of a bucket's listing.
@@ -40,6 +46,10 @@ pub(crate) struct Tally {
 }
 
 impl Tally {
+    pub(crate) fn has_classes(&self) -> bool {
+        !self.classes.is_empty()
+    }
+
     pub(crate) fn add(&mut self, history: &History) {
         self.keys += 1;
         for class in history.versions.iter().filter_map(|version| version.class.as_ref()) {
@@ -54,7 +64,14 @@ impl Run {
     /// # Errors
     /// If the address is malformed.
     pub fn new(connection: &Connection, options: Options, report: Report) -> Result<Self, Error> {
-        Ok(Self { source: Endpoint::new("the source", connection)?, options, report, usage: OnceCell::new() })
+        Ok(Self {
+            source: Endpoint::new("the source", connection)?,
+            options,
+            report,
+            usage: OnceCell::new(),
+            has_sent_export: AtomicBool::new(false),
+            has_reported_missing_usage: AtomicBool::new(false),
+        })
     }
 
     /// Downloads the IAM export of a MinIO source.
@@ -64,6 +81,8 @@ impl Run {
     #[boxed]
     pub async fn minio_export(&self) -> Result<Vec<u8>, Error> {
         let export = self.source.document(&Request::new("minio", "admin/v3/export-iam")).await;
+        self.has_sent_export
+            .store(export.as_ref().is_ok_and(|zip| zip.starts_with(b"PK")), Ordering::Relaxed);
         export.map_err(|error| {
             Error::Setup(format!(
                 "cannot download MinIO's users: {error}. Use an administrator's key, or pass the file from \
@@ -79,10 +98,34 @@ impl Run {
             true => crate::bucket_names(&self.source).await?,
             false => buckets.iter().cloned().collect(),
         };
-        if let Some(unknown) = renames.0.keys().find(|old| buckets.is_empty() && !names.contains(*old)) {
-            return Err(Error::Setup(format!(
-                "--rename names the bucket {unknown}, which the source does not have"
-            )));
+        if !renames.0.is_empty() {
+            self.check_renames(&names).await?;
+        }
+        Ok(names)
+    }
+
+    /// Checks against all buckets of the source: with a wrong name, `--mirror` would empty the copy of another one.
+    #[boxed]
+    async fn check_renames(&self, selected: &BTreeSet<String>) -> Result<(), Error> {
+        let renames = &self.options.renames;
+        let mut names = selected.clone();
+        let advice = match crate::bucket_names(&self.source).await {
+            Ok(all) => {
+                names.extend(all);
+                "which the source does not have"
+            }
+            Err(error) if error.status() == Some(403) => {
+                for new in renames.0.values() {
+                    if self.source.head(&Request::new(new, "")).await.is_ok() {
+                        names.insert(new.clone());
+                    }
+                }
+                "which the source's key cannot list: name it with --bucket too"
+            }
+            Err(error) => return Err(error),
+        };
+        if let Some(unknown) = renames.0.keys().find(|old| !names.contains(*old)) {
+            return Err(Error::Setup(format!("--rename names the bucket {unknown}, {advice}")));
         }
         let mut taken = BTreeMap::new();
         for name in &names {
@@ -93,7 +136,7 @@ impl Run {
                 )));
             }
         }
-        Ok(names)
+        Ok(())
     }
 
     /// Refuses a bucket that could not be created under its name in Holdfast.
@@ -108,17 +151,15 @@ impl Run {
     }
 
     /// AWS gives every bucket SSE-S3, so that setting does not show that the owner wants encryption.
-    pub(crate) fn check_encryption_is_chosen(
-        &self,
-        product: Product,
-        adds_sse_s3: bool,
-    ) -> Result<(), Error> {
-        if product == Product::Aws && adds_sse_s3 && self.options.sse_s3.is_none() {
-            return Err(Error::Unsupported(
-                "AWS encrypts every bucket by default, and Holdfast cannot compress encrypted objects: \
-                 choose --sse-s3 keep or --sse-s3 drop"
-                    .to_owned(),
-            ));
+    #[boxed]
+    pub(crate) async fn note_default_encryption(&self, bucket: &str, product: Product) -> Result<(), Error> {
+        if product == Product::Aws
+            && self.options.sse_s3.is_none()
+            && crate::settings::default_encryption(&self.source, bucket).await?.as_deref() == Some("AES256")
+        {
+            let note = "AWS's default encryption is kept, and Holdfast cannot compress encrypted objects. \
+                        To store them unencrypted, pass --sse-s3 drop from the first run on";
+            self.report.note(bucket, note.to_owned());
         }
         Ok(())
     }
@@ -130,19 +171,37 @@ impl Run {
 
     #[boxed]
     pub(crate) async fn product(&self, bucket: &str) -> Result<Product, Error> {
-        let response = match self.source.get(&Request::new(bucket, "").query("versioning", "")).await {
-            Err(Error::Refused { .. }) => return Ok(Product::Other),
-            result => result?,
+        let server = match self.source.get(&Request::new(bucket, "").query("versioning", "")).await {
+            Err(Error::Refused { .. }) => String::new(),
+            result => header(result?.headers(), "server").unwrap_or_default().to_ascii_lowercase(),
         };
-        let server = header(response.headers(), "server").unwrap_or_default().to_ascii_lowercase();
-        Ok(if server == "amazons3" {
-            Product::Aws
-        } else if server.starts_with("minio") || self.usage().await.is_some() {
-            // A proxy may replace the header, but only MinIO sends a usage report.
-            Product::Minio
-        } else {
-            Product::Other
-        })
+        if server == "amazons3" {
+            return Ok(Product::Aws);
+        }
+        // A proxy may replace the header, but only MinIO sends a usage report.
+        if self.usage().await.is_some() {
+            return Ok(Product::Minio);
+        }
+        if !server.starts_with("minio") && !self.has_sent_export.load(Ordering::Relaxed) {
+            return Ok(Product::Other);
+        }
+        if !self.has_reported_missing_usage.swap(true, Ordering::Relaxed) {
+            let problem = "quotas and unlisted objects cannot be checked: use an administrator's key, \
+                           and an address that serves /minio/admin";
+            self.report.problem("the source", None, problem.to_owned());
+        }
+        Ok(Product::Minio)
+    }
+
+    /// Whether an unrecognized store could be MinIO, which has no public access blocks.
+    #[boxed]
+    pub(crate) async fn may_be_minio(&self, bucket: &str) -> bool {
+        match self.source.document(&Request::new(bucket, "").query("publicAccessBlock", "")).await {
+            Ok(block) => {
+                !Element::parse(&*block).is_ok_and(|root| root.name == "PublicAccessBlockConfiguration")
+            }
+            Err(error) => error.code() != "NoSuchPublicAccessBlockConfiguration",
+        }
     }
 
     /// `None` if the store is not MinIO, or its key is not an administrator's.
@@ -157,14 +216,21 @@ impl Run {
 
     /// The bucket's quota in bytes, if MinIO shows one to the source's key.
     #[boxed]
-    pub(crate) async fn quota(&self, bucket: &str, product: Product) -> Option<u64> {
+    pub(crate) async fn quota(&self, bucket: &str, product: Product) -> Result<Option<u64>, Error> {
         if product != Product::Minio {
-            return None;
+            return Ok(None);
         }
         let request = Request::new("minio", "admin/v3/get-bucket-quota").query("bucket", bucket);
-        let quota = self.admin_document(&request).await?;
+        let has_usage = self.usage().await.is_some();
+        let document = match self.source.document(&request).await {
+            // Without a usage report, the run has already listed that quotas cannot be checked.
+            Err(error) if error.status() == Some(404) || !has_usage => return Ok(None),
+            result => result?,
+        };
+        let quota: Value =
+            serde_json::from_slice(&document).map_err(|error| Error::Unsupported(error.to_string()))?;
         // Older releases call the size `quota`.
-        ["size", "quota"].into_iter().find_map(|name| quota[name].as_u64().filter(|bytes| *bytes > 0))
+        Ok(["size", "quota"].into_iter().find_map(|name| quota[name].as_u64().filter(|bytes| *bytes > 0)))
     }
 
     /// Reports storage classes, unlisted objects and unfinished uploads, none of which are copied.
@@ -238,12 +304,9 @@ mod tests {
     }
 
     #[test]
-    fn the_default_encryption_of_aws_needs_a_choice() {
-        assert!(run(None).check_encryption_is_chosen(Product::Aws, true).is_err());
-        assert!(run(None).check_encryption_is_chosen(Product::Minio, true).is_ok());
-        for (choice, keeps) in [(SseS3::Keep, true), (SseS3::Drop, false)] {
-            let run = run(Some(choice));
-            assert!(run.check_encryption_is_chosen(Product::Aws, true).is_ok());
+    fn sse_s3_is_kept_unless_it_is_dropped() {
+        for (choice, keeps) in [(None, true), (Some(SseS3::Keep), true), (Some(SseS3::Drop), false)] {
+            let run = run(choice);
             assert_eq!([run.keeps_encryption("AES256"), run.keeps_encryption("aws:kms")], [keeps, true]);
         }
     }

@@ -55,7 +55,7 @@ pub struct WebhookOrder {
     pub url: String,
     /// A webhook's bearer token, or a broker's password or token.
     pub token: Option<String>,
-    /// The format of its events. The default is `s3`.
+    /// The format of its events. By default an existing webhook keeps its format, and a new one gets `s3`.
     pub format: Option<EventFormat>,
 }
 
@@ -137,7 +137,9 @@ impl Admin {
     pub async fn create_webhook(&self, order: WebhookOrder) -> Result<WebhookShown, AdminError> {
         let meta = self.metadata();
         let WebhookOrder { name, url, token, format } = order;
-        let webhook = Webhook { name, url, token, format: format.unwrap_or_default() };
+        let stored = self.webhooks().await?.into_iter().find(|webhook| webhook.name == name);
+        let format = format.or(stored.map(|webhook| webhook.format)).unwrap_or_default();
+        let webhook = Webhook { name, url, token, format };
         change::put_webhook(&meta, &webhook).await?;
         Ok(webhook.into())
     }

@@ -95,13 +95,17 @@ pub async fn run(server: TargetOptions, json: bool, args: MigrateArgs) -> Result
     } else {
         names_server.then(connect)
     };
+    let raised_quotas = match &admin {
+        Some(Ok(client)) if mirror && mode == Mode::Copy => quotas::raise(&migration, &renames, client).await,
+        Some(_) | None => 0,
+    };
     let result = tokio::select! {
         result = migration.buckets() => result,
         never = show_progress(&migration.report, start) => match never {},
     };
     let changed_quotas = quotas::carry(&migration, &renames, admin.as_ref(), mode, mirror).await;
     let mut totals = migration.report.totals();
-    totals.settings += changed_quotas;
+    totals.settings += raised_quotas + changed_quotas;
     totals.identities += imported.identities;
     totals.problems += imported.problems.len() as u64;
     if json {

@@ -129,6 +129,10 @@ fn free_ports(settings: &mut Variables, chosen: &[(&str, SocketAddr)], warnings:
 impl MinioArgs {
     fn directory(&self) -> Result<&str, String> {
         refuse_data(self.directories.iter().map(Path::new))?;
+        // A volume may hold several drives, such as /data/disk1.
+        for entry in self.directories.iter().flat_map(std::fs::read_dir).flatten().flatten() {
+            refuse_data([entry.path().as_path()])?;
+        }
         match self.directories.as_slice() {
             all if all.iter().any(|dir| dir.contains("://")) => {
                 Err("URLs of other servers are not supported: to set up a cluster, see docs/operations/cluster.md"

@@ -273,9 +273,9 @@ pub enum WebhookCommand {
         /// Bearer token to send with each event, or the broker's password or token
         #[arg(long, value_name = "T", env = "HOLDFAST_WEBHOOK_TOKEN", hide_env_values = true)]
         secret: Option<String>,
-        /// Format of the events; minio is for receivers that were written for MinIO
-        #[arg(long, default_value = "s3", value_parser = ["s3", "minio"])]
-        format: String,
+        /// Format of the events; minio is for receivers that were written for MinIO [default: s3, or the current one]
+        #[arg(long, value_parser = ["s3", "minio"])]
+        format: Option<String>,
     },
     /// List webhooks
     List,

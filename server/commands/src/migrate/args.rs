@@ -52,7 +52,7 @@ pub struct MigrateArgs {
     /// Give a bucket another name in Holdfast; can be repeated, and is needed in every run
     #[arg(long = "rename", value_name = "OLD=NEW", value_parser = parse_rename)]
     pub renames: Vec<(String, String)>,
-    /// Keep the source's SSE-S3 encryption, or store those objects unencrypted [default: keep; required for AWS]
+    /// Keep the source's SSE-S3 encryption, or store those objects unencrypted [default: keep]
     #[arg(long, value_name = "CHOICE", value_parser = ["keep", "drop"])]
     pub sse_s3: Option<String>,
     /// Read only the source, and list what would not be carried over

@@ -9,6 +9,24 @@ use holdfast_server_admin::{
 use hyper::Method;
 use serde_json::Value;
 
+/// Raises the quotas of earlier runs that the source has raised since, so that they do not refuse this copy.
+pub async fn raise(migration: &Migration, renames: &Renames, client: &AdminClient) -> u64 {
+    let mut raised = 0;
+    for Quota { bucket, bytes } in migration.source_quotas().await {
+        let name = renames.target(&bucket);
+        // The bucket may not exist yet. `carry` reports every other failure.
+        let Ok(shown) = client.get::<Value>(&path_of(name)).await else { continue };
+        if shown["bytes"]["limit"].as_u64().is_some_and(|limit| limit < bytes) {
+            raised += u64::from(set(client, name, bytes, Mode::Copy, true).await == Ok(true));
+        }
+    }
+    raised
+}
+
+fn path_of(bucket: &str) -> String {
+    format!("/v1/bucket-quotas/{}", encoded(bucket))
+}
+
 /// Returns the number of quotas that were set, or that a dry run would set. Without `admin`, they are only listed.
 pub async fn carry(
     migration: &Migration,
@@ -24,8 +42,9 @@ pub async fn carry(
         let outcome = match admin {
             None => {
                 let advice = "or select the server with --data, --operator or --admin";
-                migration.report.note(
+                migration.report.problem(
                     &bucket,
+                    None,
                     format!("its quota is not carried over: {by_hand} unless that is done, {advice}"),
                 );
                 continue;
@@ -53,7 +72,7 @@ async fn set(
     mode: Mode,
     mirror: bool,
 ) -> Result<bool, String> {
-    let path = format!("/v1/bucket-quotas/{}", encoded(bucket));
+    let path = path_of(bucket);
     let stored = match client.get::<Value>(&path).await {
         Ok(shown) => shown["bytes"]["limit"].as_u64(),
         // A dry run has not created the bucket.

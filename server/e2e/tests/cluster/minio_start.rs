@@ -54,7 +54,7 @@ fn minios_data_is_refused_and_left_unchanged() {
     let mut as_device = minio_server(&new);
     as_device.env("HOLDFAST_EC", "1+1");
     as_device.env("HOLDFAST_DEVICES", format!("{},{}", old.display(), new.join("disk").display()));
-    for mut start in [minio_server(&old), command(&old, &[]), as_device] {
+    for mut start in [minio_server(&old), minio_server(dir.path()), command(&old, &[]), as_device] {
         let output = start.output().expect("the program runs");
         let error = String::from_utf8_lossy(&output.stderr);
         assert!(!output.status.success() && error.contains("holds MinIO's data"), "{error}");

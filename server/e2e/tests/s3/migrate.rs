@@ -179,6 +179,53 @@ fn a_check_lists_what_stays_behind_and_a_renamed_bucket_keeps_its_checksums() {
 }
 
 #[test]
+fn later_runs_spare_other_buckets_and_the_operators_settings() {
+    let (_dir, source, target) = two_servers();
+    let (from, to) = (source.client(), target.client());
+    let set = |client: &Client, path: &str, name: &str, document: &str| {
+        assert!(client.request("PUT", path, &[(name, "")], document.as_bytes()).status < 300);
+    };
+    let lifecycle = |ids: &[&str]| {
+        let rule = |id: &&str| {
+            format!(
+                "<Rule><ID>{id}</ID><Status>Enabled</Status><Filter><Prefix>{id}/</Prefix></Filter>\
+                 <Expiration><Days>30</Days></Expiration></Rule>"
+            )
+        };
+        format!(
+            "<LifecycleConfiguration>{}</LifecycleConfiguration>",
+            ids.iter().map(rule).collect::<String>()
+        )
+    };
+    let policy = |bucket: &str| {
+        let resource = format!("arn:aws:s3:::{bucket}/secret/*");
+        serde_json::json!({"Statement": {"Effect": "Deny", "Principal": "*", "Action": "s3:GetObject", "Resource": resource}})
+            .to_string()
+    };
+    from.create_bucket("aaa");
+    from.create_bucket("bbb");
+    from.put("/bbb/k", b"x");
+    set(&from, "/aaa", "policy", &policy("aaa"));
+    set(&from, "/bbb", "lifecycle", &lifecycle(&["tmp", "old"]));
+    assert_eq!(migrate(&source.s3, &target.s3, &["--rename", "aaa=new"]).0, 3);
+    set(&to, "/new", "policy", &policy("new"));
+    set(&to, "/bbb", "lifecycle", &lifecycle(&["tmp"]));
+
+    for (options, expected, hint) in [
+        (&["--bucket", "aaa", "--rename", "aaa=bbb", "--mirror"][..], 1, "would both be named"),
+        (&["--bucket", "aaa", "--rename", "typo=new", "--mirror"][..], 1, "which the source does not have"),
+        (&["--bucket", "aaa", "--rename", "aaa=new", "--mirror"][..], 3, "policy in Holdfast is kept"),
+        (&["--bucket", "bbb"][..], 3, "missing rules: old"),
+    ] {
+        let (code, output) = migrate(&source.s3, &target.s3, options);
+        assert!(code == expected && output.contains(hint), "{options:?}: {output}");
+    }
+    assert_eq!(to.get("/bbb/k"), b"x");
+    assert_eq!(to.request("GET", "/new", &[("policy", "")], b"").status, 200);
+    assert_eq!(to.request("GET", "/bbb", &[("lifecycle", "")], b"").elements("ID"), ["tmp"]);
+}
+
+#[test]
 fn old_version_ids_name_their_imported_versions() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let server = Server::start(&dir.path().join("data"), &[]);
