@@ -395,7 +395,8 @@ async fn remote(client: &AdminClient, json: bool, command: RemoteCommand) -> Res
 async fn webhook(client: &AdminClient, json: bool, command: WebhookCommand) -> Result<(), SystemError> {
     let answer: Value = match command {
         WebhookCommand::Create { name, url, secret, format } => {
-            let format = format.map(|name| if name == "minio" { EventFormat::Minio } else { EventFormat::S3 });
+            let format =
+                format.map(|name| if name == "minio" { EventFormat::Minio } else { EventFormat::S3 });
             let order = WebhookOrder { name, url, token: secret, format };
             client.send(Method::POST, "/v1/webhooks", &order).await?
         }
