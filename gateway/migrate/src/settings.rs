@@ -3,7 +3,7 @@
 use crate::{
     Error, Migration, Mode, Run,
     endpoint::{Endpoint, Request, Target, children, text_of},
-    iam::policy::{depends_on_version_ids, sort_strings},
+    iam::policy::sort_strings,
     lifecycle::{self, Rule},
     run::Product,
 };
@@ -98,14 +98,6 @@ pub async fn wanted(run: &Run, bucket: &str, product: Product, setting: &Setting
         {
             let problem = "the bucket policy compares s3:versionid with version IDs, which are different in \
                            Holdfast, so it is not carried over: set one without them";
-            (None, vec![problem.to_owned()])
-        }
-        "policy"
-            if serde_json::from_slice::<Value>(&document)
-                .is_ok_and(|policy| depends_on_version_ids(&policy)) =>
-        {
-            let problem = "the bucket policy compares s3:versionid with version IDs, which are different in Holdfast, \
-                           so it is not carried over: set one without them";
             (None, vec![problem.to_owned()])
         }
         _ => (Some(document), Vec::new()),
