@@ -12,7 +12,7 @@ import pytest
 from integrations import minio_source as minio
 from support.sandbox import BINARY, ROOT_KEY, expect, run, start_server
 
-pytestmark = pytest.mark.needs("boto3", "mc", "minio")
+pytestmark = [pytest.mark.long, pytest.mark.needs("boto3", "mc", "minio")]
 
 HOLDFAST = "http://127.0.0.1:9000"
 SECRET, NEW_SECRET = "first-secret", "second-secret"

@@ -222,7 +222,10 @@ impl Admin {
         if document.is_some() {
             set_root_access(&meta, &view, document).await?;
         }
-        change_owner(&meta, view.bucket.id, &to).await?;
+        // The root account's own bucket keeps its object ownership, on which uploads with an ACL header depend.
+        if !(to.is_empty() && view.config.owner.is_empty()) {
+            change_owner(&meta, view.bucket.id, &to).await?;
+        }
         // Back with the root account, the document stays, so that uploads with an ACL header are still accepted.
         if !effects.root_access && !to.is_empty() && root_access::is_kept(&view.config) {
             set_root_access(&meta, &view, None).await?;

@@ -169,6 +169,12 @@ impl<'a> Planner<'a> {
         });
         let refused = |error| self.problem("policy", name, format!("it is not carried over: {error}"));
         let (mut managed, dropped) = built.map_err(refused).ok()?;
+        // A provisioning script has made the same policy with `mc`. It is used, and stays the script's.
+        let is_same = |stored: Managed| stored.name == name && have_same_meaning(stored.document(), managed.document());
+        if !self.is_imported(&key) && self.stored::<Managed>(&key).is_some_and(is_same) {
+            self.report_dropped("policy", name, &dropped);
+            return Some(());
+        }
         if !self.claim("policy", name, &key) {
             return None;
         }
@@ -378,3 +384,21 @@ fn deny_all() -> String {
     let statement = json!({"Effect": "Deny", "Action": "*", "Resource": "*"});
     json!({"Version": "2012-10-17", "Statement": [statement]}).to_string()
 }
+
+/// Whether two policies differ only in the order of their lists.
+fn have_same_meaning(first: &str, second: &str) -> bool {
+    fn sorted(value: Value) -> Value {
+        match value {
+            Value::Array(items) => {
+                let mut items: Vec<Value> = items.into_iter().map(sorted).collect();
+                items.sort_by_cached_key(Value::to_string);
+                items.into()
+            }
+            Value::Object(fields) => fields.into_iter().map(|(name, field)| (name, sorted(field))).collect(),
+            Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => value,
+        }
+    }
+    let parse = |text: &str| serde_json::from_str(text).ok().map(sorted);
+    parse(first).is_some_and(|first| Some(first) == parse(second))
+}
+
