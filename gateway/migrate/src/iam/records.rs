@@ -170,7 +170,8 @@ impl<'a> Planner<'a> {
         let refused = |error| self.problem("policy", name, format!("it is not carried over: {error}"));
         let (mut managed, dropped) = built.map_err(refused).ok()?;
         // A provisioning script has made the same policy with `mc`. It is used, and stays the script's.
-        let is_same = |stored: Managed| stored.name == name && have_same_meaning(stored.document(), managed.document());
+        let is_same =
+            |stored: Managed| stored.name == name && have_same_meaning(stored.document(), managed.document());
         if !self.is_imported(&key) && self.stored::<Managed>(&key).is_some_and(is_same) {
             self.report_dropped("policy", name, &dropped);
             return Some(());
@@ -401,4 +402,3 @@ fn have_same_meaning(first: &str, second: &str) -> bool {
     let parse = |text: &str| serde_json::from_str(text).ok().map(sorted);
     parse(first).is_some_and(|first| Some(first) == parse(second))
 }
-
