@@ -34,14 +34,13 @@ def rule(effect: str, actions: str, resources: str = "*", **more: Any) -> dict[s
 
 
 ALL = rule("Allow", "*")
-# Each policy has a user of the same name.
+# Each policy has a user of the same name. None has NotAction, because MinIO then fails to export its users.
 POLICIES = {
     "usual": [rule("Allow", "GetObject PutObject DeleteObject ListBucket", "data data/* site site/*")],
     "wildcards": [rule("Allow", "*", "da*"), rule("Deny", "*", "*/private/*")],
     "versions-only": [rule("Allow", "GetObjectVersion DeleteObjectVersion ListBucketVersions", "data/*")],
     "denied-implied": [ALL, rule("Deny", "PutObjectTagging ListBucketVersions DeleteObjectVersion ListAllMyBuckets")],
     "denied-plain": [ALL, rule("Deny", "GetObject DeleteObject ListBucket", "data/*")],
-    "not-action": [rule("Allow", "!DeleteObject PutObject", "data/*")],
     "not-resource": [rule("Allow", "GetObject PutObject", "!data/private/*")],
     "home": [
         rule("Allow", "GetObject PutObject", "data/${aws:username}/*"),
