@@ -130,7 +130,9 @@ test('integrations are created and tested, and the load is shown @long', async (
   await test.step('whom users can find', async () => {
     await page.goto('/console/users');
     await page.getByRole('tab', { name: 'Visibility' }).click();
-    await expect(page.getByRole('region', { name: 'Whom users can find' })).toContainText('All users and groups');
+    await expect(page.getByRole('region', { name: 'Whom users can find' })).toContainText(
+      'All users and groups',
+    );
     await checkScreen(page, 'console-visibility');
   });
 });

@@ -77,7 +77,7 @@ impl Key {
     }
 
     async fn list(&self) -> Result<Histories, Error> {
-        let Bucket { migration, name, is_versioned } = &*self.bucket;
+        let Bucket { migration, name, is_versioned, .. } = &*self.bucket;
         let source = Listing::of_key(&migration.source, name, *is_versioned, &self.name).await?;
         let target = Listing::of_key(&migration.target, self.bucket.target_name(), true, &self.name).await?;
         Ok(Histories { source, target })
