@@ -47,10 +47,23 @@ pub fn free_address() -> String {
         let place = std::process::id().wrapping_mul(16).wrapping_add(turn);
         let port = OWN_PORTS.start + place % (OWN_PORTS.end - OWN_PORTS.start);
         let address = format!("127.0.0.1:{port}");
-        if std::net::TcpListener::bind(&address).is_ok() && std::net::UdpSocket::bind(&address).is_ok() {
+        if reserve(port)
+            && std::net::TcpListener::bind(&address).is_ok()
+            && std::net::UdpSocket::bind(&address).is_ok()
+        {
             return address;
         }
     }
+}
+
+/// Keeps other test processes from choosing `port` until this one ends. Returns false if one has chosen it.
+fn reserve(port: u32) -> bool {
+    use std::os::{
+        linux::net::SocketAddrExt,
+        unix::net::{SocketAddr, UnixDatagram},
+    };
+    let name = SocketAddr::from_abstract_name(format!("holdfast-test-port-{port}"));
+    name.and_then(|name| UnixDatagram::bind_addr(&name)).map(std::mem::forget).is_ok()
 }
 
 /// How long anything that must come about by itself may take on a slow machine.
@@ -344,7 +357,7 @@ pub fn can(what: &str, check: impl FnOnce() -> bool) -> bool {
     }
     assert!(std::env::var_os("CI").is_none(), "{what} is required where CI is set");
     eprintln!(
-        "SKIPPED: {what} is not possible on this machine (it needs root, loop devices and Debian's e2fsprogs)"
+        "SKIPPED: {what} is not possible on this machine (it needs root, or a package in deploy/packages.sh)"
     );
     false
 }
