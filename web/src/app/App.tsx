@@ -4,13 +4,19 @@ import { Link, RouterProvider } from 'react-aria-components';
 import { Redirect, Route, Switch } from 'wouter';
 import { queryClient, sessionQuery } from '../api';
 import { EntryFrame } from '../features/entry/EntryFrame';
-import { SetupPage } from '../features/entry/SetupPage';
 import { SignInPage } from '../features/entry/SignInPage';
 import { t } from '../lib/i18n';
 import { isConsolePath, navigate, routes, useLocation } from '../lib/router';
 import { ErrorState, LinkButton, Logo, Spinner, Toasts } from '../ui';
 import { ErrorBoundary } from './ErrorBoundary';
-import { ConfirmAddressPage, ConnectPage, ForgotPasswordPage, InvitationPage, OfflinePage } from './lazy';
+import {
+  ConfirmAddressPage,
+  ConnectPage,
+  ForgotPasswordPage,
+  InvitationPage,
+  OfflinePage,
+  SetupPage,
+} from './lazy';
 import { Shell } from './Shell';
 import './shell.css';
 

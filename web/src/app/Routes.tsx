@@ -7,7 +7,6 @@ import { isUnknownId, useAddress } from '../features/files/address';
 import { FilesPage } from '../features/files/FilesPage';
 import { useSpaceEvents } from '../features/files/live';
 import { NewSpaceDialog } from '../features/spaces/SpaceDialogs';
-import { ShareTargetPage } from '../features/uploads';
 import { usePageTitle } from '../lib/hooks';
 import { t } from '../lib/i18n';
 import { CONSOLE_PATHS, routes, useLocation } from '../lib/router';
@@ -19,6 +18,7 @@ import {
   OfflinePage,
   SearchPage,
   SharedByMePage,
+  ShareTargetPage,
   StoragePage,
   TrashPage,
 } from './lazy';

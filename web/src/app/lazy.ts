@@ -62,3 +62,9 @@ export const DetailsPanel = lazy(async () => ({
 export const EditorDialog = lazy(async () => ({
   default: (await import('../features/editor')).EditorDialog,
 }));
+export const SetupPage = lazy(async () => ({
+  default: (await import('../features/entry/SetupPage')).SetupPage,
+}));
+export const ShareTargetPage = lazy(async () => ({
+  default: (await import('../features/uploads/ShareTargetPage')).ShareTargetPage,
+}));

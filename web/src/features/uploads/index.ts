@@ -1,4 +1,3 @@
-export { ShareTargetPage } from './ShareTargetPage';
 export { UploadDropZone } from './UploadDropZone';
 export { UploadMenu } from './UploadMenu';
 export { UploadPanel } from './UploadPanel';
