@@ -237,13 +237,12 @@ fn operator_commands_work_with_data_operator_and_admin() {
     let ways: [&[&str]; 3] =
         [&["--data", &data], &["--operator", &operator], &["--admin", &url, "--ca", &ca, "--token", &token]];
     let run = |way: &[&str], command: &str| run_with(dir.path(), way, command);
-    std::fs::write(dir.path().join("state.toml"), "[[user]]\nname = 'app'\n[[bucket]]\nname = 'assets'")
+    std::fs::write(dir.path().join("state.toml"), "[[group]]\nname = 'team'\n[[bucket]]\nname = 'assets'")
         .expect("a file");
 
     // Each command, its exit code, and a part of its output. The output is the same for every way.
     for (command, code, expected) in [
         ("node list", 0, "storage-4"),
-        ("node list --json", 0, "\"name\": \"storage-4\""),
         ("pool list", 0, "2+1"),
         ("pool set --profile 2+1", 0, "already"),
         ("pg list", 0, "clean"),
@@ -282,6 +281,7 @@ fn operator_commands_work_with_data_operator_and_admin() {
         for (command, expected) in [
             ("status", "pool      2+1"),
             ("status --json", "\"profile\": \"2+1\""),
+            ("node list --json", "\"name\": \"storage-4\""),
             ("device list", "storage-4"),
             ("meta members", "meta-3"),
             ("job list", "rebuild"),
