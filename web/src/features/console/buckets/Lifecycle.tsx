@@ -20,7 +20,9 @@ const KIND: RuleKind = {
       cell: (rule) => (
         <>
           {describeRule(rule).map((text, index) => (
-            <p key={index}>{text}</p>
+            <p key={index} className="cell-sentence">
+              {text}
+            </p>
           ))}
           {expiresEverything(rule) && <Status tone="warning">{t('Deletes all objects')}</Status>}
         </>
