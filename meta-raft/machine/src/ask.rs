@@ -662,6 +662,9 @@ questions! {
     /// See [`attached::page`].
     false AttachedRecords { holder: Holder, prefix: String, after: Option<String>, limit: u32 } => AttachedPage:
         |question, view| attached::page(view, &question.holder, (&question.prefix, question.after.as_deref()), question.limit as usize);
+    /// See [`crate::node_state::states`].
+    false NodeStates { nodes: Vec<NodeId> } => Vec<Option<crate::node_state::NodeState>>:
+        |question, view| crate::node_state::states(view, &question.nodes);
 }
 
 #[cfg(test)]

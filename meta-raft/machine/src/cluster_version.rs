@@ -25,7 +25,7 @@
 //! 5. Add a row to `docs/formats/cluster-versions.md` and an entry to `CHANGELOG.md`.
 
 /// The newest cluster version that this binary can apply.
-pub const CLUSTER_VERSION: u32 = 26;
+pub const CLUSTER_VERSION: u32 = 27;
 
 /// The version of an empty state: buckets, objects, multipart uploads, packs, leases and garbage collection.
 pub const INITIAL: u32 = 1;
@@ -250,3 +250,6 @@ pub const LINK_SETTINGS: u32 = 26;
 /// Gateways know the identities, settings and event format that stand in for MinIO's. Only gateways and the admin API
 /// check this constant.
 pub const MINIO_COMPATIBILITY: u32 = 26;
+
+/// Every member answers `NodeStates`, which the search index needs. Only gateways check this constant.
+pub const SEARCH_INDEX: u32 = 27;

@@ -28,6 +28,7 @@ pub mod layout;
 pub mod list;
 pub mod matching;
 pub mod names;
+pub mod node_state;
 pub mod nodes;
 pub mod people;
 pub mod prefetch;

@@ -50,7 +50,7 @@ impl Level {
 }
 
 /// Appends `text` in lower case, composed, and without accents. Marks that are part of a letter, as in Japanese or Hindi, stay.
-fn fold(text: &str, folded: &mut String) {
+pub fn fold(text: &str, folded: &mut String) {
     let mut plain = String::with_capacity(text.len());
     for letter in
         DecomposingNormalizerBorrowed::new_nfd().normalize(text).chars().flat_map(char::to_lowercase)

@@ -1,0 +1,1 @@
+//! Extracts text and renders previews in a sandboxed child process.
