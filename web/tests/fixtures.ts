@@ -219,6 +219,8 @@ function imagesLoading(): number {
  */
 export async function checkScreen(page: Page, name: string) {
   await expect(page.getByRole('status', { name: 'Loading' })).toHaveCount(0);
+  // On a phone, React Aria hides a new dialog while it waits for the on-screen keyboard.
+  await expect(page.locator('.scrim[style*="opacity: 0"]')).toHaveCount(0);
   const directory = process.env.HOLDFAST_SCREENSHOTS;
   if (directory) await expect.poll(() => page.evaluate(imagesLoading), { timeout: 45_000 }).toBe(0);
   for (const colorScheme of ['dark', 'light'] as const) {

@@ -7,6 +7,9 @@ import type { Bucket } from './bucket';
 
 type Backlog = AdminSchemas['BucketBacklog'];
 
+/** The ID that the server gives a rule without one. It tells a person nothing. */
+const GENERATED_ID = /^[0-9a-f]{32}$/;
+
 function stateOf({ cause, delayed, waiting }: Backlog) {
   if (cause) return <Status tone="danger">{t('Failing')}</Status>;
   if (delayed) return <Status tone="warning">{t('Slow')}</Status>;
@@ -19,7 +22,7 @@ const COLUMNS: Column<Backlog>[] = [
     cell: ({ target, rule }) => (
       <div className="rule-text">
         {displayName(target)}
-        {rule && <p className="muted small">{displayName(rule)}</p>}
+        {rule && !GENERATED_ID.test(rule) && <p className="muted small">{displayName(rule)}</p>}
       </div>
     ),
   },
