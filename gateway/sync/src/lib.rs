@@ -14,6 +14,7 @@ mod matching;
 mod parked;
 mod read;
 mod receipts;
+mod search;
 mod sent;
 mod sharing;
 mod shelf;
@@ -48,6 +49,7 @@ use holdfast_gateway_common::{
 use holdfast_gateway_files::{Caller, ErrorKind, Files, GatewayError, Space, VersionRef, parse_pinned};
 use holdfast_gateway_identity::IdentityError;
 use holdfast_gateway_pipeline::engine::EngineError;
+use holdfast_gateway_search::Search;
 use holdfast_meta_raft_machine::command::{Changed, Rejection};
 use holdfast_meta_raft_server::{Meta, MetaError};
 use holdfast_proto::sync::{
@@ -114,6 +116,7 @@ const OVER_QUOTA: &str = "the owner of the space has reached the storage quota: 
 #[derive(Clone)]
 pub struct SyncDoor {
     files: Files,
+    search: Search,
     guesses: Guesses,
     waiting: Arc<Semaphore>,
     strangers: Arc<Semaphore>,
@@ -263,7 +266,11 @@ impl SyncDoor {
     ///
     /// # Errors
     /// Where the metadata does not say which cluster this is.
-    pub async fn new(files: Files, connections: ConnectionLimit) -> Result<(Self, Identity), IdentityError> {
+    pub async fn new(
+        files: Files,
+        search: Search,
+        connections: ConnectionLimit,
+    ) -> Result<(Self, Identity), IdentityError> {
         let identity = found(files.gateway().meta()).await?;
         let door = Self {
             guesses: Guesses::default(),
@@ -282,6 +289,7 @@ impl SyncDoor {
             receipts: Receipts::new(&identity),
             id: rand::random(),
             files,
+            search,
         };
         Ok((door, identity))
     }
@@ -452,6 +460,7 @@ impl Session {
             Asked::RemoveLink(remove) => self.remove_link(stream, remove).await,
             Asked::MakeCode(_) => self.make_code(stream).await,
             Asked::ListShares(list) => self.list_shares(stream, list).await,
+            Asked::Search(search) => self.search(stream, search).await,
         }
     }
 

@@ -7,6 +7,8 @@ use futures::future::BoxFuture;
 use holdfast_core::seats::Seats;
 use holdfast_gateway_common::Peer;
 use holdfast_gateway_files::Files;
+use holdfast_gateway_preview::Previews;
+use holdfast_gateway_search::Search;
 use hyper::{Method, Request, Response, StatusCode, header::HeaderValue};
 use std::{net::SocketAddr, sync::Arc};
 use tokio::sync::watch;
@@ -67,6 +69,8 @@ pub struct AdminApi {
 #[derive(Clone)]
 pub(crate) struct App {
     pub files: Files,
+    pub search: Search,
+    pub previews: Previews,
     pub endpoints: Arc<Endpoints>,
     pub admin: AdminApi,
     /// Open event streams and running restores, by user.
@@ -83,9 +87,18 @@ pub(crate) struct App {
 pub struct WebApp(Router);
 
 impl WebApp {
-    pub fn new(files: Files, endpoints: Endpoints, admin: AdminApi, stopped: watch::Receiver<bool>) -> Self {
+    pub fn new(
+        files: Files,
+        search: Search,
+        previews: Previews,
+        endpoints: Endpoints,
+        admin: AdminApi,
+        stopped: watch::Receiver<bool>,
+    ) -> Self {
         let app = App {
             files,
+            search,
+            previews,
             endpoints: Arc::new(endpoints),
             admin,
             streams: Seats::new(STREAMS_PER_USER),
