@@ -5,7 +5,7 @@ use std::path::Path;
 
 /// Each layered crate, and the layered crates that it may depend on. A front end (`dav`, `iam`, `s3`, `sync`, `web`) appears on
 /// the right only for `server`, which routes to them.
-const LAYERS: [(&str, &[&str]); 19] = [
+const LAYERS: [(&str, &[&str]); 24] = [
     ("common", &[]),
     ("pipeline", &["common"]),
     ("identity", &["common"]),
@@ -15,20 +15,25 @@ const LAYERS: [(&str, &[&str]); 19] = [
     ("workers", &["common", "pipeline", "identity", "bucket"]),
     ("signon", &["common", "identity"]),
     ("inbox", &["common", "identity"]),
-    ("files", &["common", "pipeline", "identity", "bucket", "signon", "inbox"]),
+    ("accounts", &["common", "pipeline", "identity", "bucket", "signon"]),
+    ("files", &["common", "pipeline", "identity", "bucket", "signon", "inbox", "accounts"]),
+    ("convert", &[]),
+    ("index", &[]),
+    ("preview", &["common", "pipeline", "bucket", "files", "convert"]),
+    ("search", &["common", "pipeline", "identity", "bucket", "files", "convert", "index"]),
     ("teamwork", &["common", "identity", "bucket", "inbox", "files"]),
     ("iam", &["common", "identity", "signon"]),
     ("migrate", &["common", "identity", "bucket"]),
     ("s3-wire", &["common", "pipeline", "identity", "bucket"]),
     ("s3", &["common", "pipeline", "identity", "bucket", "workers", "s3-wire"]),
-    ("sync", &["common", "pipeline", "identity", "bucket", "files"]),
-    ("web", &["common", "pipeline", "identity", "bucket", "inbox", "files", "teamwork"]),
+    ("sync", &["common", "pipeline", "identity", "bucket", "files", "search"]),
+    ("web", &["common", "pipeline", "identity", "bucket", "inbox", "files", "teamwork", "convert", "preview", "search"]),
     ("dav", &["common", "pipeline", "identity", "bucket", "files"]),
-    ("server", &["common", "pipeline", "bucket", "files", "dav", "iam", "s3", "web"]),
+    ("server", &["common", "pipeline", "bucket", "files", "preview", "dav", "iam", "s3", "web"]),
 ];
 
 /// The service layer takes no HTTP request and no sync connection.
-const SERVICES: [&str; 4] = ["bucket", "files", "inbox", "teamwork"];
+const SERVICES: [&str; 7] = ["accounts", "bucket", "files", "inbox", "preview", "search", "teamwork"];
 const PROTOCOLS: [&str; 3] = ["hyper", "axum", "holdfast-client-link"];
 
 /// Lines in one gateway crate's `src`. A larger crate is slow to rebuild and usually has two jobs.

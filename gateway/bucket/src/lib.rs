@@ -14,6 +14,7 @@ pub mod classes;
 pub mod create;
 pub mod encryption;
 mod error;
+mod expiring;
 mod gateway;
 pub mod grants;
 pub mod lifecycle;

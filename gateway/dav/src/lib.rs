@@ -155,7 +155,7 @@ impl Dav {
                 "sign in with your user name and an app password from the Account page of the web app";
             return fail(StatusCode::UNAUTHORIZED, message);
         };
-        Ok(self.files.authenticate_app_password(user, password, peer).await?)
+        Ok(self.files.accounts().authenticate_app_password(user, password, peer).await?)
     }
 }
 

@@ -230,7 +230,7 @@ impl Space {
     async fn stored_locks(&self) -> Result<Locks> {
         let record = match self.gateway().is_before(EXPIRING_RECORDS).await? {
             true => None,
-            false => self.files.get_expiring(&self.lock_record()).await?,
+            false => self.gateway().get_expiring(&self.lock_record()).await?,
         };
         Ok(Locks { space: self.clone(), all: parse(record.as_deref()) })
     }
@@ -437,7 +437,7 @@ impl Space {
     async fn change_locks<T>(&self, change: impl Fn(&mut Vec<Lock>) -> Result<T>) -> Result<T> {
         let key = self.lock_record();
         for attempt in 1..=ATTEMPTS {
-            let record = self.files.get_expiring(&key).await?;
+            let record = self.gateway().get_expiring(&key).await?;
             let before = parse(record.as_deref());
             let mut locks = before.clone();
             let result = change(&mut locks)?;
@@ -446,7 +446,7 @@ impl Space {
             }
             let json = serde_json::to_vec(&locks).ok().filter(|json| json.len() <= VALUE_BYTES_MAX);
             let value = Some(json.ok_or_else(too_many)?).filter(|_| !locks.is_empty());
-            if self.files.swap_expiring(&key, record, value, LIFETIME_MAX).await? {
+            if self.gateway().swap_expiring(&key, record, value, LIFETIME_MAX).await? {
                 return Ok(result);
             }
             tokio::time::sleep(Duration::from_millis(rand::random_range(0..=4 * attempt))).await;

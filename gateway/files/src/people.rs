@@ -87,7 +87,7 @@ impl Files {
     pub async fn set_up(&self, token: &str, new: NewPerson, browser: &str, peer: Peer) -> Result<String> {
         let is_needed = self.needs_setup().await?;
         if !self.gateway().identities.directory.now().is_setup_token(token) {
-            self.audit_failure("", peer, "web.setup", "the setup token is not valid").await;
+            self.accounts().audit_failure("", peer, "web.setup", "the setup token is not valid").await;
             let text = match is_needed {
                 true => {
                     "this setup link is not valid: open the whole link that the server printed when it started"
@@ -99,9 +99,9 @@ impl Files {
         let new = self.new_user(new).await?;
         let caller = Caller { user: new.name.clone(), device: None, peer, via: crate::Via::Web };
         let create = administrators::create_first(self.gateway().meta(), token, &new);
-        let user = self.audited(&caller, "web.setup", &[], create).await?;
+        let user = self.accounts().audited(&caller, "web.setup", &[], create).await?;
         create_first_space(self.gateway().meta(), &user).await;
-        self.start_session(&user, browser, peer).await
+        self.accounts().start_session(&user, browser, peer).await
     }
 
     /// Sets a password with the token of an invitation or a reset link. Returns the user's name.
@@ -113,25 +113,25 @@ impl Files {
         let identities = self.gateway().identities.directory.now();
         let (meta, records) = (self.gateway().meta(), &identities.records);
         if let Some(link) = mailed_links::find_reset(meta, records, token, unix_ms()).await? {
-            let hash = self.hash_password(password).await?;
+            let hash = self.accounts().hash_password(password).await?;
             let caller = Caller { user: link.user.clone(), device: None, peer, via: crate::Via::Web };
             let reset = mailed_links::reset_password(meta, &link, &hash, unix_ms());
-            self.audited(&caller, "web.password_reset", &[], reset).await?;
+            self.accounts().audited(&caller, "web.password_reset", &[], reset).await?;
             return Ok(caller.user);
         }
         let Some(user) = invitations::user_of(records, token, unix_ms()) else {
-            self.audit_failure("", peer, "web.invitation", "the link is not valid").await;
+            self.accounts().audit_failure("", peer, "web.invitation", "the link is not valid").await;
             return fail(
                 ErrorKind::Denied,
                 "this link has been used or has expired: ask your administrator for a new one",
             );
         };
         let (hash, caller) = (
-            self.hash_password(password).await?,
+            self.accounts().hash_password(password).await?,
             Caller { user: user.to_owned(), device: None, peer, via: crate::Via::Web },
         );
         let accept = invitations::accept(meta, token, &hash, unix_ms());
-        self.audited(&caller, "web.invitation", &[], accept).await?;
+        self.accounts().audited(&caller, "web.invitation", &[], accept).await?;
         Ok(caller.user)
     }
 
@@ -152,7 +152,7 @@ impl Files {
     /// # Errors
     /// If the name is blank or not acceptable, or the caller signs in through a provider.
     pub async fn change_display_name(&self, caller: &Caller, text: &str) -> Result<()> {
-        if self.account(caller).await?.1.external.is_some() {
+        if self.accounts().account(caller).await?.1.external.is_some() {
             return fail(ErrorKind::Invalid, "you sign in through your organization: change this there");
         }
         let Some(name) = checked_display_name(text)? else {
@@ -162,12 +162,12 @@ impl Files {
             user.display_name.clone_from(&name);
             Ok(())
         });
-        self.audited(caller, "web.display_name", &[("display_name", name.as_str())], change).await.map(drop)
+        self.accounts().audited(caller, "web.display_name", &[("display_name", name.as_str())], change).await.map(drop)
     }
 
     /// The user of a browser session, as this gateway last knew it.
     pub fn last_known_person(&self, secret: &str, peer: Peer) -> Option<Person> {
-        let caller = self.cached_login(LoginKind::Browser, secret, peer)?;
+        let caller = self.accounts().cached_login(LoginKind::Browser, secret, peer)?;
         Person::of(&self.gateway().identities.directory.now(), &caller.user)
     }
 
@@ -178,7 +178,7 @@ impl Files {
 
     async fn new_user(&self, new: NewPerson) -> Result<NewUser> {
         let display_name = checked_display_name(&new.display_name.unwrap_or_default())?;
-        let password = Some(self.hash_password(new.password).await?);
+        let password = Some(self.accounts().hash_password(new.password).await?);
         Ok(NewUser { name: new.name, display_name, email: None, created_ms: unix_ms(), password })
     }
 }

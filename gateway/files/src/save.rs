@@ -142,9 +142,9 @@ impl Space {
         let (node, version) = (file.version.node.0, file.version.id.0);
         let aside = SetAside { backup: to.to_vec(), node, version, until_ms: unix_ms() + STEP_WITHIN_MS };
         let (record, lifetime) = (self.save_record(from), Duration::from_millis(STEP_WITHIN_MS));
-        let before = self.files.get_expiring(&record).await?;
+        let before = self.gateway().get_expiring(&record).await?;
         // If the swap fails, the same person is renaming the same file in another request.
-        self.files.swap_expiring(&record, before, serde_json::to_vec(&aside).ok(), lifetime).await.map(drop)
+        self.gateway().swap_expiring(&record, before, serde_json::to_vec(&aside).ok(), lifetime).await.map(drop)
     }
 
     /// The file of which content that arrives at a free name is the next version.
@@ -158,7 +158,7 @@ impl Space {
             return Ok(None);
         }
         let (key, record) = (&destination.key, self.save_record(&destination.key));
-        let (record, newest) = futures::try_join!(self.files.get_expiring(&record), self.object_at(key))?;
+        let (record, newest) = futures::try_join!(self.gateway().get_expiring(&record), self.object_at(key))?;
         let aside = record.and_then(|json| serde_json::from_slice::<SetAside>(&json).ok());
         let mut found = None;
         if let Some(SetAside { backup, node, version, .. }) = aside.filter(|aside| unix_ms() < aside.until_ms)

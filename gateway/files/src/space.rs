@@ -72,7 +72,7 @@ impl Files {
         let shared_file = file_share::parse_space_name(name);
         let bucket = shared_file.map_or(bucket, |(bucket, _)| bucket);
         let (bucket, _) = self.gateway().lookup(bucket, None).await?;
-        let who = self.cached_identity(caller)?;
+        let who = self.accounts().cached_identity(caller)?;
         let missing = || {
             let message = match parse_pinned(name) {
                 Some((name, _)) if shared_file.is_some() || name.ends_with('/') => {

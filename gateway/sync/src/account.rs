@@ -103,7 +103,7 @@ impl Session {
         let (Ok(waiting), Some(seat)) = (door.waiting.clone().try_acquire_owned(), seat) else {
             return Ok(refuse(Code::Busy, "too many devices are signing in at once: try again in a moment")?);
         };
-        let turn = door.files.password_hashes().clone().acquire_owned().await;
+        let turn = door.files.accounts().password_hashes().clone().acquire_owned().await;
         door.gateway().refresh_identities().await?;
         let identities = door.gateway().identities.directory.now();
         let user = identities.users.get(&asked.user).map(|known| known.user.clone());
@@ -164,7 +164,7 @@ impl Session {
         let signed = self.verified().await?;
         // Nobody waits for a device that does not take its answer.
         let code = {
-            let _turn = self.door.files.password_hashes().acquire().await;
+            let _turn = self.door.files.accounts().password_hashes().acquire().await;
             let action =
                 Action::of_user(&signed.user, self.address, "sync.code").with("device", &signed.device);
             let make = devices::make_code(self.door.meta(), &signed.user, unix_ms());
@@ -219,7 +219,7 @@ impl Session {
 
     pub(super) async fn change_password(&self, stream: &mut Stream, change: ChangePassword) -> Answer {
         let (_, caller) = self.caller()?;
-        match self.door.files.change_password_from_device(&caller, &change.current, change.new).await {
+        match self.door.files.accounts().change_password_from_device(&caller, &change.current, change.new).await {
             Ok(()) => {}
             Err(LoginError::Wrong | LoginError::WrongCode) => {
                 refuse(Code::Denied, "the current password is wrong")?;

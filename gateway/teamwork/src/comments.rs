@@ -285,7 +285,7 @@ impl Thread<'_> {
             return invalid(format!("a file can have at most {COMMENTS_MAX} comments: delete some"));
         }
         let key = format!("comment/{}", self.caller.user);
-        self.files.count_attempt(&key, COMMENTS_AT_ONCE, COMMENT_PAUSE).await
+        self.files.accounts().count_attempt(&key, COMMENTS_AT_ONCE, COMMENT_PAUSE).await
     }
 
     /// Adds a comment. A repeated request with the same `id` returns the stored comment and notifies no one again.

@@ -35,7 +35,7 @@ pub async fn request(files: &Files, name: &str, peer: Peer) -> Result<Option<Dur
         return Err(GatewayError::new(ErrorKind::Invalid, message));
     }
     let counter = format!("reset/address/{}", address_of(peer.address));
-    if let Some(wait) = files.count_attempt(&counter, REQUESTS_AT_ONCE, REQUEST_PAUSE).await? {
+    if let Some(wait) = files.accounts().count_attempt(&counter, REQUESTS_AT_ONCE, REQUEST_PAUSE).await? {
         return Ok(Some(wait));
     }
     let (files, name) = (files.clone(), name.trim().to_owned());

@@ -45,16 +45,16 @@ pub async fn change_address(
     password: &str,
     address: &str,
 ) -> Result<(), LoginError> {
-    files.confirm_password(caller, password, "web.address").await?;
+    files.accounts().confirm_password(caller, password, "web.address").await?;
     let address = Some(address.trim()).filter(|address| !address.is_empty());
     let address = address.map(mail::check_address).transpose().map_err(GatewayError::from)?;
     attached::require_available(files.gateway().meta()).await.map_err(GatewayError::from)?;
-    let (_, user) = files.account(caller).await?;
+    let (_, user) = files.accounts().account(caller).await?;
     if address == user.email {
         return Ok(cancel_address(files, caller).await?);
     }
     if let Some(wait) =
-        files.count_attempt(&format!("address/{}", user.name), CHANGES_AT_ONCE, CHANGE_PAUSE).await?
+        files.accounts().count_attempt(&format!("address/{}", user.name), CHANGES_AT_ONCE, CHANGE_PAUSE).await?
     {
         let message =
             format!("the address was changed too often: try again in {} min", wait.as_secs() / 60 + 1);
@@ -70,7 +70,7 @@ pub async fn change_address(
 async fn propose(files: &Files, caller: &Caller, user: &User, address: &str) -> Result<()> {
     let (meta, now_ms) = (files.gateway().meta(), unix_ms());
     let store = mailed_links::propose_address(meta, user, address, now_ms);
-    let token = files.audited(caller, "web.address.request", &[("address", address)], store).await?;
+    let token = files.accounts().audited(caller, "web.address.request", &[("address", address)], store).await?;
     if mail::settings(&files.gateway().identities.directory.now()).is_some() {
         let until_ms = now_ms + CONFIRMATION_LIFETIME_MS;
         mail::queue(meta, address, None, Letter::ConfirmAddress { user: user.name.clone(), token, until_ms })
@@ -81,7 +81,7 @@ async fn propose(files: &Files, caller: &Caller, user: &User, address: &str) -> 
 
 async fn remove(files: &Files, caller: &Caller, old: Option<String>) -> Result<()> {
     let remove = address::set(files.gateway().meta(), &caller.user, None);
-    files.audited(caller, "web.address", &[("address", "")], remove).await?;
+    files.accounts().audited(caller, "web.address", &[("address", "")], remove).await?;
     finish_change(files, &caller.user, old, "").await;
     Ok(())
 }
@@ -107,9 +107,9 @@ async fn finish_change(files: &Files, user: &str, old: Option<String>, new: &str
 /// Unless the caller has a browser session.
 #[boxed]
 pub async fn cancel_address(files: &Files, caller: &Caller) -> Result<()> {
-    files.account(caller).await?;
+    files.accounts().account(caller).await?;
     let cancel = mailed_links::cancel_address(files.gateway().meta(), &caller.user);
-    files.audited(caller, "web.address.cancel", &[], cancel).await
+    files.accounts().audited(caller, "web.address.cancel", &[], cancel).await
 }
 
 /// Uses the link from a confirmation mail. Returns the user's name and new address.
@@ -127,7 +127,7 @@ pub async fn confirm_address(files: &Files, token: &str, peer: Peer) -> Result<(
     };
     let caller = Caller { user: link.user.clone(), device: None, peer, via: Via::Web };
     let confirm = mailed_links::confirm_address(meta, &link, &address, unix_ms());
-    let old = files.audited(&caller, "web.address", &[("address", address.as_str())], confirm).await?;
+    let old = files.accounts().audited(&caller, "web.address", &[("address", address.as_str())], confirm).await?;
     finish_change(files, &caller.user, old, &address).await;
     Ok((caller.user, address))
 }

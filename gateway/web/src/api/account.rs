@@ -82,7 +82,7 @@ async fn get_account(
         s3_url,
         sync_address,
         sync_fingerprint,
-        credentials_lapse_ms: user.files.credentials_lapse_ms(&user.caller.user),
+        credentials_lapse_ms: user.files.accounts().credentials_lapse_ms(&user.caller.user),
         address: addresses.confirmed,
         pending_address: addresses.pending,
         mail_available: addresses.has_mail,
@@ -136,7 +136,7 @@ struct PasswordChange {
 #[utoipa::path(put, path = "/account/password", request_body = PasswordChange, responses((status = 204)))]
 async fn change_password(user: User, Json(change): Json<PasswordChange>) -> ApiResult<StatusCode> {
     user.files
-        .change_password(&user.caller, &change.current, change.new)
+        .accounts().change_password(&user.caller, &change.current, change.new)
         .await
         .map_err(ApiError::of_confirmation)?;
     Ok(StatusCode::NO_CONTENT)
@@ -171,13 +171,13 @@ async fn list_credentials(user: User) -> ApiResult<Json<Vec<Credential>>> {
         };
         Credential { current: user.caller.device.as_ref() == Some(&id), id, kind, name, created_ms }
     };
-    Ok(Json(user.files.list_credentials(&user.caller).await?.into_iter().map(convert).collect()))
+    Ok(Json(user.files.accounts().list_credentials(&user.caller).await?.into_iter().map(convert).collect()))
 }
 
 /// Revoke a sync device, a browser session or an app password
 #[utoipa::path(delete, path = "/account/credentials/{id}", params(("id" = String, Path)), responses((status = 204)))]
 async fn revoke_credential(user: User, Path(id): Path<String>) -> ApiResult<StatusCode> {
-    user.files.revoke_credential(&user.caller, &id).await?;
+    user.files.accounts().revoke_credential(&user.caller, &id).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -197,7 +197,7 @@ struct AppPassword {
 #[utoipa::path(post, path = "/account/app-passwords", request_body = NewAppPassword,
     responses((status = 200, body = AppPassword)))]
 async fn create_app_password(user: User, Json(new): Json<NewAppPassword>) -> ApiResult<Json<AppPassword>> {
-    let (id, password) = user.files.create_app_password(&user.caller, new.name.trim()).await?;
+    let (id, password) = user.files.accounts().create_app_password(&user.caller, new.name.trim()).await?;
     Ok(Json(AppPassword { id, password }))
 }
 
@@ -211,7 +211,7 @@ struct PairingCode {
 /// Create a code that pairs one sync device
 #[utoipa::path(post, path = "/account/pairing-code", responses((status = 200, body = PairingCode)))]
 async fn create_pairing_code(user: User) -> ApiResult<Json<PairingCode>> {
-    let (code, seconds) = user.files.create_pairing_code(&user.caller).await?;
+    let (code, seconds) = user.files.accounts().create_pairing_code(&user.caller).await?;
     Ok(Json(PairingCode { code, seconds }))
 }
 
@@ -241,13 +241,13 @@ async fn list_keys(user: User) -> ApiResult<Json<Vec<AccessKey>>> {
         disabled,
         iam_user,
     };
-    Ok(Json(user.files.list_access_keys(&user.caller).await?.into_iter().map(convert).collect()))
+    Ok(Json(user.files.accounts().list_access_keys(&user.caller).await?.into_iter().map(convert).collect()))
 }
 
 /// Create an S3 key
 #[utoipa::path(post, path = "/account/keys", responses((status = 200, body = NewAccessKey)))]
 async fn create_key(user: User) -> ApiResult<Json<NewAccessKey>> {
-    let pair = user.files.create_access_key(&user.caller).await?;
+    let pair = user.files.accounts().create_access_key(&user.caller).await?;
     Ok(Json(NewAccessKey { access_key: pair.access, secret_key: pair.secret }))
 }
 
@@ -255,7 +255,7 @@ async fn create_key(user: User) -> ApiResult<Json<NewAccessKey>> {
 #[utoipa::path(delete, path = "/account/keys/{access_key}", params(("access_key" = String, Path)),
     responses((status = 204)))]
 async fn delete_key(user: User, Path(access_key): Path<String>) -> ApiResult<StatusCode> {
-    user.files.delete_access_key(&user.caller, &access_key).await?;
+    user.files.accounts().delete_access_key(&user.caller, &access_key).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -264,7 +264,7 @@ async fn delete_key(user: User, Path(access_key): Path<String>) -> ApiResult<Sta
     params(("kind" = String, Path, description = "`users`, `groups`, `roles` or `policies`")),
     responses((status = 200, body = [IamEntry])))]
 async fn list_iam(user: User, Path(kind): Path<IamKind>) -> ApiResult<Json<Vec<IamEntry>>> {
-    Ok(Json(user.files.list_iam(&user.caller, kind).await?))
+    Ok(Json(user.files.accounts().list_iam(&user.caller, kind).await?))
 }
 
 #[derive(Deserialize, ToSchema)]
@@ -280,13 +280,13 @@ async fn change_iam_user(
     Path(name): Path<String>,
     Json(change): Json<IamUserChange>,
 ) -> ApiResult<StatusCode> {
-    user.files.set_iam_user_disabled(&user.caller, &name, change.disabled).await?;
+    user.files.accounts().set_iam_user_disabled(&user.caller, &name, change.disabled).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
 /// End all sessions, devices, app passwords, S3 keys and STS sessions, including this session
 #[utoipa::path(post, path = "/account/sign-out-everywhere", responses((status = 204)))]
 async fn sign_out_everywhere(user: User) -> ApiResult<StatusCode> {
-    user.files.sign_out_everywhere(&user.caller).await?;
+    user.files.accounts().sign_out_everywhere(&user.caller).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -54,9 +54,9 @@ fn basic_credentials(headers: &HeaderMap) -> Option<(String, String)> {
 /// The session cookie comes first, so that the app also works behind a proxy that asks for a password of its own.
 pub(super) async fn authenticate(files: &Files, headers: &HeaderMap, peer: Peer) -> ApiResult<Caller> {
     match (session_secret(headers), basic_credentials(headers)) {
-        (Ok(secret), _) => Ok(files.authenticate_session(secret, peer).await?),
+        (Ok(secret), _) => Ok(files.accounts().authenticate_session(secret, peer).await?),
         (Err(_), Some((user, password))) => {
-            let mut caller = files.authenticate_app_password(&user, &password, peer).await?;
+            let mut caller = files.accounts().authenticate_app_password(&user, &password, peer).await?;
             caller.via = holdfast_gateway_files::Via::Web;
             Ok(caller)
         }

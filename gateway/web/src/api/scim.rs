@@ -43,7 +43,7 @@ async fn serve(app: App, peer: Peer, request: Request) -> (u16, Value) {
         return problem(401, "send a SCIM token in the header \"Authorization: Bearer TOKEN\"");
     };
     // A stranger's body is not read. The token is checked again after the body.
-    if let Err(error) = app.files.authenticate_scim(secret.trim(), peer).await {
+    if let Err(error) = app.files.accounts().authenticate_scim(secret.trim(), peer).await {
         return refusal(&error);
     }
     let _permit = REQUESTS.acquire().await;
@@ -57,7 +57,7 @@ async fn serve(app: App, peer: Peer, request: Request) -> (u16, Value) {
         .path_and_query()
         .and_then(|target| target.as_str().strip_prefix(SCIM_PATH))
         .unwrap_or_default();
-    let served = app.files.serve_scim(secret.trim(), head.method.as_str(), target, &body, peer).await;
+    let served = app.files.accounts().serve_scim(secret.trim(), head.method.as_str(), target, &body, peer).await;
     served.unwrap_or_else(|error| refusal(&error))
 }
 

@@ -112,7 +112,7 @@ async fn session_of(files: &Files, user: Option<&str>) -> ApiResult<Session> {
     Ok(Session {
         user,
         setup_needed: files.needs_setup().await?,
-        sso_label: files.sso_label(),
+        sso_label: files.accounts().sso_label(),
         password_reset: password_reset::is_offered(files).then_some(true),
         ..Session::default()
     })
@@ -185,7 +185,7 @@ async fn sign_in(
             Session { code_needed: Some(true), two_step_secret, ..session_of(&app.files, None).await? };
         Ok(Json(session).into_response())
     };
-    match app.files.sign_in(login.user.trim(), &login.password, code, &browser_name(&headers), peer).await? {
+    match app.files.accounts().sign_in(login.user.trim(), &login.password, code, &browser_name(&headers), peer).await? {
         SignIn::Session { user, secret, recovery_codes } => {
             let session = Session { recovery_codes, ..session_of(&app.files, Some(&user)).await? };
             let cookie = [(header::SET_COOKIE, session_cookie(Some(&secret), peer, &base))];
@@ -227,7 +227,7 @@ async fn set_up(
 /// Sign out
 #[utoipa::path(delete, path = "/session", responses((status = 204)))]
 async fn sign_out(Extension(base): Extension<BasePath>, User { files, caller }: User) -> ApiResult<Response> {
-    files.revoke_credential(&caller, caller.device.as_deref().unwrap_or_default()).await?;
+    files.accounts().revoke_credential(&caller, caller.device.as_deref().unwrap_or_default()).await?;
     let cookie = [(header::SET_COOKIE, session_cookie(None, caller.peer, &base))];
     Ok((StatusCode::NO_CONTENT, cookie).into_response())
 }

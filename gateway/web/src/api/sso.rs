@@ -54,7 +54,7 @@ pub(super) async fn start(
     Extension(peer): Extension<Peer>,
     Extension(base): Extension<BasePath>,
 ) -> Response {
-    match app.files.start_sso(peer).await {
+    match app.files.accounts().start_sso(peer).await {
         Ok((url, secret)) => {
             ([(header::SET_COOKIE, attempt_cookie(Some(&secret), peer, &base))], Redirect::to(&url))
                 .into_response()
@@ -78,7 +78,7 @@ pub(super) async fn callback(
         error: returned.error.as_deref(),
         error_description: returned.error_description.as_deref(),
     };
-    match app.files.finish_sso(&callback, &browser_name(&headers), peer).await {
+    match app.files.accounts().finish_sso(&callback, &browser_name(&headers), peer).await {
         Ok(secret) => {
             let cookies = [session_cookie(Some(&secret), peer, &base), attempt_cookie(None, peer, &base)];
             (

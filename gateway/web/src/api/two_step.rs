@@ -51,7 +51,7 @@ struct RecoveryCodes {
 #[utoipa::path(get, path = "/account/two-step", responses((status = 200, body = TwoStep)))]
 async fn get_two_step(user: User) -> ApiResult<Json<TwoStep>> {
     let holdfast_gateway_files::TwoStep { enabled, required, recovery_codes_left } =
-        user.files.two_step(&user.caller).await?;
+        user.files.accounts().two_step(&user.caller).await?;
     Ok(Json(TwoStep { enabled, required, recovery_codes_left }))
 }
 
@@ -59,19 +59,19 @@ async fn get_two_step(user: User) -> ApiResult<Json<TwoStep>> {
 #[utoipa::path(post, path = "/account/two-step", request_body = CurrentPassword, responses((status = 200, body = TwoStepSecret)))]
 async fn begin_two_step(user: User, Json(given): Json<CurrentPassword>) -> ApiResult<Json<TwoStepSecret>> {
     let secret =
-        user.files.begin_two_step(&user.caller, &given.password).await.map_err(ApiError::of_confirmation)?;
+        user.files.accounts().begin_two_step(&user.caller, &given.password).await.map_err(ApiError::of_confirmation)?;
     Ok(Json(TwoStepSecret { secret }))
 }
 
 /// Turn two-step verification on with the app's first code, and end the other browser sessions
 #[utoipa::path(post, path = "/account/two-step/confirm", request_body = OneTimeCode, responses((status = 200, body = RecoveryCodes)))]
 async fn confirm_two_step(user: User, Json(given): Json<OneTimeCode>) -> ApiResult<Json<RecoveryCodes>> {
-    Ok(Json(RecoveryCodes { recovery_codes: user.files.confirm_two_step(&user.caller, &given.code).await? }))
+    Ok(Json(RecoveryCodes { recovery_codes: user.files.accounts().confirm_two_step(&user.caller, &given.code).await? }))
 }
 
 /// Turn two-step verification off
 #[utoipa::path(post, path = "/account/two-step/disable", request_body = CurrentPassword, responses((status = 204)))]
 async fn end_two_step(user: User, Json(given): Json<CurrentPassword>) -> ApiResult<StatusCode> {
-    user.files.end_two_step(&user.caller, &given.password).await.map_err(ApiError::of_confirmation)?;
+    user.files.accounts().end_two_step(&user.caller, &given.password).await.map_err(ApiError::of_confirmation)?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -1,6 +1,6 @@
 //! What users manage for themselves: password, devices, sessions, app passwords and S3 keys.
 
-use crate::{Caller, Files, LoginError, fail};
+use crate::{Accounts, Caller, LoginError, fail};
 use holdfast_gateway_bucket::{ErrorKind, Result};
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_identity::{
@@ -67,7 +67,7 @@ pub fn credentials_of(identities: &Identities, user: &str) -> Vec<Credential> {
     all
 }
 
-impl Files {
+impl Accounts {
     /// The current identities and the caller's record. Only a browser session can manage an account.
     ///
     /// # Errors

@@ -1,6 +1,6 @@
 //! Users turn one-time codes on and off for themselves.
 
-use crate::{Caller, Files, LoginError, fail, login::SecondFactor};
+use crate::{Accounts, Caller, LoginError, fail, login::SecondFactor};
 use holdfast_gateway_bucket::{ErrorKind, GatewayError, Result};
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_identity::{User, totp};
@@ -12,7 +12,7 @@ pub struct TwoStep {
     pub recovery_codes_left: usize,
 }
 
-impl Files {
+impl Accounts {
     /// # Errors
     /// Here and below: `Denied` unless the caller has a browser session.
     pub async fn two_step(&self, caller: &Caller) -> Result<TwoStep> {

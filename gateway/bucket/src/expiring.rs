@@ -1,7 +1,6 @@
 //! Small records that all gateways share and that expire.
 
-use crate::{Files, fail};
-use holdfast_gateway_bucket::{ErrorKind, Result};
+use crate::{ErrorKind, Gateway, GatewayError, Result};
 use holdfast_gateway_pipeline::EngineError;
 use holdfast_meta_raft_machine::{
     ask::ExpiringValue,
@@ -10,20 +9,26 @@ use holdfast_meta_raft_machine::{
 };
 use std::time::Duration;
 
-impl Files {
+impl Gateway {
     /// The value of a record. It can outlast its lifetime, so the value itself must say when it ends.
-    pub(crate) async fn get_expiring(&self, key: &str) -> Result<Option<Vec<u8>>> {
-        if self.gateway().is_before(EXPIRING_RECORDS).await? {
-            return fail(
+    ///
+    /// # Errors
+    /// If the metadata service does not answer, or the cluster is too old.
+    pub async fn get_expiring(&self, key: &str) -> Result<Option<Vec<u8>>> {
+        if self.is_before(EXPIRING_RECORDS).await? {
+            return Err(GatewayError::new(
                 ErrorKind::Busy,
                 "the cluster is being upgraded: try again after all hosts are upgraded",
-            );
+            ));
         }
-        Ok(self.gateway().meta().ask(ExpiringValue { key: key.to_owned() }).await?)
+        Ok(self.meta().ask(ExpiringValue { key: key.to_owned() }).await?)
     }
 
     /// Replaces or removes a record. Returns false, and changes nothing, if its value is not `expected`.
-    pub(crate) async fn swap_expiring(
+    ///
+    /// # Errors
+    /// If the metadata service does not answer.
+    pub async fn swap_expiring(
         &self,
         key: &str,
         expected: Option<Vec<u8>>,
@@ -32,7 +37,6 @@ impl Files {
     ) -> Result<bool> {
         let for_ms = lifetime.as_millis() as u64;
         match self
-            .gateway()
             .engine
             .run(Command::SwapExpiring { key: key.to_owned(), expected, value, for_ms })
             .await

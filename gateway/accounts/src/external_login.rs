@@ -1,6 +1,6 @@
 //! Signing in through OpenID Connect or a directory, and requests from the provider through SCIM.
 
-use crate::{Caller, Files, LoginError, Via};
+use crate::{Accounts, Caller, LoginError, Via};
 use async_recursion::async_recursion as boxed;
 use holdfast_core::seats::address_of;
 use holdfast_gateway_bucket::{ErrorKind, GatewayError, Result};
@@ -32,7 +32,7 @@ pub enum SsoError {
 
 /// What the provider sends the browser back with.
 pub struct Callback<'a> {
-    /// From [`Files::start_sso`], as the browser has kept it.
+    /// From [`Accounts::start_sso`], as the browser has kept it.
     pub attempt: Option<&'a str>,
     pub state: &'a str,
     pub code: Option<&'a str>,
@@ -41,7 +41,7 @@ pub struct Callback<'a> {
     pub error_description: Option<&'a str>,
 }
 
-impl Files {
+impl Accounts {
     /// The name of the OpenID Connect provider, if there is one.
     pub fn sso_label(&self) -> Option<String> {
         self.gateway().identities.directory.now().sign_on.oidc.as_ref().map(|oidc| oidc.label.clone())
@@ -214,7 +214,7 @@ impl Files {
         match &provisioned {
             Ok((user, true)) => {
                 let caller = Caller { user: user.name.clone(), device: None, peer, via: Via::Web };
-                self.provide_personal_space(&caller).await;
+                (self.0.on_new_user)(caller).await;
             }
             Ok((_, false)) => {}
             Err(barred) => self.audit_failure(&profile.name, peer, "web.login", barred.cause()).await,

@@ -1,6 +1,6 @@
 //! Signing in with a password, and authenticating browser sessions and app passwords.
 
-use crate::{Caller, Files, fail};
+use crate::{Accounts, Caller, fail};
 use holdfast_core::seats::address_of;
 use holdfast_gateway_bucket::{ErrorKind, GatewayError, Result};
 use holdfast_gateway_common::{Peer, clock::unix_ms};
@@ -65,7 +65,7 @@ pub(crate) struct Checked {
     recovery_codes: Option<Vec<String>>,
 }
 
-impl Files {
+impl Accounts {
     /// Checks a password and, if the user needs one, a one-time code. Then starts a session for the browser called `browser`.
     ///
     /// # Errors
@@ -94,7 +94,7 @@ impl Files {
         ))
     }
 
-    pub(crate) async fn start_session(&self, user: &User, browser: &str, peer: Peer) -> Result<String> {
+    pub async fn start_session(&self, user: &User, browser: &str, peer: Peer) -> Result<String> {
         let meta = self.gateway().meta();
         let action = Action::of_user(&user.name, peer.address, "web.login").with("name", browser);
         let create = logins::create(meta, user, LoginKind::Browser, browser, unix_ms());
@@ -141,7 +141,7 @@ impl Files {
         Ok(self.cached_login(kind, secret, peer))
     }
 
-    pub(crate) fn cached_login(&self, kind: LoginKind, secret: &str, peer: Peer) -> Option<Caller> {
+    pub fn cached_login(&self, kind: LoginKind, secret: &str, peer: Peer) -> Option<Caller> {
         let identities = self.gateway().identities.directory.now();
         let login = identities.logins.get(&logins::id_of(secret));
         let via = match kind {
@@ -253,7 +253,7 @@ impl Files {
     }
 
     /// An unknown name is left out of the audit log, because it may be a mistyped password.
-    pub(crate) async fn audit_failure(&self, user: &str, peer: Peer, action: &str, error: &str) {
+    pub async fn audit_failure(&self, user: &str, peer: Peer, action: &str, error: &str) {
         let action = match self.gateway().identities.directory.now().users.contains_key(user) {
             true => Action::of_user(user, peer.address, action),
             false => {
@@ -264,7 +264,7 @@ impl Files {
     }
 
     /// Hashes a new password of a user.
-    pub(crate) async fn hash_password(&self, password: String) -> Result<String> {
+    pub async fn hash_password(&self, password: String) -> Result<String> {
         // The permit moves into the task, which goes on even if the caller disconnects.
         let permit = self.password_hashes().clone().acquire_owned().await;
         let hash = move || {

@@ -3,7 +3,7 @@
 //! Every limit applies to one client address, so a stranger cannot lock a user out. When many addresses guess at one
 //! account, each address gets fewer attempts.
 
-use crate::Files;
+use crate::Accounts;
 use holdfast_gateway_bucket::Result;
 use holdfast_gateway_common::clock::unix_ms;
 use std::{net::IpAddr, time::Duration};
@@ -47,13 +47,13 @@ fn debt_of(counter: Option<&[u8]>) -> Duration {
 
 /// The counters that one attempt is subject to.
 pub(crate) struct LoginLimits<'a> {
-    files: &'a Files,
+    accounts: &'a Accounts,
     pair: String,
     account: String,
     address: String,
 }
 
-impl Files {
+impl Accounts {
     /// Counts an attempt across all gateways: `burst` are allowed at once, and then one for each `pause`. If this one is
     /// not allowed, returns the time to wait.
     ///
@@ -62,13 +62,13 @@ impl Files {
     pub async fn count_attempt(&self, key: &str, burst: u32, pause: Duration) -> Result<Option<Duration>> {
         let limit = Limit { burst: burst.max(1), pause };
         for _ in 0..TRIES {
-            let old = self.get_expiring(key).await?;
+            let old = self.gateway().get_expiring(key).await?;
             let debt = debt_of(old.as_deref());
             if let Some(wait) = limit.wait(debt) {
                 return Ok(Some(wait));
             }
             let new = (unix_ms() + (debt + pause).as_millis() as u64).to_be_bytes().to_vec();
-            if self.swap_expiring(key, old, Some(new), debt + pause).await? {
+            if self.gateway().swap_expiring(key, old, Some(new), debt + pause).await? {
                 return Ok(None);
             }
         }
@@ -79,7 +79,7 @@ impl Files {
         // The name may be a mistyped password, so only a short hash of it is stored.
         let user = &blake3::hash(user.as_bytes()).to_hex()[..8];
         LoginLimits {
-            files: self,
+            accounts: self,
             pair: format!("login/pair/{user}/{address}"),
             account: format!("login/account/{user}"),
             address: format!("login/address/{address}"),
@@ -91,7 +91,7 @@ impl LoginLimits<'_> {
     /// How long the client must wait, if it may not try now.
     pub async fn wait(&self) -> Result<Option<Duration>> {
         let debt =
-            async |key: &str| self.files.get_expiring(key).await.map(|value| debt_of(value.as_deref()));
+            async |key: &str| self.accounts.gateway().get_expiring(key).await.map(|value| debt_of(value.as_deref()));
         let (pair, account, address) =
             tokio::try_join!(debt(&self.pair), debt(&self.account), debt(&self.address))?;
         Ok(wait_for(pair, account, address))
@@ -113,10 +113,10 @@ impl LoginLimits<'_> {
 
     async fn add(&self, key: &str, limit: Limit) -> Result<()> {
         for _ in 0..TRIES {
-            let old = self.files.get_expiring(key).await?;
+            let old = self.accounts.gateway().get_expiring(key).await?;
             let debt = (debt_of(old.as_deref()) + limit.pause).min(limit.pause * limit.burst * 2);
             let new = (unix_ms() + debt.as_millis() as u64).to_be_bytes().to_vec();
-            if self.files.swap_expiring(key, old, Some(new), debt).await? {
+            if self.accounts.gateway().swap_expiring(key, old, Some(new), debt).await? {
                 break;
             }
         }
