@@ -5,6 +5,7 @@
 
 mod local;
 mod opensearch;
+mod shared;
 
 pub use local::LocalEngine;
 pub use opensearch::{OpenSearchEngine, OpenSearchSettings};
@@ -79,7 +80,12 @@ pub enum Query {
     Any(Vec<Query>),
     /// All of `must` and `filter` match, and none of `not`. Only `must` and `should` add to the score. Without `must` and
     /// `filter`, every document matches that `not` leaves.
-    All { must: Vec<Query>, should: Vec<Query>, filter: Vec<Query>, not: Vec<Query> },
+    All {
+        must: Vec<Query>,
+        should: Vec<Query>,
+        filter: Vec<Query>,
+        not: Vec<Query>,
+    },
     Boost(Box<Query>, f32),
 }
 
@@ -103,7 +109,10 @@ pub enum Change {
     Put(Box<Document>),
     Delete(String),
     /// Deletes the documents that have the first keyword, except those that also have the second.
-    DeleteAll { with: String, unless: Option<String> },
+    DeleteAll {
+        with: String,
+        unless: Option<String>,
+    },
 }
 
 /// One index. Only one task at a time may call the methods that change it.
