@@ -23,6 +23,8 @@ static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 const BLOCKING_THREADS: usize = 256;
 
 fn main() -> ExitCode {
+    // A converter process must confine itself before any thread exists.
+    holdfast_gateway_convert::run_child_if_asked();
     // What is kept here is nobody else's: keys are in files, and in the metadata too.
     rustix::process::umask(rustix::fs::Mode::from_raw_mode(0o077));
     // Each connection is a descriptor, and each file of the databases: shells and services begin with a thousand of them.

@@ -96,6 +96,8 @@ pub struct DevArgs {
     pub accept_lost: bool,
     #[command(flatten)]
     pub resources: crate::resources::Resources,
+    #[command(flatten)]
+    pub search: crate::search::SearchArgs,
 }
 
 /// The recoveries that do not read the backup at a second site.

@@ -67,10 +67,11 @@ pub struct HostConfig {
     /// Whether the settings may come from the environment, as in a container.
     pub from_environment: bool,
     pub vault: Option<super::vault::VaultSettings>,
+    pub search: super::search::SearchConfig,
 }
 
 /// Keys that only one role uses.
-const ROLE_KEYS: [(Role, &str, &[&str]); 3] = [
+const ROLE_KEYS: [(Role, &str, &[&str]); 4] = [
     (Role::Meta, "meta", &["admin", "out_after", "lifecycle_day", "metadata_cache", "metadata_log"]),
     (Role::Storage, "storage", &["scrub_period", "index_cache", "index_dir"]),
     (
@@ -99,6 +100,7 @@ const ROLE_KEYS: [(Role, &str, &[&str]); 3] = [
             "read_cache_dir",
         ],
     ),
+    (Role::Gateway, "gateway", &super::search::GATEWAY_KEYS),
 ];
 
 impl HostConfig {
@@ -165,8 +167,10 @@ impl HostConfig {
             Place { zone: "default".to_owned(), rack: "default".to_owned(), node: name.clone() };
         let as_member = member_named(&members, &name).filter(|_| has_secret && !file.has("advertise"));
         let transport = file.parsed("transport", |text| named(text).map(|_| text.to_owned()));
+        let data = file.path("data").unwrap_or_default();
         let config = Self {
-            data: file.path("data").unwrap_or_default(),
+            search: file.search(&data),
+            data,
             name,
             roles,
             place: file.parsed("place", from_str).unwrap_or(default_place),

@@ -13,6 +13,7 @@ mod memory;
 pub mod minio;
 pub mod proxies;
 pub mod resources;
+pub mod search;
 mod secrets;
 pub mod single;
 pub mod state;
@@ -70,6 +71,7 @@ pub struct Config {
     /// Whether the settings may come from the environment, as in a container.
     pub from_environment: bool,
     pub vault: Option<vault::VaultSettings>,
+    pub search: search::SearchConfig,
 }
 
 /// Where a gateway serves the web app and WebDAV.
@@ -314,6 +316,7 @@ impl Config {
             apply: None,
             from_environment: false,
             vault: None,
+            search: dev.search.check(&dev.data)?.logged(),
             s3: dev.s3,
             metrics: dev.metrics,
             sync: dev.sync.unwrap_or_else(|| beside(dev.s3, SYNC_OFFSET)),
@@ -405,6 +408,7 @@ impl Config {
         let advertise = Some(host::advertise(&mut file, listen)).filter(|_| listen.is_some());
         let config = Self {
             cluster: single::ClusterPorts { listen, advertise, admin: file.parsed("admin", address) },
+            search: file.search(&data),
             data,
             s3,
             door: file.door(true),

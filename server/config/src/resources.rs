@@ -171,7 +171,7 @@ fn sync_connections(text: &str) -> Result<u32, String> {
     count.ok_or_else(|| format!("{text:?} is not a number from 1 to {SYNC_CONNECTIONS_MAX}"))
 }
 
-fn size_between(text: &str, min: u64, max: u64) -> Result<u64, String> {
+pub(super) fn size_between(text: &str, min: u64, max: u64) -> Result<u64, String> {
     match size::parse(text, 1)? {
         bytes if bytes < min => {
             Err(format!("{text:?} is too small: write at least {}MiB, with the unit", min / MIB))
@@ -196,7 +196,7 @@ fn read_cache(text: &str) -> Result<u64, String> {
     size_between(text, CACHE_MIN, MEMORY_MAX)
 }
 
-fn cache_dir_size(text: &str) -> Result<u64, String> {
+pub(super) fn cache_dir_size(text: &str) -> Result<u64, String> {
     size_between(text, CACHE_MIN, 16 * MEMORY_MAX)
 }
 

@@ -39,6 +39,7 @@ impl Config {
             resources: self.resources.clone(),
             formation: None,
             vault: self.vault.clone(),
+            search: self.search.clone(),
             apply: self.apply.clone(),
             from_environment: self.from_environment,
         }
