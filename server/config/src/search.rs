@@ -7,7 +7,7 @@ use super::{
     read_text,
     resources::{cache_dir_size, size_between},
 };
-use holdfast_core::size::{GIB, MIB};
+use holdfast_core::size::{self, GIB, MIB};
 use holdfast_gateway_identity::vault::{is_unprotected, parse_address};
 use holdfast_gateway_index::OpenSearchSettings;
 use std::path::{Path, PathBuf};
@@ -107,7 +107,7 @@ pub struct SearchArgs {
     /// Directory for cached previews and files that are being converted [default: cache in the data directory]
     #[arg(long, value_name = "DIR", env = "HOLDFAST_PREVIEW_DIR")]
     preview_dir: Option<String>,
-    /// Space for cached thumbnails and previews [default: 1GiB]
+    /// Space for cached thumbnails and previews; 0 turns the cache off [default: 1GiB]
     #[arg(long, value_name = "SIZE", env = "HOLDFAST_PREVIEW_CACHE_SIZE")]
     preview_cache_size: Option<String>,
     /// Memory limit of each process that extracts text or renders a preview [default: 2GiB]
@@ -157,6 +157,11 @@ fn with_flag(line: String) -> String {
         Some((name, text)) => format!("--{}: {text}", name.to_ascii_lowercase().replace('_', "-")),
         None => line,
     }
+}
+
+/// A size of 0 turns the cache off.
+fn preview_cache_size(text: &str) -> Result<u64, String> {
+    if size::parse(text, 1) == Ok(0) { Ok(0) } else { cache_dir_size(text) }
 }
 
 fn index_name(text: &str) -> Result<String, String> {
@@ -211,7 +216,7 @@ impl File<'_> {
             ocr_languages: languages.map(|names| names.join("+")),
             preview_dir: preview_dir.join("preview-cache"),
             preview_cache_bytes: self
-                .size("preview_cache_size", cache_dir_size)
+                .size("preview_cache_size", preview_cache_size)
                 .unwrap_or(PREVIEW_CACHE_DEFAULT),
             scratch_dir: preview_dir.join("converter-scratch"),
             converter_memory_bytes: self.size("converter_memory", memory).unwrap_or(CONVERTER_MEMORY_DEFAULT),

@@ -4,6 +4,7 @@ mod gateway;
 mod member;
 mod readiness;
 mod rpc;
+mod search;
 mod shutdown;
 mod storage;
 

@@ -10,7 +10,8 @@ use holdfast_client_link::{Bound, Listener as SyncListener, TunnelSender};
 use holdfast_gateway_bucket::Gateway;
 use holdfast_gateway_files::Files;
 use holdfast_gateway_pipeline::Engine;
-use holdfast_gateway_server::{Endpoints, MinioRoutes, WebApp, serve};
+use holdfast_gateway_search::Search;
+use holdfast_gateway_server::{Endpoints, MinioRoutes, Services, WebApp, serve};
 use holdfast_gateway_sync::{ConnectionLimit, SyncDoor};
 use holdfast_server_admin::{http::console, minio, recorder};
 use std::net::SocketAddr;
@@ -52,11 +53,12 @@ pub(super) async fn start(
     let availability = host.watch.monitor.availability();
     let minio = MinioRoutes { admin: minio::admin_api(&gateway, console.clone()), availability };
     let files = Files::new(gateway, host.config.door.url(address), host.config.door.public_url.is_some());
+    let (search, previews) = super::search::start(host, &files, duties)?;
     let public_sync_address = host.config.door.public_sync_address.clone();
     let mut endpoints = Endpoints { s3_url: host.config.door.url(address), sync: None, public_sync_address };
     let mut tunnels = None;
     if let Some(bound) = sync {
-        let (endpoint, sender) = start_sync(host, &files, bound, ready, duties).await?;
+        let (endpoint, sender) = start_sync(host, &files, search.clone(), bound, ready, duties).await?;
         (endpoints.sync, tunnels) = (Some(endpoint), Some(sender));
     }
     if let Some(listener) = &web {
@@ -67,23 +69,27 @@ pub(super) async fn start(
         ));
     }
     let web = web.map(|listener| {
-        (listener, WebApp::new(files.clone(), endpoints, console, host.stopped.clone()), tunnels)
+        let app =
+            WebApp::new(files.clone(), search, previews.clone(), endpoints, console, host.stopped.clone());
+        (listener, app, tunnels)
     });
     let (doorway, stop) = (host.config.door.open()?, Box::pin(until(host.stopped.clone())));
-    Ok(tokio::spawn(serve(listener, web, files, minio, doorway, host.closing.clone(), stop)))
+    let services = Services { files, previews };
+    Ok(tokio::spawn(serve(listener, web, services, minio, doorway, host.closing.clone(), stop)))
 }
 
 /// Returns the address and the fingerprint of the sync service, and the web port's way to it.
 async fn start_sync(
     host: &Host,
     files: &Files,
+    search: Search,
     bound: Bound,
     ready: &mut String,
     duties: &mut Duties,
 ) -> Result<((SocketAddr, String), TunnelSender), SystemError> {
     let connections = ConnectionLimit::new(host.budgets.sync_connections);
     host.watch.monitor.report_sync_connections(connections.clone());
-    let (sync, identity) = SyncDoor::new(files.clone(), connections).await?;
+    let (sync, identity) = SyncDoor::new(files.clone(), search, connections).await?;
     let listener = SyncListener::over(bound, &identity)?;
     println!(
         "Sync address:      {} (UDP and TCP)\nSync fingerprint:  {}",
