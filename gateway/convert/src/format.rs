@@ -23,13 +23,25 @@ pub enum Format {
 
 impl Format {
     pub const ALL: [Self; 11] = [
-        Self::Text, Self::Html, Self::Mail, Self::Outlook, Self::Office, Self::LegacyOffice, Self::Pdf, Self::Image, Self::Heif, Self::Svg, Self::Video,
+        Self::Text,
+        Self::Html,
+        Self::Mail,
+        Self::Outlook,
+        Self::Office,
+        Self::LegacyOffice,
+        Self::Pdf,
+        Self::Image,
+        Self::Heif,
+        Self::Svg,
+        Self::Video,
     ];
 
     /// The format that the extension of a file name stands for, in any case.
     pub fn of(file_name: &str) -> Option<Self> {
         let (_, extension) = file_name.rsplit_once('.')?;
-        Self::ALL.into_iter().find(|format| format.extensions().iter().any(|known| known.eq_ignore_ascii_case(extension)))
+        Self::ALL
+            .into_iter()
+            .find(|format| format.extensions().iter().any(|known| known.eq_ignore_ascii_case(extension)))
     }
 
     pub fn name(self) -> &'static str {
@@ -52,20 +64,31 @@ impl Format {
     pub fn extensions(self) -> &'static [&'static str] {
         match self {
             Self::Text => &[
-                "txt", "text", "md", "markdown", "rst", "adoc", "org", "tex", "bib", "csv", "tsv", "log", "json", "jsonl", "xml", "yaml", "yml", "toml", "ini", "cfg", "conf", "srt", "vtt", "ics", "vcf", "sql", "sh", "bat", "ps1", "py", "rb", "pl", "php", "js", "mjs", "jsx", "ts", "tsx", "css", "scss", "c", "h", "cc", "cpp", "hpp", "cs", "go", "rs", "java", "kt", "swift", "lua", "r", "diff", "patch",
+                "txt", "text", "md", "markdown", "rst", "adoc", "org", "tex", "bib", "csv", "tsv", "log",
+                "json", "jsonl", "xml", "yaml", "yml", "toml", "ini", "cfg", "conf", "srt", "vtt", "ics",
+                "vcf", "sql", "sh", "bat", "ps1", "py", "rb", "pl", "php", "js", "mjs", "jsx", "ts", "tsx",
+                "css", "scss", "c", "h", "cc", "cpp", "hpp", "cs", "go", "rs", "java", "kt", "swift", "lua",
+                "r", "diff", "patch",
             ],
             Self::Html => &["html", "htm", "xhtml"],
             Self::Mail => &["eml", "mbox", "mht", "mhtml"],
             Self::Outlook => &["msg"],
             Self::Office => &[
-                "docx", "docm", "dotx", "dotm", "xlsx", "xlsm", "xltx", "xltm", "pptx", "pptm", "ppsx", "ppsm", "potx", "potm", "odt", "ott", "ods", "ots", "odp", "otp", "odg", "otg", "epub",
+                "docx", "docm", "dotx", "dotm", "xlsx", "xlsm", "xltx", "xltm", "pptx", "pptm", "ppsx",
+                "ppsm", "potx", "potm", "odt", "ott", "ods", "ots", "odp", "otp", "odg", "otg", "epub",
             ],
-            Self::LegacyOffice => &["doc", "dot", "rtf", "wpd", "wps", "xls", "xlt", "xlsb", "ppt", "pps", "vsd", "vsdx", "fodt", "fods", "fodp"],
+            Self::LegacyOffice => &[
+                "doc", "dot", "rtf", "wpd", "wps", "xls", "xlt", "xlsb", "ppt", "pps", "vsd", "vsdx", "fodt",
+                "fods", "fodp",
+            ],
             Self::Pdf => &["pdf"],
             Self::Image => &["jpg", "jpeg", "jfif", "png", "gif", "webp", "bmp", "tif", "tiff"],
             Self::Heif => &["heic", "heif", "hif", "avif"],
             Self::Svg => &["svg"],
-            Self::Video => &["mp4", "m4v", "mov", "3gp", "mkv", "webm", "avi", "wmv", "flv", "mpg", "mpeg", "m2ts", "mts", "ogv"],
+            Self::Video => &[
+                "mp4", "m4v", "mov", "3gp", "mkv", "webm", "avi", "wmv", "flv", "mpg", "mpeg", "m2ts", "mts",
+                "ogv",
+            ],
         }
     }
 }
