@@ -1,0 +1,210 @@
+//! The cells of an Excel workbook.
+
+use std::collections::HashSet;
+
+use mail_parser::DateTime;
+
+use super::{
+    archive::{Archive, Node, attribute, stop_if},
+    sink::Sink,
+};
+
+/// Limits of the string table in memory. Strings are stored in order of first use, so the rest is beyond the text limit.
+const STRINGS_BYTES_MAX: usize = 32 << 20;
+const STRINGS_MAX: usize = 2 << 20;
+
+/// Excel allows 32,767 characters in a cell.
+const CELL_BYTES_MAX: usize = 128 << 10;
+
+/// The serial number of 1970-01-01 in the two date systems.
+const UNIX_EPOCH_1900: i64 = 25_569;
+const UNIX_EPOCH_1904: i64 = 24_107;
+
+/// The serial numbers from March 1900, after the leap day that Excel wrongly counts, to the year 9999.
+const DATES: std::ops::Range<f64> = 61.0..2_957_000.0;
+
+/// The tables that cells refer to.
+#[derive(Default)]
+pub(super) struct Workbook {
+    strings: Vec<Box<str>>,
+    /// For each cell style, whether it shows a date.
+    date_styles: Vec<bool>,
+    counts_from_1904: bool,
+}
+
+impl Workbook {
+    pub fn read(archive: &Archive<'_>, main: &str, strings: Option<&str>, styles: Option<&str>) -> Self {
+        let mut workbook = Self::default();
+        archive.elements(main, |element| {
+            workbook.counts_from_1904 |=
+                matches!(attribute(element, "date1904").as_deref(), Some("1" | "true"));
+        });
+        if let Some(part) = strings {
+            workbook.read_strings(archive, part);
+        }
+        if let Some(part) = styles {
+            workbook.read_styles(archive, part);
+        }
+        workbook
+    }
+
+    fn read_strings(&mut self, archive: &Archive<'_>, part: &str) {
+        let (mut value, mut bytes) = (Value::default(), 0);
+        archive.walk(part, |node| {
+            value.visit(&node);
+            if matches!(node, Node::Close(b"si")) {
+                bytes += value.text.len();
+                self.strings.push(value.take().into());
+            }
+            stop_if(bytes > STRINGS_BYTES_MAX || self.strings.len() == STRINGS_MAX)
+        });
+    }
+
+    fn read_styles(&mut self, archive: &Archive<'_>, part: &str) {
+        let mut date_formats: HashSet<u32> = [14, 15, 16, 17, 22].into();
+        let mut is_cell_style = false;
+        archive.elements(part, |element| {
+            let format = attribute(element, "numFmtId").and_then(|id| id.parse::<u32>().ok());
+            match element.local_name().as_ref() {
+                b"numFmt" if attribute(element, "formatCode").is_some_and(|code| is_date_format(&code)) => {
+                    date_formats.extend(format)
+                }
+                b"cellXfs" => is_cell_style = true,
+                b"xf" if is_cell_style => {
+                    self.date_styles.push(format.is_some_and(|id| date_formats.contains(&id)))
+                }
+                _ => {}
+            }
+        });
+    }
+
+    /// Adds one line for each row. A formula gives its last result.
+    pub fn push_sheet(&self, archive: &Archive<'_>, part: &str, sink: &mut Sink) {
+        let mut value = Value::default();
+        let (mut kind, mut style) = (None, None);
+        archive.walk(part, |node| {
+            value.visit(&node);
+            match node {
+                Node::Open(cell) if cell.local_name().as_ref() == b"c" => {
+                    (kind, style) = (attribute(cell, "t"), attribute(cell, "s"))
+                }
+                Node::Close(b"c") => {
+                    let text = value.take();
+                    match kind.as_deref() {
+                        Some("s") => sink.push(lookup(&self.strings, &text).map_or("", |text| text)),
+                        // Booleans and errors.
+                        Some("b" | "e") => {}
+                        Some("n") | None => sink.push(&self.number(&text, style.as_deref()).unwrap_or(text)),
+                        Some(_) => sink.push(&text),
+                    }
+                    sink.end_word();
+                }
+                Node::Close(b"row") => sink.end_line(),
+                Node::Close(name) if is_header_or_footer(name) => {
+                    sink.push_lines(&without_codes(&value.take()))
+                }
+                Node::Open(_) | Node::Close(_) | Node::Text(_) => {}
+            }
+            stop_if(sink.is_full())
+        });
+        sink.end_line();
+    }
+
+    /// A date as `2024-03-15`, and another number with the 15 digits that Excel shows.
+    fn number(&self, text: &str, style: Option<&str>) -> Option<String> {
+        let number: f64 = text.trim().parse().ok()?;
+        if style.and_then(|style| lookup(&self.date_styles, style)) == Some(&true) && DATES.contains(&number)
+        {
+            let epoch = if self.counts_from_1904 { UNIX_EPOCH_1904 } else { UNIX_EPOCH_1900 };
+            let date = DateTime::from_timestamp((number as i64 - epoch) * 86_400);
+            return Some(format!("{:04}-{:02}-{:02}", date.year, date.month, date.day));
+        }
+        let rounded: f64 = format!("{number:.14e}").parse().ok()?;
+        (1e-9..1e21).contains(&rounded.abs()).then(|| rounded.to_string())
+    }
+}
+
+fn lookup<'a, T>(table: &'a [T], index: &str) -> Option<&'a T> {
+    table.get(index.trim().parse::<usize>().ok()?)
+}
+
+/// Collects the text of a cell, a shared string or a page header.
+#[derive(Default)]
+struct Value {
+    text: String,
+    is_text: bool,
+    is_phonetic: bool,
+}
+
+impl Value {
+    fn visit(&mut self, node: &Node<'_>) {
+        match node {
+            Node::Open(element) => {
+                let name = element.local_name().into_inner();
+                self.is_text = matches!(name, b"t" | b"v") || is_header_or_footer(name);
+                self.is_phonetic |= name == b"rPh";
+            }
+            Node::Close(name) => {
+                self.is_text = false;
+                self.is_phonetic &= *name != b"rPh";
+            }
+            Node::Text(text) if self.is_text && !self.is_phonetic && self.text.len() < CELL_BYTES_MAX => {
+                self.text.push_str(text)
+            }
+            Node::Text(_) => {}
+        }
+    }
+
+    /// Excel writes control characters, such as a carriage return, as `_x000D_`.
+    fn take(&mut self) -> String {
+        let mut text = std::mem::take(&mut self.text);
+        if text.contains("_x000") {
+            for escape in ["_x0009_", "_x000A_", "_x000a_", "_x000B_", "_x000D_", "_x000d_"] {
+                text = text.replace(escape, " ");
+            }
+        }
+        text
+    }
+}
+
+fn is_header_or_footer(name: &[u8]) -> bool {
+    matches!(
+        name,
+        b"oddHeader" | b"oddFooter" | b"evenHeader" | b"evenFooter" | b"firstHeader" | b"firstFooter"
+    )
+}
+
+/// Whether a number format has a day or a year outside its quoted, bracketed and escaped parts.
+fn is_date_format(code: &str) -> bool {
+    let mut rest = code.chars();
+    while let Some(character) = rest.next() {
+        match character {
+            'd' | 'D' | 'y' | 'Y' => return true,
+            '"' => _ = rest.find(|&end| end == '"'),
+            '[' => _ = rest.find(|&end| end == ']'),
+            '\\' | '_' | '*' => _ = rest.next(),
+            _ => {}
+        }
+    }
+    false
+}
+
+/// Removes the codes of a page header: `&"font"`, `&12`, `&Krrggbb`, and single letters such as `&P`.
+fn without_codes(header: &str) -> String {
+    let mut text = String::new();
+    let mut rest = header.chars().peekable();
+    while let Some(character) = rest.next() {
+        if character != '&' {
+            text.push(character);
+            continue;
+        }
+        match rest.next() {
+            Some('&') => text.push('&'),
+            Some('"') => _ = rest.find(|&end| end == '"'),
+            Some('K') => _ = rest.nth(5),
+            Some('0'..='9') => while rest.next_if(char::is_ascii_digit).is_some() {},
+            _ => text.push(' '),
+        }
+    }
+    text
+}
