@@ -1,6 +1,6 @@
 //! Buckets of all owners: list, create, delete, hand over, and their settings as S3 documents.
 
-use crate::{Admin, AdminError, Code, links, shares, submit, users::Search};
+use crate::{Admin, AdminError, Code, links, search::ContentSearchShown, shares, submit, users::Search};
 use holdfast_core::{chunker::ChunkerProfile, ids::BucketId};
 use holdfast_gateway_bucket::{BucketView, buckets, create, policy, root_access};
 use holdfast_gateway_files::{DISPLAY_NAME, NewSpace, OWNERSHIP, display_name_of, parse_display_name};
@@ -63,6 +63,7 @@ pub struct BucketShown {
     pub lifecycle_rules: usize,
     pub replication_rules: usize,
     pub events: bool,
+    pub content_search: ContentSearchShown,
 }
 
 pub(super) async fn find(meta: &Meta, name: &str) -> Result<BucketView, AdminError> {
@@ -104,6 +105,7 @@ async fn show(meta: &Meta, name: &str) -> Result<BucketShown, AdminError> {
         lifecycle_rules: view.lifecycle.len(),
         replication_rules: view.replication.len(),
         events: view.notifies,
+        content_search: ContentSearchShown::of(&view),
     })
 }
 

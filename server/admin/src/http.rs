@@ -30,6 +30,7 @@ mod purging;
 mod quotas;
 mod recording;
 mod remotes;
+mod search;
 mod shares;
 mod sign_on;
 mod users;
@@ -283,6 +284,7 @@ fn routes() -> OpenApiRouter<Admin> {
         .merge(purging::routes())
         .merge(quotas::routes())
         .merge(remotes::routes())
+        .merge(search::routes())
         .merge(sign_on::routes())
         .merge(users::routes())
 }

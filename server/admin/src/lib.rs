@@ -37,6 +37,7 @@ pub mod purging;
 pub mod quotas;
 pub mod recorder;
 pub mod remotes;
+pub mod search;
 pub mod shares;
 pub mod sign_on;
 pub mod target_checks;

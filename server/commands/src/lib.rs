@@ -6,4 +6,5 @@ pub mod kms;
 pub mod mail;
 pub mod migrate;
 pub mod people;
+pub mod search;
 pub mod units;

@@ -23,6 +23,9 @@ pub enum UsersCommand {
     /// Set up the mail server for invitations and notifications
     #[command(subcommand, after_help = holdfast_server_commands::mail::EXAMPLES)]
     Mail(holdfast_server_commands::mail::MailCommand),
+    /// Show and rebuild the search index, and choose the buckets whose contents are searched
+    #[command(subcommand, after_help = holdfast_server_commands::search::EXAMPLES)]
+    Search(holdfast_server_commands::search::SearchCommand),
     /// Manage webhooks for bucket notifications, and read a bucket's change journal
     #[command(subcommand, after_help = examples::WEBHOOK)]
     Webhook(WebhookCommand),

@@ -63,7 +63,11 @@ impl Connection {
     /// `holdfast status`. Unlike other commands, it also answers without a quorum.
     pub(super) async fn status(&self, check: bool) -> Result<(), SystemError> {
         let overview = self.client.overview().await?;
-        self.show_status(&overview);
+        let search = match overview.metadata_available && !self.json {
+            true => holdfast_server_commands::search::summary(&self.client).await,
+            false => None,
+        };
+        self.show_status(&overview, search);
         match overview.status.health.level {
             level if check && level != Level::Ok => Err(SystemError::Exit(level as u8)),
             _ if !overview.metadata_available => Err(SystemError::Exit(1)),

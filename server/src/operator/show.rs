@@ -137,7 +137,7 @@ impl Connection {
     }
 
     /// The cluster's health in one screen.
-    pub(super) fn show_status(&self, overview: &Overview) {
+    pub(super) fn show_status(&self, overview: &Overview, search: Option<String>) {
         let status = &overview.status;
         if self.json {
             return say_json(status);
@@ -150,6 +150,9 @@ impl Connection {
             return;
         }
         Self::summary(overview);
+        if let Some(line) = search {
+            say(format!("search    {line}"));
+        }
         say("");
         let jobs: Vec<_> = status.jobs.iter().filter(|job| job.state != "idle").collect();
         if !jobs.is_empty() {

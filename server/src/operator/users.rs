@@ -1,4 +1,4 @@
-//! `holdfast user`, `key`, `policy`, `kms`, `remote` and `webhook`.
+//! `holdfast user`, `key`, `policy`, `kms`, `search`, `remote` and `webhook`.
 
 use super::show::{say, show_rows, show_with_units};
 use crate::args::{
@@ -11,7 +11,7 @@ use holdfast_server_admin::{
     remotes::RemoteOrder,
     users::{KeyChange, KeyOrder, RootKeyRotation, UserChange, UserOrder},
 };
-use holdfast_server_commands::kms;
+use holdfast_server_commands::{kms, search};
 use holdfast_server_node::system::{SystemError, io_at, refuse};
 use hyper::Method;
 use serde_json::{Value, json};
@@ -50,6 +50,15 @@ pub async fn run(options: TargetOptions, json: bool, command: UsersCommand) -> R
         UsersCommand::Mail(command) => {
             let print = |columns: &[&str], answer: Value| show_readable(json, columns, answer);
             Ok(holdfast_server_commands::mail::run(client, json, command, print).await?)
+        }
+        UsersCommand::Search(command) => {
+            for output in search::run(client, json, command).await? {
+                match output {
+                    search::Output::Line(line) => say(line),
+                    search::Output::Table(columns, rows) => show_rows(columns, &rows),
+                }
+            }
+            Ok(())
         }
         UsersCommand::Audit(command) => super::audit::run(client, json, command).await,
         UsersCommand::Remote(command) => remote(client, json, command).await,

@@ -6,5 +6,6 @@ mod backup;
 mod buckets;
 mod mail;
 mod routes;
+mod search;
 mod shares;
 mod support;
