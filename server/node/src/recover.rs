@@ -19,6 +19,7 @@ use holdfast_core::{
     roles::{Role, Roles},
     text,
 };
+use holdfast_gateway_search::status::request_rebuild;
 use holdfast_gateway_sync as sync;
 use holdfast_kv::durable;
 use holdfast_meta_raft_archive::RecoveryKey;
@@ -289,6 +290,10 @@ async fn take_over_with(node: &MetaNode, take_over: Command) -> Result<(), Syste
     let raise = Command::RaiseClusterVersion { version: CLUSTER_VERSION };
     settle::submit(&node.handle(), vec![Request::idempotent(raise)]).await?;
     settle::submit(&node.handle(), vec![Request::idempotent(take_over)]).await?;
+    // A search index can be ahead of the recovered journals, and would skip their next records.
+    if let Err(error) = request_rebuild(&Meta::Local(node.handle())).await {
+        tracing::warn!(%error, "cannot reset the search index: run \"holdfast search rebuild\" after the start");
+    }
     // Devices that have seen more than there is now do not take what is missing for deleted.
     let renewed = sync::renew_epoch(&Meta::Local(node.handle())).await;
     renewed.map_err(|error| SystemError::Cluster(error.to_string()))
