@@ -68,7 +68,7 @@ impl EngineSettings {
     fn name(&self) -> &'static str {
         match self {
             Self::Off => "off",
-            Self::Local { .. } => "local",
+            Self::Local { .. } => "tantivy",
             Self::OpenSearch(_) => "opensearch",
         }
     }

@@ -53,7 +53,7 @@ impl IndexState {
 pub struct IndexStatus {
     /// The gateway's name.
     pub host: String,
-    /// `off`, `local` or `opensearch`.
+    /// `off`, `tantivy` or `opensearch`.
     pub engine: String,
     pub state: IndexState,
     /// Why the index is failing, or why texts are postponed.
