@@ -137,7 +137,7 @@ fn push_text(text: &str, sink: &mut Sink) {
 
 fn push_entity(entity: &str, sink: &mut Sink) {
     let mut text = String::new();
-    mail_parser::add_html_token(&mut text, entity.as_bytes(), false);
+    mail_parser::decoders::html::add_html_token(&mut text, entity.as_bytes(), false);
     match text.chars().next().map(u8::try_from) {
         // HTML reads these numbers as Windows-1252.
         Some(Ok(byte @ 0x80..=0x9f)) => sink.push(&WINDOWS_1252.decode_without_bom_handling(&[byte]).0),

@@ -12,9 +12,6 @@ use encoding_rs::{Encoding, UTF_16LE};
 use super::{MAIL_BYTES_MAX, MARKUP_BYTES_MAX, encoding, html, mail, read_start, sink::Sink};
 use crate::Refusal;
 
-/// Messages that are attached more deeply are left out.
-const DEPTH_MAX: usize = 8;
-
 // Property ids (MS-OXPROPS). Of a list, the first one that has a value is used.
 const SUBJECT: u16 = 0x0037;
 const BODY: u16 = 0x1000;
@@ -69,7 +66,7 @@ impl Properties<'_> {
         for attachment in self.children(message, "__attach_") {
             sink.push_lines(&self.string(&attachment, ATTACHMENT_NAME, legacy));
             let attached = property_path(&attachment, ATTACHED_DATA, STORAGE);
-            if depth < DEPTH_MAX && !sink.is_full() && self.0.is_storage(&attached) {
+            if depth < mail::DEPTH_MAX && !sink.is_full() && self.0.is_storage(&attached) {
                 self.push_message(&attached, depth + 1, sink);
             }
         }
