@@ -20,6 +20,7 @@ mod notifications;
 mod openapi;
 mod people;
 mod scim;
+mod search;
 mod session;
 mod sharing;
 mod spaces;
@@ -61,6 +62,7 @@ fn protected_routes() -> OpenApiRouter<App> {
         .merge(locks::routes())
         .merge(notifications::routes())
         .merge(people::routes())
+        .merge(search::routes())
         .merge(session::routes())
         .merge(sharing::routes())
         .merge(links::routes())
