@@ -5,6 +5,7 @@ mod bulk;
 mod downward;
 pub mod limits;
 mod receipts;
+mod search;
 mod trash;
 mod upward;
 

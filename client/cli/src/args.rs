@@ -2,10 +2,12 @@
 
 mod computer;
 mod examples;
+mod search;
 mod sync;
 
 use clap::{Parser, Subcommand, ValueEnum};
 pub use computer::{AutostartCommand, DaemonCommand, LoginOptions, SetupOptions, TrayOptions};
+pub use search::SearchOptions;
 use std::path::PathBuf;
 pub use sync::SyncCommand;
 
@@ -119,6 +121,9 @@ pub enum Command {
         #[arg(long)]
         json: bool,
     },
+    /// Search the names and contents of all files that you may read
+    #[command(after_help = examples::SEARCH)]
+    Search(SearchOptions),
     /// Print a file from the server to standard output
     Cat {
         /// File to print

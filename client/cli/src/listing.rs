@@ -12,6 +12,12 @@ pub struct Listing {
     last: Option<Value>,
 }
 
+/// JSON leaves DEL and the C1 control characters unescaped, but some terminals obey them.
+fn escape_controls(value: &Value) -> String {
+    let escape = |c: char| if c.is_control() { format!("\\u{:04x}", u32::from(c)) } else { c.to_string() };
+    value.to_string().chars().map(escape).collect()
+}
+
 impl Listing {
     /// The header is shown only in a terminal, so that a pipe gets one line for each row.
     pub fn new(json: bool, header: impl Into<String>) -> Self {
@@ -22,7 +28,7 @@ impl Listing {
         let is_first = !std::mem::replace(&mut self.has_rows, true);
         if self.json {
             match self.last.replace(value) {
-                Some(last) => say!("  {last},"),
+                Some(last) => say!("  {},", escape_controls(&last)),
                 None => say!("["),
             }
             return;
@@ -36,7 +42,7 @@ impl Listing {
     /// Ends the listing, and tells the user if it is empty.
     pub fn finish(self, if_empty: &str) {
         match self.last {
-            Some(last) => say!("  {last}\n]"),
+            Some(last) => say!("  {}\n]", escape_controls(&last)),
             None if self.json => say!("[]"),
             None if !self.has_rows => confirm!("{if_empty}"),
             None => {}

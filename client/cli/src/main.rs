@@ -13,6 +13,7 @@ mod listing;
 mod place;
 mod progress;
 mod saying;
+mod search;
 mod setup;
 mod spaces;
 mod status;
@@ -88,6 +89,7 @@ async fn run(home: &Home, command: Command) -> Result<ExitCode> {
     let only_reads = matches!(
         command,
         Command::Ls { .. }
+            | Command::Search(_)
             | Command::Cat { .. }
             | Command::Versions { name: None, .. }
             | Command::Trash(args::TrashOptions { empty: false, purge: None, restore: None, .. })
@@ -110,6 +112,7 @@ async fn run(home: &Home, command: Command) -> Result<ExitCode> {
         Command::Autostart { command } => background::autostart(home, command),
         Command::Tray(options) => background::tray(home, options).await,
         Command::Ls { place, json } => files::list(&remote()?, place.as_deref(), json).await,
+        Command::Search(options) => search::run(&remote()?, options).await,
         Command::Cat { place, version } => {
             let remote = remote()?;
             download::cat(&remote.api, &remote.file(&place).await?, version).await

@@ -118,6 +118,16 @@ Examples:
   hf rm docs/post/one.txt
   hf rm -r docs/Project";
 
+pub const SEARCH: &str = "\
+Examples:
+  hf search budget 2026
+  hf search \"notice period\" --in ~/Holdfast/contracts   # a phrase
+  hf search \"*.pdf\" --after 2026-01-01 --by me
+  hf search --type video --size \">1GB\"
+  hf search budget -- -draft                            # without a word
+
+Case and accents do not matter. A file in a synced folder is shown with its local path.";
+
 pub const VERSIONS: &str = "\
 Examples:
   hf versions docs/report.odt
