@@ -32,6 +32,7 @@ mod people;
 mod revocation;
 mod safeguards;
 mod scim;
+mod search;
 mod sharing;
 mod spelling;
 mod team_replication;

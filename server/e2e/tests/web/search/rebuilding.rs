@@ -1,0 +1,60 @@
+//! A lost or damaged index is rebuilt, and names are searched meanwhile.
+
+use super::{Engine, metric, names, page, until, until_complete, until_found};
+use crate::client::Web;
+use holdfast_e2e::{devices::World, files, noise};
+use std::fs;
+
+/// Stops the server, runs `harm`, and starts it again.
+fn restart(world: &mut World, alice: &mut Web, harm: impl FnOnce()) {
+    assert_eq!(world.server.take().unwrap().stop(), Some(0));
+    harm();
+    world.start();
+    alice.address = world.web().to_owned();
+}
+
+/// At every moment the name is found, and a search that misses the content says that it is incomplete.
+fn until_rebuilt(world: &World, alice: &Web) {
+    let search = || {
+        assert_eq!(names(&super::results(alice, &[("q", "recipe")])), ["recipe.txt"]);
+        let answer = page(alice, &[("q", "saffron")]);
+        assert!(answer["results"][0].is_object() || answer["incomplete"] == true, "{answer}");
+        answer
+    };
+    until("the index is rebuilt", search, |answer| answer["incomplete"] == false);
+    assert!(metric(world, "holdfast_search_rebuilds_total") >= 1.0);
+}
+
+pub fn run(engine: &Engine) {
+    let mut world = engine.world("rebuilding");
+    let mut alice = Web::alice(&world);
+    alice.put("docs", "kitchen/recipe.txt", b"rice with saffron");
+    until_found(&alice, "saffron", &["recipe.txt"]);
+    until_complete(&alice);
+
+    if let Engine::OpenSearch(address) = engine {
+        restart(&mut world, &mut alice, || {
+            let deleted = Web::stranger(address).raw("DELETE", "/rebuilding*", b"");
+            assert_eq!(deleted.status, 200, "{}", deleted.text());
+        });
+        return until_rebuilt(&world, &alice);
+    }
+    // A file in place of the directory keeps the rebuild from beginning.
+    let directory = world.data().join("cache/search-index");
+    restart(&mut world, &mut alice, || {
+        fs::remove_dir_all(&directory).unwrap();
+        fs::write(&directory, "").unwrap();
+    });
+    let answer = page(&alice, &[("q", "recipe")]);
+    assert!(answer["incomplete"] == true && answer["results"][0]["path"] == "kitchen/recipe.txt", "{answer}");
+    fs::remove_file(&directory).unwrap();
+    until_rebuilt(&world, &alice);
+
+    restart(&mut world, &mut alice, || {
+        for file in files(&directory) {
+            let bytes = fs::metadata(&file).unwrap().len() as usize;
+            fs::write(file, noise(1, bytes)).unwrap();
+        }
+    });
+    until_rebuilt(&world, &alice);
+}
