@@ -11,7 +11,7 @@ pub fn run(world: &World, alice: &Web) {
     let paths = |arguments: &[&str]| {
         let output = laptop.run(&[&["search"][..], arguments].concat());
         let mut paths: Vec<_> =
-            output.lines().map(|line| line.split('\t').next().unwrap().to_owned()).collect();
+            output.lines().map(|line| line.split('\t').next().expect("a path").to_owned()).collect();
         paths.sort();
         paths
     };

@@ -126,7 +126,10 @@ fn ranking_and_paging(alice: &Web) {
         let whole = names(&results(alice, &[("q", "budget"), ("order", order)]));
         let paged = [("q", "budget"), ("order", order), ("limit", "2")];
         let first = page(alice, &paged);
-        assert!(first["results"].as_array().unwrap().len() == 2 && first["next"].is_string(), "{first}");
+        assert!(
+            first["results"].as_array().expect("an array").len() == 2 && first["next"].is_string(),
+            "{first}"
+        );
         assert_eq!(names(&results(alice, &paged)), whole);
     }
 }

@@ -46,7 +46,10 @@ pub fn run(engine: &Engine) {
     let whole = documents::docx("The medlar harvest");
     alice.put("docs", "broken.docx", &whole[..whole.len() / 2]);
     let status = || -> Value {
-        serde_json::from_str(&world.server.as_ref().unwrap().order(&["search", "status", "--json"])).unwrap()
+        serde_json::from_str(
+            &world.server.as_ref().expect("a running server").order(&["search", "status", "--json"]),
+        )
+        .expect("JSON")
     };
     let shown = until("the status lists a file", status, |status| status["unreadable"][0].is_object());
     let fields = ["bucket", "key", "code"].map(|field| shown["unreadable"][0][field].clone());

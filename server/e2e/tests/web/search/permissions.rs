@@ -35,7 +35,7 @@ pub fn run(engine: &Engine) {
     until_complete(&guest);
 
     for result in results(&guest, &[("q", "merger")]) {
-        let [space, path] = ["space", "path"].map(|field| result[field].as_str().unwrap());
+        let [space, path] = ["space", "path"].map(|field| result[field].as_str().expect("a text"));
         assert_eq!(result["entry"]["name"], path, "the path is relative to the share");
         assert_eq!(result["can_edit"], ["inner.txt", "team.txt"].contains(&path), "{result}");
         assert!(guest.get("/content", &[("space", space), ("path", path)]).text().starts_with("merger"));
@@ -82,12 +82,12 @@ pub fn run(engine: &Engine) {
     is_unseen(&["team"]);
 
     let last = page(&guest, &[("q", "merger"), ("limit", "1")]);
-    assert_eq!(names(last["results"].as_array().unwrap()), ["kept.txt"]);
+    assert_eq!(names(last["results"].as_array().expect("an array")), ["kept.txt"]);
     assert!(last["next"].is_null(), "a further page would reveal the other files: {last}");
-    let after = earlier["next"].as_str().unwrap();
+    let after = earlier["next"].as_str().expect("a text");
     let continued = page(&guest, &[("q", "merger"), ("limit", "1"), ("after", after)]);
     assert!(
-        names(continued["results"].as_array().unwrap()).iter().all(|name| name == "kept.txt"),
+        names(continued["results"].as_array().expect("an array")).iter().all(|name| name == "kept.txt"),
         "{continued}"
     );
     until_found(&guest, "heron", &["replaced.txt"]);

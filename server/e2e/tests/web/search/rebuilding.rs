@@ -7,7 +7,7 @@ use std::fs;
 
 /// Stops the server, runs `harm`, and starts it again.
 fn restart(world: &mut World, alice: &mut Web, harm: impl FnOnce()) {
-    assert_eq!(world.server.take().unwrap().stop(), Some(0));
+    assert_eq!(world.server.take().expect("a running server").stop(), Some(0));
     harm();
     world.start();
     alice.address = world.web().to_owned();
@@ -34,7 +34,7 @@ pub fn run(engine: &Engine) {
 
     if let Engine::OpenSearch(address) = engine {
         restart(&mut world, &mut alice, || {
-            let deleted = Web::stranger(address).raw("DELETE", "/rebuilding*", b"");
+            let deleted = Web::stranger(address).raw("DELETE", "/rebuilding", b"");
             assert_eq!(deleted.status, 200, "{}", deleted.text());
         });
         return until_rebuilt(&world, &alice);
@@ -42,18 +42,18 @@ pub fn run(engine: &Engine) {
     // A file in place of the directory keeps the rebuild from beginning.
     let directory = world.data().join("cache/search-index");
     restart(&mut world, &mut alice, || {
-        fs::remove_dir_all(&directory).unwrap();
-        fs::write(&directory, "").unwrap();
+        fs::remove_dir_all(&directory).expect("it is removed");
+        fs::write(&directory, "").expect("it is written");
     });
     let answer = page(&alice, &[("q", "recipe")]);
     assert!(answer["incomplete"] == true && answer["results"][0]["path"] == "kitchen/recipe.txt", "{answer}");
-    fs::remove_file(&directory).unwrap();
+    fs::remove_file(&directory).expect("it is removed");
     until_rebuilt(&world, &alice);
 
     restart(&mut world, &mut alice, || {
         for file in files(&directory) {
-            let bytes = fs::metadata(&file).unwrap().len() as usize;
-            fs::write(file, noise(1, bytes)).unwrap();
+            let bytes = fs::metadata(&file).expect("a file").len() as usize;
+            fs::write(file, noise(1, bytes)).expect("it is written");
         }
     });
     until_rebuilt(&world, &alice);

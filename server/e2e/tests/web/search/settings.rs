@@ -12,9 +12,12 @@ pub fn run(engine: &Engine) {
     let world = engine.world("settings");
     let alice = Web::alice(&world);
     let key = ok(alice.send("POST", "/account/keys", b""));
-    let address = &world.server.as_ref().unwrap().s3;
-    let s3 =
-        Client::with_keys(address, key["access_key"].as_str().unwrap(), key["secret_key"].as_str().unwrap());
+    let address = &world.server.as_ref().expect("a running server").s3;
+    let s3 = Client::with_keys(
+        address,
+        key["access_key"].as_str().expect("a text"),
+        key["secret_key"].as_str().expect("a text"),
+    );
     s3.create_bucket("plain");
     ok(alice.json("POST", "/spaces", json!({ "name": "vault" })));
     assert!(s3.request("PUT", "/vault", &[("encryption", "")], ENCRYPT).status < 300);
