@@ -86,10 +86,12 @@ fn utf16(sample: &[u8]) -> Option<&'static Encoding> {
     {
         return None;
     }
-    let count = |low: usize| {
-        sample.chunks_exact(2).filter(|unit| is_ascii_text(unit[low]) && unit[1 - low] == 0).count()
+    // White space counts more, because letters in the other byte order are Chinese characters: `N` is `一`.
+    let score = |low: usize| -> usize {
+        let ascii = sample.chunks_exact(2).filter(|unit| is_ascii_text(unit[low]) && unit[1 - low] == 0);
+        ascii.map(|unit| if unit[low].is_ascii_whitespace() { 16 } else { 1 }).sum()
     };
-    let (little, big) = (count(0), count(1));
+    let (little, big) = (score(0), score(1));
     let encoding = if little >= big { UTF_16LE } else { UTF_16BE };
     let text = encoding.decode_without_bom_handling(sample).0;
     let is_clean = !text.trim_end_matches(char::REPLACEMENT_CHARACTER).contains(|character| {

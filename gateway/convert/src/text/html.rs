@@ -30,7 +30,7 @@ pub(super) fn extract(bytes: &[u8], sink: &mut Sink) -> Result<(), Refusal> {
 }
 
 /// The encoding in a `meta` element or an XML declaration.
-fn declared_encoding(bytes: &[u8]) -> Option<&'static Encoding> {
+pub(super) fn declared_encoding(bytes: &[u8]) -> Option<&'static Encoding> {
     let start =
         String::from_utf8_lossy(&bytes[..bytes.len().min(DECLARATION_BYTES_MAX)]).to_ascii_lowercase();
     start.split('<').find_map(|tag| {

@@ -294,16 +294,25 @@ fn mail_gives_subject_people_bodies_and_attachment_names() {
             [b"Subject: No charset\n\n", &*KOI8_R.encode(RUSSIAN).0].concat(),
             format!("No charset\n{}", RUSSIAN.trim()),
         ),
-        (
-            Format::Outlook,
-            outlook_message(),
-            format!("Grüße\nSales\noffice@example.org\n{RUSSIAN}offer.msg\ninner"),
-        ),
         (Format::Outlook, "Subject: MIME\n\nbody".into(), "MIME\nbody".into()),
     ];
     for (format, bytes, expected) in cases {
         assert_eq!(extract(format, &bytes), Ok(expected));
     }
+}
+
+#[test]
+fn outlook_messages_give_the_same_fields() {
+    let expected = format!("Grüße\nSales\noffice@example.org\n{RUSSIAN}offer.msg\ninner");
+    assert_eq!(extract(Format::Outlook, &outlook_message()), Ok(expected));
+
+    let code_page_1251 = [&[0; 32][..], b"\x03\0\xfd\x3f\0\0\0\0\xe3\x04\0\0\0\0\0\0"].concat();
+    let with_code_page = compound_file(&[
+        ("__properties_version1.0", code_page_1251),
+        ("__substg1.0_0037001E", b"\xe4\xe0!".into()),
+        ("__substg1.0_0C1F001E", b"/O=EXAMPLE/CN=SALES".into()),
+    ]);
+    assert_eq!(extract(Format::Outlook, &with_code_page).as_deref(), Ok("да!"));
 }
 
 #[test]
