@@ -22,8 +22,9 @@ const UNIT: u64 = 1 << 10;
 /// An upload up to this size is not counted: it ends soon, and waits for upload memory by itself.
 const SMALL_UPLOAD_BYTES: u64 = 1 << 20;
 
-/// The memory for decoding one image, however large the budget is. It fits a photo of 66 million pixels.
-const IMAGE_BYTES_MAX: u64 = 320 << 20;
+/// Upload memory follows the host's memory, so it also sets the number of converter processes: one for so many MiB.
+const MIB_PER_THUMBNAIL_PROCESS: u32 = 128;
+const MIB_PER_DOCUMENT_PROCESS: u32 = 512;
 
 /// A request must be repeated later. S3 answers `SlowDown`, and other HTTP front ends 429.
 #[derive(Debug, Error)]
@@ -59,14 +60,15 @@ pub enum Work {
     Upload(u64),
     Listing,
     Search,
-    /// A thumbnail, from reading its source to its result.
+    /// A thumbnail that is not cached, also while another request makes it.
     Thumbnail,
+    /// The process that makes a thumbnail, from reading its source to its result.
+    ThumbnailProcess,
+    /// The same two for converting an Office file. That is slow, so it never queues with thumbnails.
+    Document,
+    DocumentProcess,
     /// So many bytes for a buffered body and what is made of it.
     Memory(u64),
-    /// A core for decoding an image.
-    Core,
-    /// So many bytes for decoding an image: at most [`Gateway::image_bytes_max`].
-    Image(u64),
 }
 
 /// The budgets of one gateway. They follow from its upload and download memory, and from its cores.
@@ -78,9 +80,10 @@ pub(crate) struct Budgets {
     listings: Budget<Party>,
     searches: Budget<Party>,
     thumbnails: Budget<Party>,
+    thumbnail_processes: Budget<Party>,
+    documents: Budget<Party>,
+    document_processes: Budget<Party>,
     memory: Budget<Party>,
-    cores: Budget<Party>,
-    images: Budget<Party>,
 }
 
 impl Budgets {
@@ -89,6 +92,9 @@ impl Budgets {
         let cores = count(std::thread::available_parallelism().map_or(2, usize::from).max(2));
         let memory = count(config.upload_budget_mib.saturating_mul(1024));
         let download = count(config.download_budget_mib);
+        let upload = count(config.upload_budget_mib);
+        let thumbnail_processes = (upload / MIB_PER_THUMBNAIL_PROCESS).clamp(1, cores);
+        let document_processes = (upload / MIB_PER_DOCUMENT_PROCESS).clamp(1, cores / 2);
         Self {
             // The pipeline limits the transfers of all callers together.
             downloads: Budget::new(download * 3 / 4, None),
@@ -97,12 +103,12 @@ impl Budgets {
             uploads: Budget::new(count(config.uploads_max) / 4 * 3, None),
             listings: Budget::new(2 * cores, None),
             searches: Budget::new(cores / 2, None),
-            // One more source is read while the others are decoded.
-            thumbnails: Budget::new(cores / 2 + 1, None),
+            // One more request can wait for another party's result.
+            thumbnails: Budget::new(thumbnail_processes / 2 + 1, None),
+            thumbnail_processes: Budget::new(thumbnail_processes / 2, Some(thumbnail_processes)),
+            documents: Budget::new(document_processes / 2 + 1, None),
+            document_processes: Budget::new(document_processes / 2, Some(document_processes)),
             memory: Budget::new(memory / 2, Some(memory)),
-            cores: Budget::new(cores / 2, Some(cores)),
-            // Decoding never waits for a client, so one image may take all of this budget for its short time.
-            images: Budget::new(2 * memory, Some(2 * memory)),
         }
     }
 
@@ -114,11 +120,12 @@ impl Budgets {
             Work::Listing => (&self.listings, "listings", 1),
             Work::Search => (&self.searches, "searches", 1),
             Work::Thumbnail => (&self.thumbnails, "thumbnails", 1),
+            Work::ThumbnailProcess => (&self.thumbnail_processes, "thumbnails", 1),
+            Work::Document => (&self.documents, "previews", 1),
+            Work::DocumentProcess => (&self.document_processes, "previews", 1),
             // The limit on connections bounds these.
             Work::Memory(bytes) if bytes <= SMALL_BODY as u64 => (&self.memory, "requests", 0),
             Work::Memory(bytes) => (&self.memory, "requests", bytes / UNIT),
-            Work::Core => (&self.cores, "thumbnails", 1),
-            Work::Image(bytes) => (&self.images, "thumbnails", bytes / UNIT),
         }
     }
 }
@@ -156,11 +163,6 @@ impl Gateway {
             meter.hold(self.reserve(party, work).await?);
         }
         Ok(())
-    }
-
-    /// The most memory that decoding one image can ever get.
-    pub fn image_bytes_max(&self) -> u64 {
-        (u64::from(self.budgets.images.share()) * UNIT).min(IMAGE_BYTES_MAX)
     }
 
     pub(crate) fn throttled(&self, limit: &str, message: String) -> Throttled {

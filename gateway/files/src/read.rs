@@ -51,6 +51,17 @@ impl OpenFile {
         self.properties.mtime_ns.map_or(self.version.modified_ms as i64, |ns| ns.div_euclid(1_000_000))
     }
 
+    pub fn is_encrypted(&self) -> bool {
+        self.seal.is_some()
+    }
+
+    /// Passes on something made of the file, such as a preview. The read is logged, and the loss of access ends it with an error.
+    pub fn read_derived(&self, content: ByteStream) -> ByteStream {
+        self.recorder.read(FileAction::Read, &self.key, self.version.id);
+        let reauthorize = self.reauthorize.clone();
+        self.recheck.guard(content, move || reauthorize()).boxed()
+    }
+
     /// The verified bytes of `range`, as far as it is inside the file. The read is logged.
     ///
     /// # Errors

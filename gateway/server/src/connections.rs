@@ -24,6 +24,7 @@ use holdfast_gateway_dav::Dav;
 use holdfast_gateway_files::Files;
 use holdfast_gateway_iam::Iam;
 use holdfast_gateway_pipeline::Engine;
+use holdfast_gateway_preview::Previews;
 use holdfast_gateway_s3::{Domains, FLUSH_EVERY, Front, READ_BUFFER, method_label, refuse, slow_down};
 use holdfast_gateway_web::{Links, WebApp};
 use hyper::{
@@ -97,21 +98,28 @@ pub struct Doorway {
     pub web_path: BasePath,
 }
 
+/// The services that both listeners use.
+pub struct Services {
+    pub files: Files,
+    pub previews: Previews,
+}
+
 /// Serves S3, IAM and share links on `listener`, and the web app, WebDAV, share links and the sync tunnel on the listener of `web`.
 /// When `stop` ends, it lets requests finish.
 #[boxed]
 pub async fn serve(
     listener: TcpListener,
     web: Option<(TcpListener, WebApp, Option<TunnelSender>)>,
-    files: Files,
+    services: Services,
     minio: MinioRoutes,
     doorway: Doorway,
     closing: Arc<AtomicBool>,
     mut stop: BoxFuture<'static, ()>,
 ) {
     let Doorway { domains, tls, proxies, idle_timeout, web_path } = doorway;
+    let Services { files, previews } = services;
     let gateway = files.gateway().clone();
-    let (links, logged) = (Links::new(files.clone()), files.clone());
+    let (links, logged) = (Links::new(files.clone(), previews.clone()), files.clone());
     let (start_draining, draining) = watch::channel(());
     let web = web.map(|(listener, app, sync)| {
         (
@@ -142,6 +150,7 @@ pub async fn serve(
     let (connections, of_address) =
         (Arc::new(Semaphore::new(CONNECTIONS_MAX)), Seats::new(CONNECTIONS_OF_ONE));
     let mut tasks = JoinSet::new();
+    tasks.spawn(previews.maintain());
     if let Some(tls) = tls.clone() {
         tasks.spawn(tls.follow());
     }

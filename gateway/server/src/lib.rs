@@ -15,7 +15,7 @@ mod tls;
 mod traces;
 mod web_routes;
 
-pub use connections::{Doorway, serve};
+pub use connections::{Doorway, Services, serve};
 pub use holdfast_gateway_common::{
     BasePath,
     proxy::{AddressRange, Proxies, ProxyHeaders},

@@ -39,6 +39,14 @@ pub(crate) fn media_type(name: &str) -> &'static str {
     }
 }
 
+/// [`attachment_headers`] with the length of a preview. Its format's extension is added to `name`.
+pub(crate) fn preview_headers(name: &str, preview: &holdfast_gateway_preview::Preview) -> HeaderMap {
+    let extension = preview.media_type.rsplit('/').next().unwrap_or_default();
+    let mut headers = attachment_headers(format!("{name}.{extension}").as_bytes(), preview.media_type);
+    headers.insert(header::CONTENT_LENGTH, HeaderValue::from(preview.bytes));
+    headers
+}
+
 /// Headers that make a browser save the response as `name`, and never guess its type or run it.
 pub(crate) fn attachment_headers(name: &[u8], media_type: &'static str) -> HeaderMap {
     // Bidirectional controls can make "gpj.exe" look like "exe.jpg".

@@ -5,7 +5,6 @@ mod app;
 mod assets;
 mod download;
 mod links;
-mod thumbnail;
 mod zip;
 mod zip_names;
 

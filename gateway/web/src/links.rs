@@ -4,7 +4,8 @@
 //! |---|---|
 //! | `GET` of the URL itself, or of `FOLDER/` | A page; with `?zip`, the folder as an archive |
 //! | `GET NAME` | The file; with `?view`, its page; with `?preview`, its bytes for that page |
-//! | `GET NAME?thumbnail`, `GET NAME?open` | A small copy of an image; a PDF for the browser's viewer |
+//! | `GET NAME?thumbnail`, `GET NAME?open` | A small picture of the file; a PDF for the browser's viewer |
+//! | `GET NAME?pdf` | An Office file as a PDF |
 //! | `GET` of a page or a file with `?json` | The page's data |
 //! | `POST` | A password, or the form of an upload link |
 //! | `PUT NAME` | A file for an upload link |
@@ -30,6 +31,7 @@ use holdfast_gateway_bucket::{
 };
 use holdfast_gateway_common::{LINK_PREFIX, Peer, clock::unix_ms};
 use holdfast_gateway_files::{Files, GatewayError, LinkKind, LinkVisit};
+use holdfast_gateway_preview::Previews;
 use html::Site;
 use hyper::{Method, Request, Response, http::request::Parts};
 use password::Passwords;
@@ -59,6 +61,7 @@ impl From<GatewayError> for Overloaded {
 #[derive(Clone)]
 pub struct Links {
     files: Files,
+    previews: Previews,
     passwords: Passwords,
     uploads: Seats<IpAddr>,
     archives: Seats<IpAddr>,
@@ -106,6 +109,7 @@ enum Target {
     Content,
     /// With the name of its size.
     Thumbnail(Vec<u8>),
+    Pdf,
 }
 
 /// A request for a valid link.
@@ -115,6 +119,7 @@ struct Visit {
     peer: Peer,
     head: Parts,
     site: Site,
+    previews: Previews,
 }
 
 impl Visit {
@@ -139,6 +144,8 @@ impl Visit {
             if self.parameter("zip").is_some() { Target::Archive } else { Target::FolderPage }
         } else if let Some(size) = self.parameter("thumbnail") {
             Target::Thumbnail(size)
+        } else if self.parameter("pdf").is_some() {
+            Target::Pdf
         } else if rest.is_empty() || self.parameter("view").is_some() || self.wants_json() {
             Target::FilePage
         } else {
@@ -164,9 +171,9 @@ fn name_of(path: &[u8]) -> String {
 }
 
 impl Links {
-    pub fn new(files: Files) -> Self {
+    pub fn new(files: Files, previews: Previews) -> Self {
         let (uploads, archives) = (Seats::new(UPLOADS_PER_ADDRESS), Seats::new(ARCHIVES_PER_ADDRESS));
-        Self { files, passwords: Passwords::new(), uploads, archives }
+        Self { files, previews, passwords: Passwords::new(), uploads, archives }
     }
 
     /// Answers a request for a path below [`LINK_PREFIX`].
@@ -187,7 +194,7 @@ impl Links {
             let page = if has_expired { html::expired(&site) } else { html::not_found(&site) };
             return Ok(upload::for_scripts(&head.headers, page));
         };
-        let mut visit = Visit { address, found, peer, head, site };
+        let mut visit = Visit { address, found, peer, head, site, previews: self.previews.clone() };
         if let Some(reply) = self.passwords.challenge(&visit, &mut body).await? {
             return Ok(upload::for_scripts(&visit.head.headers, reply));
         }
@@ -220,8 +227,8 @@ impl Links {
             // A file's page lists its folder to find its neighbours.
             Target::FolderPage | Target::FilePage => Work::Listing,
             Target::Archive | Target::Content => Work::Download(u64::MAX),
-            // It reserves its work when it is rendered.
-            Target::Thumbnail(_) => return Ok(()),
+            // These reserve their work when they are rendered.
+            Target::Thumbnail(_) | Target::Pdf => return Ok(()),
         };
         gateway.admit(&Party::anonymous(visit.peer), work).await
     }
@@ -250,6 +257,8 @@ impl Links {
         };
         if let Target::Thumbnail(size) = &target {
             self.send_thumbnail(visit, &file, size).await
+        } else if target == Target::Pdf {
+            self.send_pdf(visit, &file).await
         } else if target == Target::FilePage {
             browse::file(visit, &file).await
         } else {

@@ -4,6 +4,7 @@ use super::{
     auth::{authenticate, session_cookie, session_secret},
     error::ApiResult,
     extract::{Json, User},
+    thumbnails::PreviewExtensions,
 };
 use crate::app::App;
 use axum::{
@@ -56,6 +57,9 @@ struct Session {
     /// The sign-in page should offer to mail a link for a forgotten password.
     #[serde(skip_serializing_if = "Option::is_none")]
     password_reset: Option<bool>,
+    /// Missing if nobody is signed in.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    previews: Option<PreviewExtensions>,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -118,6 +122,11 @@ async fn session_of(files: &Files, user: Option<&str>) -> ApiResult<Session> {
     })
 }
 
+async fn signed_in(app: &App, user: &str) -> ApiResult<Session> {
+    let session = session_of(&app.files, Some(user)).await?;
+    Ok(Session { previews: Some(PreviewExtensions::of(&app.previews)), ..session })
+}
+
 /// A name for a session in the list of devices, such as "Firefox on Linux".
 pub(super) fn browser_name(headers: &HeaderMap) -> String {
     // Each browser also names those that it imitates, so the order matters.
@@ -163,7 +172,7 @@ async fn get_session(
         }));
     }
     match authenticate(&app.files, &headers, peer).await {
-        Ok(caller) => session_of(&app.files, Some(&caller.user)).await.map(Json),
+        Ok(caller) => signed_in(&app, &caller.user).await.map(Json),
         Err(error) if error.is_unauthenticated() => session_of(&app.files, None).await.map(Json),
         Err(error) => Err(error),
     }
@@ -187,7 +196,7 @@ async fn sign_in(
     };
     match app.files.accounts().sign_in(login.user.trim(), &login.password, code, &browser_name(&headers), peer).await? {
         SignIn::Session { user, secret, recovery_codes } => {
-            let session = Session { recovery_codes, ..session_of(&app.files, Some(&user)).await? };
+            let session = Session { recovery_codes, ..signed_in(&app, &user).await? };
             let cookie = [(header::SET_COOKIE, session_cookie(Some(&secret), peer, &base))];
             Ok((cookie, Json(session)).into_response())
         }
@@ -221,7 +230,7 @@ async fn set_up(
     let new = NewPerson { name: user.to_owned(), display_name: setup.display_name, password: setup.password };
     let secret = app.files.set_up(setup.token.trim(), new, &browser_name(&headers), peer).await?;
     let cookie = [(header::SET_COOKIE, session_cookie(Some(&secret), peer, &base))];
-    Ok((cookie, Json(session_of(&app.files, Some(user)).await?)).into_response())
+    Ok((cookie, Json(signed_in(&app, user).await?)).into_response())
 }
 
 /// Sign out

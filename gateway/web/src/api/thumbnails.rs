@@ -1,25 +1,42 @@
-//! Serves thumbnails. They are rendered for each request, and only browsers cache them.
+//! Serves thumbnails, and PDF previews of Office files.
 
 use super::{
-    content::{Binary, open, tag},
+    content::{Binary, last_name, open, tag},
     error::{ApiError, ApiResult},
     extract::{Query, User},
 };
-use crate::{
-    app::App,
-    thumbnail::{Failure, Refusal, SIDES, of_file},
-};
+use crate::{app::App, download::preview_headers};
 use axum::{
+    body::Body,
+    extract::State,
     http::{HeaderMap, HeaderValue, StatusCode, header},
     response::{IntoResponse, Response},
 };
 use holdfast_gateway_bucket::admission::Party;
-use serde::Deserialize;
-use utoipa::IntoParams;
+use holdfast_gateway_preview::{Failure, Preview, Previews, REVISION, Refusal, SIDES};
+use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 pub(super) fn routes() -> OpenApiRouter<App> {
-    OpenApiRouter::new().routes(routes!(get_thumbnail))
+    OpenApiRouter::new().routes(routes!(get_thumbnail)).routes(routes!(get_preview))
+}
+
+/// The extensions that have previews on this gateway, in lower case and without the dot.
+#[derive(Serialize, ToSchema)]
+pub(super) struct PreviewExtensions {
+    /// For /thumbnail.
+    thumbnail: Vec<String>,
+    /// For /preview.
+    pdf: Vec<String>,
+}
+
+impl PreviewExtensions {
+    pub(super) fn of(previews: &Previews) -> Self {
+        let owned = |list: Vec<&str>| -> Vec<String> { list.into_iter().map(str::to_owned).collect() };
+        let found = previews.extensions();
+        Self { thumbnail: owned(found.thumbnail), pdf: owned(found.pdf) }
+    }
 }
 
 #[derive(Deserialize, IntoParams)]
@@ -33,10 +50,13 @@ struct ThumbnailQuery {
     size: Option<u32>,
 }
 
-/// Get a thumbnail of a JPEG, PNG, GIF or WebP image
+/// Get a thumbnail of a picture, a video or a document
+///
+/// The answer is a JPEG or a PNG. The session lists the extensions. Errors are those of /preview.
 #[utoipa::path(get, path = "/thumbnail", params(ThumbnailQuery),
     responses((status = 200, body = inline(Binary), content_type = "application/octet-stream")))]
 async fn get_thumbnail(
+    State(app): State<App>,
     user: User,
     Query(query): Query<ThumbnailQuery>,
     request: HeaderMap,
@@ -46,28 +66,67 @@ async fn get_thumbnail(
         return Err(ApiError::invalid("the thumbnail size must be 256 or 1600"));
     }
     let file = open(&user, &query.space, &query.path, query.version.as_deref()).await?;
-    let lifetime =
-        if query.version.is_some() { "private, max-age=604800, immutable" } else { "private, no-cache" };
-    let mut headers = HeaderMap::new();
-    headers.insert(header::CACHE_CONTROL, HeaderValue::from_static(lifetime));
-    // The next user of the browser must not get it from the cache.
-    headers.insert(header::VARY, HeaderValue::from_static("Cookie, Authorization"));
-    if tag(&mut headers, &request, &format!("{}-{size}", file.version.etag)) {
+    let mut headers = cache_headers(query.version.is_some());
+    if tag(&mut headers, &request, &format!("{}-{size}-{REVISION}", file.version.etag)) {
         return Ok((StatusCode::NOT_MODIFIED, headers).into_response());
     }
-    let party = Party::User(user.caller.user.clone());
-    let thumbnail = of_file(user.files.gateway(), &party, &file, size).await.map_err(refused)?;
-    headers.extend(thumbnail.headers());
-    Ok((headers, thumbnail.bytes).into_response())
+    let (party, name) = (Party::User(user.caller.user.clone()), last_name(&query.path));
+    let thumbnail = app.previews.thumbnail(&party, &file, name, size).await.map_err(refused)?;
+    Ok(send(headers, "thumbnail", thumbnail))
+}
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct PreviewQuery {
+    space: String,
+    path: String,
+    /// With a version, the browser can keep the PDF without asking again.
+    version: Option<String>,
+}
+
+/// Get an Office file as a PDF
+///
+/// The session lists the extensions. The first request waits for the conversion. The response is an attachment, and has no ranges.
+/// A file without a preview gives 400 with one of the codes unsupported, missing_program, no_sandbox, too_large, too_slow,
+/// protected and damaged. A fault of the server gives 503 with the code failed.
+#[utoipa::path(get, path = "/preview", params(PreviewQuery),
+    responses((status = 200, body = inline(Binary), content_type = "application/pdf")))]
+async fn get_preview(
+    State(app): State<App>,
+    user: User,
+    Query(query): Query<PreviewQuery>,
+    request: HeaderMap,
+) -> ApiResult<Response> {
+    let file = open(&user, &query.space, &query.path, query.version.as_deref()).await?;
+    let mut headers = cache_headers(query.version.is_some());
+    if tag(&mut headers, &request, &format!("{}-pdf-{REVISION}", file.version.etag)) {
+        return Ok((StatusCode::NOT_MODIFIED, headers).into_response());
+    }
+    let (party, name) = (Party::User(user.caller.user.clone()), last_name(&query.path));
+    let pdf = app.previews.pdf(&party, &file, name).await.map_err(refused)?;
+    Ok(send(headers, name, pdf))
+}
+
+fn cache_headers(has_version: bool) -> HeaderMap {
+    let lifetime = if has_version { "private, max-age=604800, immutable" } else { "private, no-cache" };
+    HeaderMap::from_iter([
+        (header::CACHE_CONTROL, HeaderValue::from_static(lifetime)),
+        // The next user of the browser must not get it from the cache.
+        (header::VARY, HeaderValue::from_static("Cookie, Authorization")),
+    ])
+}
+
+fn send(mut headers: HeaderMap, name: &str, preview: Preview) -> Response {
+    headers.extend(preview_headers(name, &preview));
+    (headers, Body::from_stream(preview.content)).into_response()
 }
 
 fn refused(failure: Failure) -> ApiError {
     match failure {
-        Failure::Refused(Refusal::TooLarge) => {
-            ApiError::invalid("the image is too large for a thumbnail: download it instead")
-        }
-        Failure::Refused(Refusal::Unreadable) => {
-            ApiError::invalid("the file is not a readable JPEG, PNG, GIF or WebP image")
+        Failure::Refused(refusal) => {
+            let is_temporary = matches!(refusal, Refusal::Failed(_));
+            let status = if is_temporary { StatusCode::SERVICE_UNAVAILABLE } else { StatusCode::BAD_REQUEST };
+            ApiError::new(status, refusal.code(), refusal.to_string())
         }
         Failure::Throttled(throttled) => throttled.into(),
         Failure::Read(error) => error.into(),

@@ -10,6 +10,7 @@ use super::{
 use crate::download::media_type;
 use futures::TryStreamExt;
 use holdfast_gateway_files::{GatewayError, OpenFile};
+use holdfast_gateway_preview::is_photo_or_video;
 use hyper::StatusCode;
 use maud::{Markup, html};
 use percent_encoding::{NON_ALPHANUMERIC, percent_encode};
@@ -86,7 +87,9 @@ pub(super) async fn folder(visit: &Visit) -> Result<Reply, GatewayError> {
     }
     let url = visit.address.href(&visit.address.rest);
     let more = next.map(|name| format!("?after={}", percent_encode(&name, NON_ALPHANUMERIC)));
-    let is_gallery = 2 * entries.iter().filter(|entry| entry.has_thumbnail).count() > entries.len();
+    let pictures =
+        entries.iter().filter(|entry| entry.has_thumbnail && is_photo_or_video(&entry.name)).count();
+    let is_gallery = 2 * pictures > entries.len();
     let is_empty = entries.is_empty() && more.is_none();
     let class = if is_gallery { "gallery" } else { "card entries" };
     let content = html! {
@@ -134,19 +137,26 @@ pub(super) async fn file(visit: &Visit, file: &OpenFile) -> Result<Reply, Gatewa
 
 /// Browsers run nothing that is in an `<img>`, `<audio>` or `<video>` element, not even the scripts of an SVG image.
 async fn preview(texts: &Texts, file: &OpenFile, entry: &Entry) -> Result<Markup, GatewayError> {
-    if is_pdf(&entry.name) {
+    let (label, source) = (fill(texts.preview_of, &entry.name), format!("{}?preview", entry.url));
+    let thumbnail = html! { img src={ (entry.url) "?thumbnail=large" } alt=(label); };
+    if is_pdf(&entry.name) || entry.has_pdf {
+        let query = if entry.has_pdf { "?pdf" } else { "?open" };
         return Ok(html! {
-            div class="card empty" {
-                span class="badge" { (icon(Icon::File)) }
-                a class="button" href={ (entry.url) "?open" } { (texts.open_pdf) }
+            div class="card empty preview" {
+                @if entry.has_thumbnail { (thumbnail) } @else { span class="badge" { (icon(Icon::File)) } }
+                a class="button" href={ (entry.url) (query) } { (texts.open_pdf) }
             }
         });
     }
-    let (label, source) = (fill(texts.preview_of, &entry.name), format!("{}?preview", entry.url));
     let element = match media_type(&entry.name).split_once('/') {
         Some(("image", format)) if format != "heic" => html! { img src=(source) alt=(label); },
         Some(("audio", _)) => html! { audio src=(source) controls preload="metadata" aria-label=(label) {} },
-        Some(("video", _)) => html! { video src=(source) controls preload="metadata" aria-label=(label) {} },
+        Some(("video", _)) => {
+            let poster = entry.has_thumbnail.then(|| format!("{}?thumbnail=large", entry.url));
+            html! { video src=(source) poster=[poster] controls preload="metadata" aria-label=(label) {} }
+        }
+        // Browsers cannot show these themselves, such as HEIC and TIFF.
+        Some(_) | None if entry.has_thumbnail => thumbnail,
         Some(_) | None => match short_text(file).await? {
             // Browsers drop the first line break of a `<pre>` element.
             Some(text) => html! { pre { "\n" (text.replace("\r\n", "\n")) } },

@@ -26,7 +26,7 @@ use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use std::{io, ops::Range};
 
 /// The policy of a PDF that the browser shows itself. Its viewer does not start in a sandbox, and needs inline styles.
-const PDF_POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'";
+pub(super) const PDF_POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'";
 
 /// The requested part of a version, or all of it. `None` if the version has no such part.
 fn requested_range(headers: &HeaderMap, version: &Version) -> Option<Range<u64>> {
@@ -39,7 +39,7 @@ fn requested_range(headers: &HeaderMap, version: &Version) -> Option<Range<u64>>
 }
 
 /// Counts a download. Returns the refusal if the link does not allow it.
-async fn count(visit: &Visit) -> Result<Option<Reply>, GatewayError> {
+pub(super) async fn count(visit: &Visit) -> Result<Option<Reply>, GatewayError> {
     let Err(error) = visit.found.count_download().await else { return Ok(None) };
     match error.rejection() {
         Some(Rejection::PreconditionFailed) => Ok(Some(html::used_up(&visit.site, StatusCode::GONE))),
@@ -171,6 +171,6 @@ impl Links {
     }
 }
 
-fn body_of(content: impl Stream<Item = io::Result<Bytes>> + Send + 'static) -> s3s::Body {
+pub(super) fn body_of(content: impl Stream<Item = io::Result<Bytes>> + Send + 'static) -> s3s::Body {
     s3s::Body::http_body_unsync(StreamBody::new(content.map_ok(Frame::data)))
 }

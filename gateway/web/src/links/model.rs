@@ -1,7 +1,6 @@
 //! The data of a link page. Its markup is made from it, and its script gets it as JSON.
 
 use super::{Visit, html::visible};
-use crate::thumbnail;
 use serde::Serialize;
 
 #[derive(Serialize)]
@@ -66,16 +65,19 @@ pub(super) struct Entry {
     pub bytes: Option<u64>,
     modified_ms: Option<u64>,
     pub has_thumbnail: bool,
+    /// An Office file that `?pdf` converts.
+    pub has_pdf: bool,
 }
 
 impl Entry {
     /// The entry at `path` below the link. A `file` has its size and the time when it was stored.
     pub(super) fn new(visit: &Visit, path: &[u8], file: Option<(u64, u64)>) -> Self {
         let (name, (bytes, modified_ms)) = (visible(&visit.name_at(path)), file.unzip());
-        let has_thumbnail =
-            visit.allows_previews() && bytes.is_some_and(|bytes| thumbnail::is_likely(&name, bytes));
+        let previewed = bytes.filter(|_| visit.allows_previews());
+        let has_thumbnail = previewed.is_some_and(|bytes| visit.previews.has_thumbnail(&name, bytes));
+        let has_pdf = previewed.is_some_and(|bytes| visit.previews.has_pdf(&name, bytes));
         let kind = if file.is_some() { "file" } else { "folder" };
-        Self { name, kind, url: visit.address.href(path), bytes, modified_ms, has_thumbnail }
+        Self { name, kind, url: visit.address.href(path), bytes, modified_ms, has_thumbnail, has_pdf }
     }
 }
 

@@ -39,8 +39,15 @@ catalogue! {
         "Für diese Datei gibt es keine Vorschau. Laden Sie sie herunter, um sie zu öffnen.";
     limited: "A link with a download limit has no preview.", "Ein Link mit Download-Limit hat keine Vorschau.";
     no_thumbnail: "This file has no thumbnail", "Für diese Datei gibt es kein Vorschaubild";
-    thumbnail_formats: "It is too large, or not a readable JPEG, PNG, GIF or WebP image. Download it instead.",
-        "Sie ist zu groß oder kein lesbares JPEG-, PNG-, GIF- oder WebP-Bild. Laden Sie sie herunter.";
+    no_pdf: "This file has no preview", "Für diese Datei gibt es keine Vorschau";
+    preview_unsupported: "This server cannot show this type of file. Download it instead.",
+        "Dieser Server kann diesen Dateityp nicht anzeigen. Laden Sie die Datei herunter.";
+    preview_too_large: "The file is too large or too complex. Download it instead.",
+        "Die Datei ist zu groß oder zu komplex. Laden Sie sie herunter.";
+    preview_protected: "The file is protected by a password. Download it instead.",
+        "Die Datei ist durch ein Passwort geschützt. Laden Sie sie herunter.";
+    preview_damaged: "The file is damaged, or its content does not match its extension.",
+        "Die Datei ist beschädigt, oder ihr Inhalt passt nicht zu ihrer Endung.";
     thumbnail_sizes: "The size must be small or large.", "Die Größe muss small oder large sein.";
 
     send_to: "Send files to {}", "Dateien an {} senden";

@@ -1,19 +1,26 @@
-//! Thumbnails of the images behind a download link. They count neither as views nor as downloads.
+//! Thumbnails and PDF previews of the files behind a download link.
+//!
+//! A thumbnail counts neither as a view nor as a download. A PDF is the whole content, so it counts against a download limit.
 
 use super::{
     Links, Reply, Visit,
+    files::{PDF_POLICY, body_of, count},
     html::{self, Icon},
 };
-use crate::{
-    api::content::tag,
-    thumbnail::{self, Failure, SIDES},
-};
+use crate::{api::content::tag, download::preview_headers};
+use futures::TryStreamExt;
 use holdfast_gateway_bucket::admission::Party;
 use holdfast_gateway_files::{GatewayError, OpenFile};
+use holdfast_gateway_preview::{Failure, Preview, REVISION, Refusal, SIDES};
 use hyper::{
-    Response, StatusCode,
+    Method, Response, StatusCode,
     header::{self, HeaderValue},
 };
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+use std::io;
+
+/// Tells the page's script why a file has no preview, with the codes of the API.
+const ERROR_HEADER: &str = "x-holdfast-preview-error";
 
 impl Links {
     pub(super) async fn send_thumbnail(
@@ -37,19 +44,72 @@ impl Links {
         html::protect(response.headers_mut());
         // The browser asks each time, so its copy ends with the link.
         response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("private, no-cache"));
-        if tag(response.headers_mut(), &visit.head.headers, &format!("{}-{side}", file.version.etag)) {
+        let etag = format!("{}-{side}-{REVISION}", file.version.etag);
+        if tag(response.headers_mut(), &visit.head.headers, &etag) {
             *response.status_mut() = StatusCode::NOT_MODIFIED;
             return Ok(response);
         }
-        match thumbnail::of_file(self.files.gateway(), &Party::anonymous(visit.peer), file, side).await {
-            Ok(thumbnail) => {
-                response.headers_mut().extend(thumbnail.headers());
-                *response.body_mut() = s3s::Body::from(thumbnail.bytes);
-                Ok(response)
-            }
-            Err(Failure::Refused(_)) => Ok(refuse(StatusCode::BAD_REQUEST, texts.thumbnail_formats)),
-            Err(Failure::Throttled(_)) => Ok(html::throttled(site)),
-            Err(Failure::Read(error)) => Err(error),
+        let (party, name) = (Party::anonymous(visit.peer), visit.name_at(&visit.address.rest));
+        match self.previews.thumbnail(&party, file, &name, side).await {
+            Ok(thumbnail) => Ok(with_content(response, visit, "thumbnail", thumbnail)),
+            Err(failure) => failed(visit, texts.no_thumbnail, failure),
         }
     }
+
+    pub(super) async fn send_pdf(&self, visit: &Visit, file: &OpenFile) -> Result<Reply, GatewayError> {
+        let limit = visit.found.link.downloads;
+        if limit == Some(0) {
+            return Ok(html::used_up(&visit.site, StatusCode::GONE));
+        }
+        let (party, name) = (Party::anonymous(visit.peer), visit.name_at(&visit.address.rest));
+        let pdf = match self.previews.pdf(&party, file, &name).await {
+            Ok(pdf) => pdf,
+            Err(failure) => return failed(visit, visit.site.texts.no_pdf, failure),
+        };
+        // Without a limit, the count is a statistic, which leaves out previews.
+        if limit.is_some()
+            && visit.head.method != Method::HEAD
+            && let Some(refusal) = count(visit).await?
+        {
+            return Ok(refusal);
+        }
+        let mut response = with_content(Response::new(s3s::Body::empty()), visit, &name, pdf);
+        let headers = response.headers_mut();
+        html::protect(headers);
+        headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(PDF_POLICY));
+        let inline = format!("inline; filename*=UTF-8''{}.pdf", utf8_percent_encode(&name, NON_ALPHANUMERIC));
+        if let Ok(inline) = HeaderValue::try_from(inline) {
+            headers.insert(header::CONTENT_DISPOSITION, inline);
+        }
+        Ok(response)
+    }
+}
+
+fn with_content(mut response: Reply, visit: &Visit, name: &str, preview: Preview) -> Reply {
+    response.headers_mut().extend(preview_headers(name, &preview));
+    if visit.head.method != Method::HEAD {
+        *response.body_mut() = body_of(preview.content.map_err(io::Error::other));
+    }
+    response
+}
+
+fn failed(visit: &Visit, title: &str, failure: Failure) -> Result<Reply, GatewayError> {
+    let (site, texts) = (&visit.site, visit.site.texts);
+    let refusal = match failure {
+        Failure::Refused(refusal) => refusal,
+        Failure::Throttled(_) => return Ok(html::throttled(site)),
+        Failure::Read(error) => return Err(error),
+    };
+    let (status, why) = match &refusal {
+        Refusal::Unsupported | Refusal::MissingProgram(_) | Refusal::NoSandbox => {
+            (StatusCode::BAD_REQUEST, texts.preview_unsupported)
+        }
+        Refusal::TooLarge | Refusal::TooSlow => (StatusCode::BAD_REQUEST, texts.preview_too_large),
+        Refusal::Protected => (StatusCode::BAD_REQUEST, texts.preview_protected),
+        Refusal::Damaged => (StatusCode::BAD_REQUEST, texts.preview_damaged),
+        Refusal::Failed(_) => (StatusCode::SERVICE_UNAVAILABLE, texts.in_a_moment),
+    };
+    let mut response = html::message(site, status, Icon::Alert, title, why);
+    response.headers_mut().insert(ERROR_HEADER, HeaderValue::from_static(refusal.code()));
+    Ok(response)
 }

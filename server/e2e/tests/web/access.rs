@@ -171,6 +171,7 @@ fn every_route_refuses_who_has_no_right() {
         "POST /recent",
         "GET /content",
         "GET /thumbnail",
+        "GET /preview",
         "GET /zip",
         "GET /search",
         "GET /content-search",

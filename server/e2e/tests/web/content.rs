@@ -335,6 +335,6 @@ sys.stdout.buffer.write(b'\x89PNG\r\n\x1a\n' + b''.join(map(chunk, chunks)))";
     alice.put("docs", "again.jpg", &jpeg.body);
     assert_eq!(alice.get("/thumbnail", &at("again.jpg")).headers["content-type"], "image/jpeg");
     assert!(refused(alice.get("/thumbnail", &at("bomb.png")), 400).contains("too large"));
-    assert!(refused(alice.get("/thumbnail", &at("top/zero")), 400).contains("not a readable"));
+    assert!(refused(alice.get("/thumbnail", &at("top/zero")), 400).contains("damaged"));
     refused(alice.get("/thumbnail", &[("space", "docs"), ("path", "clear.png"), ("size", "9")]), 400);
 }

@@ -29,6 +29,7 @@ mod listing;
 mod mail;
 mod notifications;
 mod people;
+mod previews;
 mod revocation;
 mod safeguards;
 mod scim;

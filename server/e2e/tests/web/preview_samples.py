@@ -1,0 +1,91 @@
+"""Writes the sample files of previews.rs into a directory. Every readable sample is red."""
+
+import struct
+import sys
+import zlib
+from pathlib import Path
+
+WIDTH, HEIGHT = 64, 32
+RED, BLUE = b"\xff\0\0", b"\0\0\xff"
+
+
+def swapped_profile() -> bytes:
+    """An ICC profile with the primaries of sRGB, but with red and blue exchanged."""
+
+    def xyz(*values: float) -> bytes:
+        return b"XYZ \0\0\0\0" + struct.pack(">3i", *(round(value * 65536) for value in values))
+
+    white = xyz(0.9642, 1, 0.8249)
+    gamma = b"curv\0\0\0\0" + struct.pack(">IHH", 1, 563, 0)
+    tags = {
+        b"wtpt": white,
+        b"bXYZ": xyz(0.4361, 0.2225, 0.0139),
+        b"gXYZ": xyz(0.3851, 0.7169, 0.0971),
+        b"rXYZ": xyz(0.1431, 0.0606, 0.7139),
+        b"rTRC": gamma,
+        b"gTRC": gamma,
+        b"bTRC": gamma,
+    }
+    table, offset = struct.pack(">I", len(tags)), 132 + 12 * len(tags)
+    for name, data in tags.items():
+        table += name + struct.pack(">II", offset, len(data))
+        offset += len(data)
+    head = struct.pack(">I4xI12s6H4s", offset, 0x02100000, b"mntrRGB XYZ ", 2020, 1, 1, 0, 0, 0, b"acsp")
+    return (head.ljust(68, b"\0") + white[8:]).ljust(128, b"\0") + table + b"".join(tags.values())
+
+
+def png(pixel: bytes, *extra: bytes) -> bytes:
+    rows = zlib.compress((b"\0" + pixel * WIDTH) * HEIGHT)
+    chunks = [b"IHDR" + struct.pack(">IIBBBBB", WIDTH, HEIGHT, 8, 2, 0, 0, 0), *extra, b"IDAT" + rows, b"IEND"]
+    framed = (struct.pack(">I", len(data) - 4) + data + struct.pack(">I", zlib.crc32(data)) for data in chunks)
+    return b"\x89PNG\r\n\x1a\n" + b"".join(framed)
+
+
+def tiff() -> bytes:
+    pixels = RED * WIDTH * HEIGHT
+    tags = [(256, 1, WIDTH), (257, 1, HEIGHT), (258, 3, 8), (259, 1, 1), (262, 1, 2), (273, 1, 14)]
+    tags += [(277, 1, 3), (278, 1, HEIGHT), (279, 1, len(pixels))]
+    directory = b"".join(struct.pack("<HHII", tag, 3, count, value) for tag, count, value in tags)
+    head = b"II*\0" + struct.pack("<I3H", 14 + len(pixels), 8, 8, 8)
+    return head + pixels + struct.pack("<H", len(tags)) + directory + bytes(4)
+
+
+def pdf(trailer: str = "") -> bytes:
+    page = f"1 0 0 rg 0 0 {WIDTH} {HEIGHT} re f"
+    objects = [
+        "<</Type/Catalog/Pages 2 0 R>>",
+        "<</Type/Pages/Kids[3 0 R]/Count 1>>",
+        f"<</Type/Page/Parent 2 0 R/MediaBox[0 0 {WIDTH} {HEIGHT}]/Contents 4 0 R>>",
+        f"<</Length {len(page)}>>\nstream\n{page}\nendstream",
+        f"<</Filter/Standard/V 1/R 2/P -4/O<{'11' * 32}>/U<{'22' * 32}>>>",
+    ]
+    text, table = "%PDF-1.4\n", "xref\n0 6\n0000000000 65535 f \n"
+    for number, content in enumerate(objects, 1):
+        table += f"{len(text):010} 00000 n \n"
+        text += f"{number} 0 obj\n{content}\nendobj\n"
+    return f"{text}{table}trailer\n<</Size 6/Root 1 0 R{trailer}>>\nstartxref\n{len(text)}\n%%EOF\n".encode()
+
+
+def bomb() -> bytes:
+    """A ZIP archive of 4 MB with one entry of 4000 MiB."""
+    name, deflate = b"word/document.xml", zlib.compressobj(wbits=-15)
+    data = (deflate.compress(b" " * 2**20) + deflate.flush(zlib.Z_FULL_FLUSH)) * 4000 + deflate.flush()
+    entry = struct.pack("<5H3I2H", 20, 0, 8, 0, 33, 0, len(data), 4000 * 2**20, len(name), 0)
+    local, central = b"PK\3\4" + entry + name + data, b"PK\1\2\x14\0" + entry + bytes(14) + name
+    return local + central + b"PK\5\6" + struct.pack("<4H2IH", 0, 0, 1, 1, len(central), len(local), 0)
+
+
+SVG = f'<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" height="{HEIGHT}"><path d="M0 0H99V99H0" fill="red"/></svg>'
+SAMPLES = {
+    "plain.png": png(RED),
+    "profile.png": png(BLUE, b"iCCPswapped\0\0" + zlib.compress(swapped_profile())),
+    "scan.tiff": tiff(),
+    "drawing.svg": SVG.encode(),
+    "page.pdf": pdf(),
+    "protected.pdf": pdf("/Encrypt 5 0 R/ID[<00><00>]"),
+    "damaged.png": png(RED)[:45],
+    "bomb.docx": bomb(),
+}
+
+for file_name, sample in SAMPLES.items():
+    (Path(sys.argv[1]) / file_name).write_bytes(sample)

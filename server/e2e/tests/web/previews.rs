@@ -1,0 +1,131 @@
+//! Thumbnails of all formats, PDF previews, their cache, and both behind links.
+
+use crate::client::{Web, ok, refused};
+use holdfast_e2e::{client::Response, devices::World};
+use serde_json::{Value, json};
+use std::{collections::BTreeSet, fs, os::unix::fs::MetadataExt, path::Path, process::Command};
+
+const LETTER: &[u8] = br"{\rtf1\ansi A letter\par}";
+
+fn at(path: &str) -> [(&str, &str); 2] {
+    [("space", "docs"), ("path", path)]
+}
+
+#[track_caller]
+fn run(directory: &Path, program: &str, arguments: &[&str]) -> Vec<u8> {
+    let output = Command::new(program).args(arguments).current_dir(directory).output().expect(program);
+    assert!(output.status.success(), "{program}: {}", String::from_utf8_lossy(&output.stderr));
+    output.stdout
+}
+
+fn write_samples(directory: &Path) {
+    run(directory, "python3", &["-c", include_str!("preview_samples.py"), "."]);
+}
+
+/// The inodes of the cache's entries. An entry that is made again gets a new one.
+fn cached(world: &World) -> BTreeSet<u64> {
+    let entries = fs::read_dir(world.data().join("cache/preview-cache")).into_iter().flatten();
+    entries.map(|entry| entry.expect("an entry").metadata().expect("its metadata").ino()).collect()
+}
+
+#[track_caller]
+fn body(response: Response, media_type: &str) -> Vec<u8> {
+    assert_eq!(response.status, 200, "{}", response.text());
+    assert!(response.headers["content-type"].starts_with(media_type), "{}", response.headers["content-type"]);
+    response.body
+}
+
+#[test]
+fn every_format_has_a_thumbnail_and_a_bad_file_costs_only_its_own() {
+    let world = World::new();
+    let (alice, directory) = (Web::alice(&world), world.dir.path());
+    write_samples(directory);
+    run(directory, "heif-enc", &["-o", "photo.heic", "plain.png"]);
+    run(directory, "ffmpeg", &["-loop", "1", "-i", "plain.png", "-t", "2", "-c:v", "mpeg4", "clip.mp4"]);
+    let thumbnail = |name: &str| {
+        alice.put("docs", name, &fs::read(directory.join(name)).expect("a sample"));
+        alice.get("/thumbnail", &at(name))
+    };
+
+    for (name, code) in
+        [("damaged.png", "damaged"), ("protected.pdf", "protected"), ("bomb.docx", "too_large")]
+    {
+        let response = thumbnail(name);
+        let problem: Value = serde_json::from_slice(&response.body).expect("a JSON error");
+        assert_eq!((response.status, problem["code"].as_str()), (400, Some(code)), "{name}");
+    }
+    let session = ok(alice.get("/session", &[]));
+    let offered = session["previews"]["thumbnail"].as_array().expect("extensions");
+    let names = ["profile.png", "scan.tiff", "drawing.svg", "page.pdf", "photo.heic", "clip.mp4"];
+    for name in names {
+        assert!(offered.contains(&json!(name.rsplit('.').next())), "{name}");
+        let picture = body(thumbnail(name), "image/");
+        let file = if picture.starts_with(b"\x89PNG") { "result.png" } else { "result.jpg" };
+        fs::write(directory.join(file), picture).expect("it is written");
+        let pixel =
+            run(directory, "ffmpeg", &["-i", file, "-s", "1x1", "-pix_fmt", "rgb24", "-f", "rawvideo", "-"]);
+        assert!(pixel[0] > 200 && pixel[1] < 60 && pixel[2] < 60, "{name} is not red: {pixel:?}");
+    }
+
+    let entries = cached(&world);
+    assert_eq!(entries.len(), names.len());
+    // The first file is stored in a segment, and the second in the metadata.
+    for (from, to) in [("scan.tiff", "copy.tif"), ("drawing.svg", "copy.svg")] {
+        ok(alice.json("POST", "/files/copy", json!({ "space": "docs", "from": from, "to": to })));
+        body(alice.get("/thumbnail", &at(to)), "image/");
+    }
+    assert_eq!(cached(&world), entries);
+    assert!(refused(alice.get("/preview", &at("scan.tiff")), 400).contains("not supported"));
+}
+
+/// The server encrypts, so the one conversion must not reach the disk.
+#[test]
+fn an_office_file_is_converted_once_and_links_bind_its_previews() {
+    let world = World::with(&["--encrypt"]);
+    let (alice, stranger) = (Web::alice(&world), Web::stranger(world.web()));
+    write_samples(world.dir.path());
+    alice.put("docs", "out/letter.rtf", LETTER);
+    alice.put("docs", "out/scan.tiff", &fs::read(world.dir.path().join("scan.tiff")).expect("a sample"));
+
+    // A second conversion would give other bytes, because a PDF has a time and an id.
+    let [first, second] = std::thread::scope(|scope| {
+        let requests = [(); 2].map(|()| scope.spawn(|| alice.get("/preview", &at("out/letter.rtf"))));
+        requests.map(|request| request.join().expect("an answer"))
+    });
+    assert!(first.headers["content-disposition"].starts_with("attachment; filename=\"letter.rtf.pdf\""));
+    assert_eq!(first.headers["content-security-policy"], "sandbox; default-src 'none'");
+    let known = alice.with("if-none-match", &first.headers["etag"]);
+    assert_eq!(known.get("/preview", &at("out/letter.rtf")).status, 304);
+    let pdf = body(first, "application/pdf");
+    assert!(pdf.starts_with(b"%PDF-") && body(second, "application/pdf") == pdf);
+
+    let link = |downloads: Option<u32>, password: Option<&str>| {
+        let new = json!({
+            "space": "docs", "path": "out", "kind": "download", "downloads": downloads, "password": password,
+        });
+        ok(alice.json("POST", "/links", new))["url_path"].as_str().expect("a path").to_owned()
+    };
+    let (open, limited, locked) =
+        (link(None, None), link(Some(1), None), link(None, Some("a link's password")));
+    let get = |link: &str, rest: &str| stranger.raw("GET", &format!("{link}{rest}"), b"");
+    assert!(body(get(&open, "/letter.rtf?pdf"), "application/pdf") == pdf);
+    assert_eq!(ok(get(&open, "/letter.rtf?json"))["file"]["has_pdf"], true);
+    assert_eq!(ok(get(&limited, "/letter.rtf?json"))["file"]["has_pdf"], false);
+    for name in ["/letter.rtf", "/scan.tiff"] {
+        assert!(get(&open, &format!("{name}?view")).text().contains("?thumbnail=large"), "{name}");
+        body(get(&open, &format!("{name}?thumbnail")), "image/");
+    }
+    assert_eq!(get(&open, "/scan.tiff?pdf").headers["x-holdfast-preview-error"], "unsupported");
+    for rest in ["/letter.rtf?pdf", "/letter.rtf?thumbnail"] {
+        assert!(get(&locked, rest).text().contains("needs a password"), "{rest}");
+    }
+    for (rest, status) in [
+        ("/letter.rtf?thumbnail", 403),
+        ("/scan.tiff?pdf", 400),
+        ("/letter.rtf?pdf", 200),
+        ("/letter.rtf?pdf", 410),
+    ] {
+        assert_eq!(get(&limited, rest).status, status, "{rest}");
+    }
+    assert!(cached(&world).is_empty());
+}
