@@ -1,0 +1,208 @@
+//! Extracts the text of a group of files.
+
+use super::{Result, batch, meta};
+use crate::{
+    Search,
+    record::{Record, Stage, TextState},
+};
+use futures::{StreamExt, TryStreamExt, stream};
+use holdfast_core::ids::NodeId;
+use holdfast_gateway_bucket::encryption::Encryption;
+use holdfast_gateway_common::priority::spawn_background;
+use holdfast_gateway_convert::{Converter, Format, Input, Job, Priority, Refusal, decode_text};
+use holdfast_gateway_index::Engine;
+use holdfast_meta_raft_machine::ask::VersionsOf;
+use std::{collections::BTreeSet, fmt::Display, sync::Arc, time::Duration};
+use tokio::time::timeout;
+
+/// Plain text files of one group that are read at once.
+const PLAIN_AT_ONCE: usize = 8;
+
+/// A read that takes longer is retried later, so that it does not hold up other files.
+const READ_TIMEOUT: Duration = Duration::from_secs(300);
+
+/// One content to extract.
+pub(super) struct Work {
+    pub key: String,
+    pub stage: Stage,
+    /// The file that is read.
+    pub record: Record,
+    /// All files of the group that have this content.
+    pub nodes: Vec<NodeId>,
+    /// The mode of the file's bucket allows it to be read.
+    pub is_covered: bool,
+}
+
+pub(super) struct Outcome {
+    pub key: String,
+    pub nodes: Vec<NodeId>,
+    pub stage: Stage,
+    pub state: TextState,
+    /// `None` keeps the stored text.
+    pub text: Option<Arc<str>>,
+    /// Why the extraction is postponed, if an operator should know.
+    pub error: Option<String>,
+}
+
+enum Problem {
+    Refused(Refusal),
+    Passing(String),
+    /// The file or its bucket has changed, which the journal will tell.
+    Outdated,
+}
+
+impl From<Refusal> for Problem {
+    fn from(refusal: Refusal) -> Self {
+        Self::Refused(refusal)
+    }
+}
+
+fn passing(error: impl Display) -> Problem {
+    Problem::Passing(error.to_string())
+}
+
+pub(super) fn is_plain(record: &Record) -> bool {
+    Format::of(&record.name) == Some(Format::Text)
+}
+
+/// Reads the parts of a file that its format needs into `input`. Without one, they are returned.
+async fn read(
+    search: &Search,
+    record: &Record,
+    format: Format,
+    mut input: Option<&mut Input>,
+) -> std::result::Result<Vec<u8>, Problem> {
+    let (gateway, bucket) = (search.files().gateway(), record.bucket);
+    let file = record.file.as_ref().ok_or(Problem::Outdated)?;
+    let question = VersionsOf { bucket, wanted: vec![(record.node, file.version)] };
+    let found = meta(search).ask(question).await.map_err(passing)?.pop().flatten();
+    let (version, extra) =
+        found.filter(|(version, _)| version.bytes == file.bytes).ok_or(Problem::Outdated)?;
+    let seal =
+        Encryption::opened(gateway, None, None, &extra).await.map_err(passing)?.map(|opened| opened.seal);
+    let mut bytes = Vec::new();
+    for range in Converter::ranges(format, version.bytes) {
+        let mut offset = range.start;
+        let content = gateway.engine.content(bucket, &version, range, seal.clone()).await;
+        let mut pieces = content.map_err(passing)?.boxed();
+        while let Some(piece) = pieces.try_next().await.map_err(passing)? {
+            let length = piece.len() as u64;
+            match &mut input {
+                Some(input) => input.write_at(offset, piece).await?,
+                None => bytes.extend_from_slice(&piece),
+            }
+            offset += length;
+        }
+    }
+    search.0.metrics.extractions.inc();
+    Ok(bytes)
+}
+
+/// The text, and whether OCR would find more.
+async fn extract(search: &Search, work: &Work) -> std::result::Result<(String, bool), Problem> {
+    let (record, converter) = (&work.record, &search.0.converter);
+    let format = Format::of(&record.name).ok_or(Refusal::Unsupported)?;
+    let too_slow = |_| passing("reading a file took too long");
+    if !work.is_covered {
+        return Err(Problem::Outdated);
+    }
+    if format == Format::Text {
+        let bytes = timeout(READ_TIMEOUT, read(search, record, format, None)).await.map_err(too_slow)??;
+        let text = spawn_background(move || decode_text(&bytes)).await.map_err(passing)?;
+        return Ok((text.unwrap_or_default(), false));
+    }
+    let job = if work.stage == Stage::Scan { Job::Ocr } else { Job::Text };
+    let bytes = record.file.as_ref().map_or(0, |file| file.bytes);
+    converter.supports(format, job, bytes)?;
+    let mut input = converter.input(format, bytes).await?;
+    timeout(READ_TIMEOUT, read(search, record, format, Some(&mut input))).await.map_err(too_slow)??;
+    let output = converter.run(input, job, Priority::Background).await?;
+    let has_scans = output.has_scans && format == Format::Pdf && work.stage != Stage::Scan;
+    Ok((String::from_utf8_lossy(&output.bytes).into_owned(), has_scans))
+}
+
+/// Whether the same attempt can succeed later, although the converter's capabilities stay as they are.
+fn is_passing(refusal: &Refusal, converter: &Converter) -> bool {
+    match refusal {
+        Refusal::Failed(_) => true,
+        Refusal::MissingProgram(program) => !converter.capabilities().missing.contains(program),
+        Refusal::NoSandbox => converter.capabilities().sandbox_problem.is_none(),
+        Refusal::Unsupported
+        | Refusal::TooLarge
+        | Refusal::TooSlow
+        | Refusal::Protected
+        | Refusal::Damaged => false,
+    }
+}
+
+async fn outcome_of(search: &Search, work: Work, round: u64) -> Outcome {
+    let result = extract(search, &work).await;
+    let Work { key, nodes, stage, .. } = work;
+    let mut outcome =
+        Outcome { key, nodes, stage, state: TextState::Postponed(round), text: None, error: None };
+    match result {
+        Ok((text, has_scans)) => {
+            outcome.text = (!text.trim().is_empty()).then(|| text.into());
+            (outcome.stage, outcome.state) =
+                if has_scans { (Stage::Scan, TextState::Waiting) } else { (stage, TextState::Done) };
+        }
+        Err(Problem::Refused(refusal)) if is_passing(&refusal, &search.0.converter) => {
+            outcome.error = Some(refusal.to_string());
+        }
+        Err(Problem::Refused(Refusal::Unsupported)) => outcome.state = TextState::Done,
+        Err(Problem::Refused(refusal)) => outcome.state = TextState::Refused(refusal),
+        Err(Problem::Passing(error)) => outcome.error = Some(error),
+        Err(Problem::Outdated) => {}
+    }
+    outcome
+}
+
+/// The result that another file with the same content has. `None` if that file has changed meanwhile.
+async fn reuse(engine: &dyn Engine, work: &Work, other: NodeId) -> Result<Option<Outcome>> {
+    let Some((record, stored)) = engine.texts(&[Record::id(other)]).await?.pop().flatten() else {
+        return Ok(None);
+    };
+    let text = Record::parse(&record).and_then(|record| record.text);
+    Ok(text.filter(|text| text.key == work.key && text.is_settled()).map(|text| Outcome {
+        key: text.key,
+        nodes: work.nodes.clone(),
+        stage: text.stage,
+        state: text.state,
+        text: (!stored.is_empty()).then(|| stored.into()),
+        error: None,
+    }))
+}
+
+/// One outcome for each work. Runs one child process at a time.
+pub(super) async fn group(
+    search: &Search,
+    engine: &dyn Engine,
+    works: Vec<Work>,
+    round: u64,
+) -> Result<Vec<Outcome>> {
+    let keys: BTreeSet<String> = works.iter().map(|work| work.key.clone()).collect();
+    let settled = batch::settled(engine, keys).await?;
+    let (mut outcomes, mut plain) = (Vec::new(), Vec::new());
+    for work in works {
+        let reused = match settled.get(&work.key) {
+            Some(other) => reuse(engine, &work, other.node).await?,
+            None => None,
+        };
+        match reused {
+            Some(outcome) => outcomes.push(outcome),
+            None if is_plain(&work.record) => plain.push(outcome_of(search, work, round)),
+            None => outcomes.push(outcome_of(search, work, round).await),
+        }
+    }
+    let mut running = stream::FuturesUnordered::new();
+    for future in plain {
+        if running.len() >= PLAIN_AT_ONCE {
+            outcomes.extend(running.next().await);
+        }
+        running.push(future);
+    }
+    while let Some(outcome) = running.next().await {
+        outcomes.push(outcome);
+    }
+    Ok(outcomes)
+}
