@@ -218,7 +218,7 @@ impl Files {
 
     /// The buckets that `who` may be able to list, by name: its account's, its groups', and those that have a policy or an
     /// access control list.
-    async fn reachable_buckets(&self, who: &Who) -> Result<Vec<(Bucket, BucketConfig)>> {
+    pub(crate) async fn reachable_buckets(&self, who: &Who) -> Result<Vec<(Bucket, BucketConfig)>> {
         let meta = self.gateway().meta();
         let Who::User(principal) = who else { return Ok(meta.buckets(None).await?) };
         if self.gateway().is_before(BUCKET_INDEXES).await? {
