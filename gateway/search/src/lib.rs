@@ -8,9 +8,11 @@ mod indexer;
 mod kind;
 mod metrics;
 pub mod mode;
+mod passage;
 mod record;
 mod request;
 pub mod status;
+mod syntax;
 mod terms;
 
 pub use holdfast_gateway_index::OpenSearchSettings;

@@ -1,0 +1,139 @@
+//! Answers a search: first from the index, then by scanning the names that the index does not have.
+
+mod criteria;
+mod cursor;
+mod engine_query;
+mod indexed;
+mod scan;
+mod scope;
+
+use crate::{EngineSettings, Search, SearchPage, SearchRequest, SearchResult, mode, mode::Mode};
+use async_recursion::async_recursion as boxed;
+use criteria::Criteria;
+use cursor::Cursor;
+use holdfast_core::ids::BucketId;
+use holdfast_gateway_bucket::{
+    BucketView, ErrorKind, GatewayError, Result,
+    admission::{Party, Work},
+};
+use holdfast_gateway_files::Caller;
+use holdfast_meta_raft_machine::{ask::JournalHeads, cluster_version::SEARCH_INDEX};
+use scope::Scope;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
+use tokio::time::timeout;
+
+/// Results of one page, unless the request says otherwise, and at most.
+const LIMIT_DEFAULT: u32 = 30;
+const LIMIT_MAX: u32 = 100;
+
+/// Results that can be paged through. Each page authorizes the indexed results before it again.
+const RESULTS_MAX: usize = 1000;
+
+/// A bucket whose index lacks more journal records than this makes results incomplete. Fewer are read within seconds.
+const BEHIND_MAX: u64 = 1000;
+
+/// The longest wait for one answer of the engine. After it, names are scanned.
+const ENGINE_TIMEOUT: Duration = Duration::from_secs(5);
+
+fn invalid(message: impl Into<String>) -> GatewayError {
+    GatewayError::new(ErrorKind::Invalid, message.into())
+}
+
+/// The work on one page.
+struct Finder {
+    search: Search,
+    criteria: Criteria,
+    scope: Scope,
+    /// Results of earlier pages.
+    shown: usize,
+    limit: usize,
+    results: Vec<SearchResult>,
+    next: Option<Cursor>,
+    incomplete: bool,
+}
+
+impl Search {
+    /// One page of the files and folders that match `request` and that the caller may read now.
+    ///
+    /// # Errors
+    /// `Invalid` for a bad filter or page token, `NotFound` for a space or folder that the caller cannot open, and `Busy`
+    /// if the caller runs too many searches. A failure of the index is no error.
+    #[boxed]
+    pub async fn find(&self, caller: &Caller, request: SearchRequest) -> Result<SearchPage> {
+        let files = self.files();
+        let party = Party::User(caller.user.clone());
+        let turn = files.gateway().reserve(&party, Work::Search).await;
+        let _turn = turn.map_err(|throttled| GatewayError::new(ErrorKind::Busy, throttled.to_string()))?;
+        let cursor = Cursor::parse(request.after.as_deref().unwrap_or_default())
+            .ok_or_else(|| invalid("the page token is not valid: start the search again"))?;
+        let mut scope = Scope::new(files, caller, &request).await?;
+        let criteria = Criteria::new(files, caller, &request).await?;
+        scope.narrow(&criteria.parsed.places).await?;
+        let limit = request.limit.unwrap_or(LIMIT_DEFAULT).clamp(1, LIMIT_MAX) as usize;
+        let mut finder = Finder {
+            search: self.clone(),
+            incomplete: scope.is_cut,
+            criteria,
+            scope,
+            shown: cursor.shown,
+            limit: limit.min(RESULTS_MAX - cursor.shown),
+            results: Vec::new(),
+            next: None,
+        };
+        let mut indexed = finder.indexed_buckets().await?;
+        if cursor.scan.is_none() && !finder.search_index(&indexed).await? {
+            indexed.clear();
+        }
+        if finder.next.is_none() {
+            finder.scan(&indexed, cursor.scan).await?;
+        }
+        finder.scope.add_totals(&mut finder.results).await?;
+        let next = finder.next.filter(|next| next.shown < RESULTS_MAX).map(|next| next.to_string());
+        Ok(SearchPage { results: finder.results, next, incomplete: finder.incomplete })
+    }
+
+    /// The engine's answer, or `None` if it fails or takes too long.
+    async fn answer<T>(&self, call: impl Future<Output = holdfast_gateway_index::Result<T>>) -> Option<T> {
+        timeout(ENGINE_TIMEOUT, call).await.ok()?.inspect_err(|error| self.report(error)).ok()
+    }
+}
+
+impl Finder {
+    /// The buckets in scope that the index serves. Notes whether it lacks any that it should have.
+    async fn indexed_buckets(&mut self) -> Result<BTreeSet<BucketId>> {
+        let views: BTreeMap<BucketId, Arc<BucketView>> = (self.scope.roots.iter())
+            .filter(|root| mode::of(&root.bucket) != Mode::Unindexed)
+            .map(|root| (root.bucket.bucket.id, root.bucket.clone()))
+            .collect();
+        let (gateway, mut indexed) = (self.search.files().gateway(), BTreeSet::new());
+        if views.is_empty() || matches!(self.search.0.settings, EngineSettings::Off) {
+            return Ok(indexed);
+        }
+        let buckets: Vec<BucketId> = views.keys().copied().collect();
+        let states = match gateway.is_before(SEARCH_INDEX).await? {
+            true => None,
+            false => self.search.answer(self.search.bucket_states(&buckets)).await,
+        };
+        let heads = gateway.meta().ask(JournalHeads { buckets }).await?;
+        let mut states = states.unwrap_or_default().into_iter();
+        for (view, head) in views.values().zip(heads) {
+            let state = states.next().flatten();
+            match state.filter(|state| state.is_complete && state.created_ms == view.bucket.created_ms) {
+                Some(state) => {
+                    indexed.insert(state.bucket);
+                    self.incomplete |= state.mode != mode::of(view)
+                        || !state.walks.is_empty()
+                        || !state.moved.is_empty()
+                        || head.unwrap_or(0).saturating_sub(state.cursor) > BEHIND_MAX;
+                }
+                // A bucket that never had a file lacks nothing.
+                None => self.incomplete |= head.is_some_and(|head| head > 0),
+            }
+        }
+        Ok(indexed)
+    }
+}

@@ -1,0 +1,64 @@
+//! The page token. It says nothing about files that the caller may not read.
+
+use super::RESULTS_MAX;
+use std::fmt;
+
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Cursor {
+    /// Results of earlier pages.
+    pub shown: usize,
+    /// Set once all results of the index were shown.
+    pub scan: Option<Position>,
+}
+
+/// Where the scan of names continues.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Position {
+    /// The bucket and the node of a root that the caller could open.
+    pub root: (u64, u64),
+    /// Relative to the root. It is empty, or names a file or folder that the caller could read.
+    pub after: Vec<u8>,
+}
+
+impl Cursor {
+    /// The empty token is the first page.
+    pub fn parse(token: &str) -> Option<Self> {
+        let parts: Vec<&str> = token.splitn(5, '.').collect();
+        let (shown, scan) = match parts[..] {
+            [""] => return Some(Self::default()),
+            [shown] => (shown, None),
+            [shown, bucket, node, after] => {
+                let root = (bucket.parse().ok()?, node.parse().ok()?);
+                (shown, Some(Position { root, after: hex::decode(after).ok()? }))
+            }
+            _ => return None,
+        };
+        Some(Self { shown: shown.parse().ok().filter(|shown| *shown < RESULTS_MAX)?, scan })
+    }
+}
+
+impl fmt::Display for Cursor {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.scan {
+            Some(Position { root: (bucket, node), after }) => {
+                write!(out, "{}.{bucket}.{node}.{}", self.shown, hex::encode(after))
+            }
+            None => write!(out, "{}", self.shown),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_valid_tokens_are_read() {
+        for token in ["30", "0.1.0.", "999.7.12.612f62"] {
+            assert_eq!(Cursor::parse(token).unwrap().to_string(), token);
+        }
+        for token in ["1000", "-1", "x", "1.2", "1.2.3.z", "1.2.3.61.5"] {
+            assert_eq!(Cursor::parse(token), None, "{token}");
+        }
+    }
+}
