@@ -2,7 +2,6 @@
 
 use crate::{Answer, Session, say};
 use holdfast_client_link::Stream;
-use holdfast_gateway_bucket::admission::{Party, Work};
 use holdfast_gateway_search::{self as search, SearchRequest};
 use holdfast_proto::sync::{PassagePart, Search, SearchResult, SearchResults, reply::Reply};
 
@@ -35,9 +34,7 @@ impl Session {
             limit: Some(limit).filter(|limit| *limit > 0),
             ..SearchRequest::default()
         };
-        let turn = self.door.gateway().reserve(&Party::User(caller.user.clone()), Work::Search).await?;
         let page = self.door.search.find(&caller, request).await?;
-        drop(turn);
         let results = SearchResults {
             results: page.results.into_iter().map(encode).collect(),
             next: page.next.unwrap_or_default(),

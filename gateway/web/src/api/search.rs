@@ -7,7 +7,6 @@ use super::{
 };
 use crate::app::App;
 use axum::extract::State;
-use holdfast_gateway_bucket::admission::Work;
 use holdfast_gateway_files::Space;
 use holdfast_gateway_search::{Kind, SearchRequest, SearchResult, SortOrder, mode};
 use serde::{Deserialize, Serialize};
@@ -131,7 +130,6 @@ async fn search_files(
     Query(query): Query<FileSearchQuery>,
 ) -> ApiResult<Json<FileSearchPage>> {
     let request = query.into_request()?;
-    let _turn = user.reserve(Work::Search).await?;
     let page = app.search.find(&user.caller, request).await?;
     let results = page.results.into_iter().map(FileSearchResult::from).collect();
     Ok(Json(FileSearchPage { results, next: page.next, incomplete: page.incomplete }))
