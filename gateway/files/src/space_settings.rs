@@ -14,6 +14,11 @@ pub fn is_space(config: &BucketConfig) -> bool {
 }
 
 impl Space {
+    /// Whether the caller may use [`configure`](Self::configure).
+    pub fn may_configure(&self) -> bool {
+        self.base.is_empty() && self.file.is_none() && self.require_owner().is_ok()
+    }
+
     /// Runs a command that configures the space's bucket, and audits it as `action`.
     ///
     /// # Errors
@@ -25,7 +30,7 @@ impl Space {
         details: Vec<(&'static str, String)>,
         command: Command,
     ) -> Result<()> {
-        if !self.base.is_empty() || self.file.is_some() || self.require_owner().is_err() {
+        if !self.may_configure() {
             return fail(
                 ErrorKind::Denied,
                 "only the owner of a space, or a member of its team, can change its settings",

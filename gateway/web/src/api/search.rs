@@ -50,7 +50,7 @@ struct FileSearchQuery {
     utc_offset_minutes: Option<i32>,
     /// The `next` of the page before. The other parameters must stay the same.
     after: Option<String>,
-    /// The most results in one page.
+    /// 30 by default, and at most 100.
     limit: Option<u32>,
 }
 
@@ -139,7 +139,7 @@ async fn search_files(
 struct SpaceContentSearch {
     /// Search finds words inside the space's files. Names are always searched.
     enabled: bool,
-    /// Nobody has turned it on or off.
+    /// The owner has not turned it on or off.
     is_default: bool,
     /// The space encrypts its files. The index holds their text unencrypted.
     is_encrypted: bool,
@@ -150,7 +150,7 @@ struct SpaceContentSearch {
 impl SpaceContentSearch {
     fn new(space: &Space, setting: mode::Setting) -> Self {
         let mode::Setting { enabled, is_default, is_encrypted } = setting;
-        Self { enabled, is_default, is_encrypted, may_change: mode::may_set(space) }
+        Self { enabled, is_default, is_encrypted, may_change: space.may_configure() }
     }
 }
 
@@ -170,7 +170,7 @@ struct SpaceContentSearchChange {
 
 /// Turn a space's content search on or off
 ///
-/// Only an owner may. By default it is on for spaces, and off for plain and for encrypted buckets.
+/// Only its owner or a member of its team may. By default it is on for spaces, and off for plain and for encrypted buckets.
 #[utoipa::path(put, path = "/content-search", request_body = SpaceContentSearchChange, responses((status = 200, body = SpaceContentSearch)))]
 async fn set_content_search(
     user: User,
