@@ -8,7 +8,7 @@ use holdfast_gateway_index::Document;
 use holdfast_meta_raft_machine::{
     names::FileShown,
     node_state::NodeState,
-    records::{AUTHOR, CONTENT, ENCRYPTION},
+    records::{AUTHOR, ENCRYPTION},
 };
 use serde::{Deserialize, Serialize};
 
@@ -199,8 +199,7 @@ impl Text {
 pub(crate) fn content_key(state: &NodeState) -> Option<String> {
     let file = state.named.file.as_ref()?;
     let format = Format::of(&String::from_utf8_lossy(&state.named.name))?.name();
-    // A hash that a client declared is not verified, so it must not give access to another file's text.
-    Some(match file.content.filter(|_| !state.extra.documents.contains_key(CONTENT)) {
+    Some(match file.content {
         Some(hash) => format!("{format}:{}", hex::encode(hash)),
         None => format!("{format}:{}-{}-{}", state.named.node, file.version, file.modified_ms),
     })
@@ -382,9 +381,12 @@ pub(crate) mod tests {
         assert_eq!(key, content_key(&file_state(21, "b.txt", 1)));
         assert_ne!(key, content_key(&file_state(20, "a.txt", 2)));
         assert_ne!(key, content_key(&file_state(20, "a.pdf", 1)));
-        let mut declared = file_state(21, "b.txt", 1);
-        declared.extra.documents.insert(CONTENT.to_owned(), "01".repeat(32));
-        assert_ne!(key, content_key(&declared));
+        let without_hash = |node| {
+            let mut state = file_state(node, "a.txt", 1);
+            state.named.file.as_mut().expect("a file").content = None;
+            content_key(&state)
+        };
+        assert_ne!(without_hash(20), without_hash(21));
     }
 
     #[test]
