@@ -30,6 +30,10 @@ const WRITE_TIMEOUT: Duration = Duration::from_secs(90);
 /// Deleting a bucket's documents and merging segments take time in proportion to the index.
 const MAINTENANCE_TIMEOUT: Duration = Duration::from_secs(3600);
 
+/// OpenSearch keeps deleted documents until it has checked that no replica needs them, which it does every 30 seconds.
+const COMPACT_ATTEMPTS: usize = 15;
+const COMPACT_PAUSE: Duration = Duration::from_secs(5);
+
 /// Sends all reads to the same copy of a shard. Copies differ in their scores, which would change the order of pages.
 const PREFERENCE: &str = "preference=holdfast";
 
@@ -187,6 +191,12 @@ impl OpenSearchEngine {
         Ok(found)
     }
 
+    async fn statistic(&self, group: &str, name: &str) -> Result<u64> {
+        let answer =
+            self.send(Method::GET, &format!("{}/_stats/{group}", self.alias), None, READ_TIMEOUT).await?;
+        answer["_all"]["primaries"][group][name].as_u64().ok_or_else(errors::unexpected)
+    }
+
     /// The format of the configured index, or `None` if Holdfast did not create it.
     async fn format(&self) -> Result<Option<u64>> {
         let index = &self.settings.index;
@@ -225,10 +235,19 @@ impl Engine for OpenSearchEngine {
     }
 
     async fn compact(&self) -> Result<()> {
-        // OpenSearch keeps deleted documents until a flush, and the merged segments until the next flush and refresh.
-        for action in ["_flush", "_forcemerge?only_expunge_deletes=true", "_refresh", "_flush"] {
-            self.post(action, None, MAINTENANCE_TIMEOUT).await?;
+        for _ in 0..COMPACT_ATTEMPTS {
+            // OpenSearch keeps deleted documents until a flush, and merged segments until the next refresh and flush.
+            for action in ["_flush", "_forcemerge?only_expunge_deletes=true", "_refresh", "_flush"] {
+                self.post(action, None, MAINTENANCE_TIMEOUT).await?;
+            }
+            if self.statistic("docs", "deleted").await? == 0 {
+                return Ok(());
+            }
+            tokio::time::sleep(COMPACT_PAUSE).await;
         }
+        tracing::warn!(
+            "OpenSearch keeps deleted documents for a replica that is behind. A later merge removes them"
+        );
         Ok(())
     }
 
@@ -276,8 +295,6 @@ impl Engine for OpenSearchEngine {
     }
 
     async fn bytes(&self) -> Result<u64> {
-        let answer =
-            self.send(Method::GET, &format!("{}/_stats/store", self.alias), None, READ_TIMEOUT).await?;
-        answer["_all"]["primaries"]["store"]["size_in_bytes"].as_u64().ok_or_else(errors::unexpected)
+        self.statistic("store", "size_in_bytes").await
     }
 }

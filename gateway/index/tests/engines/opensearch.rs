@@ -50,6 +50,14 @@ async fn conforms_and_survives_faults() {
     engine.commit(vec![put(document("c", "", ""))], Vec::new()).await.unwrap();
     assert_eq!(found(&engine, &everything()).await, "a c");
 
+    // A compaction also removes a document that was deleted just before.
+    engine.commit(vec![put(document("d", "", "")), put(document("d", "", ""))], Vec::new()).await.unwrap();
+    engine.compact().await.unwrap();
+    let deleted =
+        client.get(format!("{}/_cat/segments/files?h=docs.deleted", node.url)).send().await.unwrap();
+    let deleted = deleted.text().await.unwrap();
+    assert!(!deleted.is_empty() && deleted.lines().all(|count| count.trim() == "0"), "{deleted}");
+
     // Another program's index is never deleted.
     assert_eq!(call(Method::PUT, "logs", "{}").await, 200);
     for index in ["logs", "*", "_all", "logs,files"] {
