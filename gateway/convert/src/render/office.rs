@@ -78,6 +78,9 @@ fn convert(tools: &Tools, targets: &[&str]) -> Result<File, Refusal> {
     if !SIGNATURES.iter().any(|start| head.starts_with(start)) && decode_text(&head).is_none() {
         return Err(Refusal::Damaged);
     }
+    if expanded_bytes(open(INPUT)?).is_some_and(|bytes| bytes > EXPANDED_BYTES_MAX) {
+        return Err(Refusal::TooLarge);
+    }
     let profile = create_profile()?;
     for target in targets {
         let arguments =
@@ -92,6 +95,20 @@ fn convert(tools: &Tools, targets: &[&str]) -> Result<File, Refusal> {
         }
     }
     Err(cause_of_failure(tools)?)
+}
+
+/// LibreOffice would spend all its time on a larger archive. An archive that understates its size meets the time limit.
+const EXPANDED_BYTES_MAX: u64 = 1 << 30;
+
+/// The declared size of a ZIP archive's entries. `None` for other files.
+fn expanded_bytes(file: File) -> Option<u64> {
+    let mut buffer = vec![0; rawzip::RECOMMENDED_BUFFER_SIZE];
+    let archive = rawzip::ZipArchive::from_file(file, &mut buffer).ok()?;
+    let (mut entries, mut bytes) = (archive.entries(&mut buffer), 0_u64);
+    while let Ok(Some(entry)) = entries.next_entry() {
+        bytes = bytes.saturating_add(entry.uncompressed_size_hint());
+    }
+    Some(bytes)
 }
 
 /// Returns the argument that selects the profile.

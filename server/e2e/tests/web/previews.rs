@@ -47,7 +47,8 @@ fn every_format_has_a_thumbnail_and_a_bad_file_costs_only_its_own() {
         alice.get("/thumbnail", &at(name))
     };
 
-    for (name, code) in [("damaged.png", "damaged"), ("protected.pdf", "protected"), ("bomb.docx", "damaged")]
+    for (name, code) in
+        [("damaged.png", "damaged"), ("protected.pdf", "protected"), ("bomb.docx", "too_large")]
     {
         let response = thumbnail(name);
         let problem: Value = serde_json::from_slice(&response.body).expect("a JSON error");
