@@ -28,6 +28,8 @@ const SYSTEM_PATHS: &[&str] = &[
     "/etc/fonts",
     "/etc/libreoffice",
     "/etc/localtime",
+    // Where memory cannot be both written and executed, LibreOffice looks up its user to find a directory for generated code.
+    "/etc/passwd",
     "/var/cache/fontconfig",
     "/var/lib/libreoffice",
     "/var/spool/libreoffice",

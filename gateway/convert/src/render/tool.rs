@@ -21,8 +21,8 @@ const ERRORS_BYTES_MAX: usize = 64 << 10;
 /// With less free space than this, a failure says nothing about the file.
 const FREE_BYTES_MIN: u64 = 16 << 20;
 
-/// The exit code of the dynamic loader when a library is missing.
-const LOADER_FAILED: i32 = 127;
+/// The dynamic loader's exit code and message for a missing library. LibreOffice uses the same code after a crash.
+const LOADER_FAILED: (i32, &str) = (127, "error while loading shared libraries");
 
 /// Each thread costs memory for its stack and its heap, and callers expect a job to use about one core.
 const ENVIRONMENT: [(&str, &str); 6] = [
@@ -47,6 +47,11 @@ impl Finished {
         let says = |part: &str| contains(&self.errors, part.as_bytes());
         match self.code {
             Some(0) => Ok(self.output),
+            Some(code) if code == LOADER_FAILED.0 && says(LOADER_FAILED.1) => {
+                Err(Refusal::failed(CANNOT_START))
+            }
+            // LibreOffice cannot set itself up, whatever the file.
+            _ if says("deployment::DeploymentException") => Err(Refusal::failed(CANNOT_START)),
             _ if says("Incorrect password") => Err(Refusal::Protected),
             _ if ["bad_alloc", "Out of memory", "Cannot allocate memory", "memory allocation"]
                 .into_iter()
@@ -87,7 +92,6 @@ pub(super) fn run(
     }
     let code = match (status.code(), status.signal()) {
         _ if output.len() == output_bytes_max => Some(0),
-        (Some(LOADER_FAILED), _) => return Err(Refusal::failed(CANNOT_START)),
         (_, Some(libc::SIGXCPU)) => return Err(Refusal::TooSlow),
         (_, Some(libc::SIGXFSZ | libc::SIGKILL)) => return Err(Refusal::TooLarge),
         (_, Some(libc::SIGTERM)) => return Err(Refusal::failed("a conversion program was stopped")),

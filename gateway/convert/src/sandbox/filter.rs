@@ -90,6 +90,9 @@ const PROGRAMS: &[c_long] = &[
     SYS_dup3,
     SYS_pipe2,
     SYS_eventfd2,
+    SYS_epoll_create1,
+    SYS_epoll_ctl,
+    SYS_epoll_pwait,
     SYS_ppoll,
     SYS_pselect6,
     SYS_recvfrom,
@@ -133,6 +136,7 @@ mod older {
         SYS_dup2,
         SYS_pipe,
         SYS_poll,
+        SYS_epoll_wait,
         SYS_select,
         SYS_time,
         SYS_getrlimit,
@@ -222,6 +226,8 @@ pub(super) fn for_programs() -> Result<Vec<BpfProgram>, BackendError> {
     rules.insert(SYS_ioctl, one_of(1, &[FIONREAD as c_int, FIONBIO as c_int, FIOCLEX as c_int])?);
     rules.insert(SYS_prctl, one_of(0, &[PR_SET_NAME, PR_GET_NAME, PR_SET_PDEATHSIG, PR_SET_NO_NEW_PRIVS])?);
     rules.insert(SYS_prlimit64, one_of(0, &[0])?);
+    // Other modes can reserve space beyond the limit on file size.
+    rules.insert(SYS_fallocate, one_of(1, &[0])?);
     let ignored = compile(always(&[IGNORED, older::IGNORED]), SeccompAction::Errno(0), SeccompAction::Allow)?;
     Ok(vec![ignored, allow_only(rules)?])
 }
