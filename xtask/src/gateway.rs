@@ -27,7 +27,13 @@ const LAYERS: [(&str, &[&str]); 24] = [
     ("s3-wire", &["common", "pipeline", "identity", "bucket"]),
     ("s3", &["common", "pipeline", "identity", "bucket", "workers", "s3-wire"]),
     ("sync", &["common", "pipeline", "identity", "bucket", "files", "search"]),
-    ("web", &["common", "pipeline", "identity", "bucket", "inbox", "files", "teamwork", "convert", "preview", "search"]),
+    (
+        "web",
+        &[
+            "common", "pipeline", "identity", "bucket", "inbox", "files", "teamwork", "convert", "preview",
+            "search",
+        ],
+    ),
     ("dav", &["common", "pipeline", "identity", "bucket", "files"]),
     ("server", &["common", "pipeline", "bucket", "files", "preview", "dav", "iam", "s3", "web"]),
 ];

@@ -90,8 +90,9 @@ impl Accounts {
 impl LoginLimits<'_> {
     /// How long the client must wait, if it may not try now.
     pub async fn wait(&self) -> Result<Option<Duration>> {
-        let debt =
-            async |key: &str| self.accounts.gateway().get_expiring(key).await.map(|value| debt_of(value.as_deref()));
+        let debt = async |key: &str| {
+            self.accounts.gateway().get_expiring(key).await.map(|value| debt_of(value.as_deref()))
+        };
         let (pair, account, address) =
             tokio::try_join!(debt(&self.pair), debt(&self.account), debt(&self.address))?;
         Ok(wait_for(pair, account, address))

@@ -36,11 +36,7 @@ impl Gateway {
         lifetime: Duration,
     ) -> Result<bool> {
         let for_ms = lifetime.as_millis() as u64;
-        match self
-            .engine
-            .run(Command::SwapExpiring { key: key.to_owned(), expected, value, for_ms })
-            .await
-        {
+        match self.engine.run(Command::SwapExpiring { key: key.to_owned(), expected, value, for_ms }).await {
             Ok(_) => Ok(true),
             Err(EngineError::Rejected(Rejection::PreconditionFailed)) => Ok(false),
             Err(error) => Err(error.into()),

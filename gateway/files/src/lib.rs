@@ -82,8 +82,8 @@ pub use delete::Deleted;
 pub use file_events::PendingEvents;
 pub use folder_info::FolderInfo;
 pub use holdfast_gateway_accounts::{
-    AccessKeyInfo, Accounts, Callback, Caller, Credential, CredentialKind, LoginError, SESSION_SECONDS, SignIn,
-    SsoError, TwoStep, credentials_of,
+    AccessKeyInfo, Accounts, Callback, Caller, Credential, CredentialKind, LoginError, SESSION_SECONDS,
+    SignIn, SsoError, TwoStep, credentials_of,
 };
 pub use holdfast_gateway_bucket::{
     ErrorKind, GatewayError, LinkLimit, Result, author::Author, properties::Properties,

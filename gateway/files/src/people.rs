@@ -162,7 +162,10 @@ impl Files {
             user.display_name.clone_from(&name);
             Ok(())
         });
-        self.accounts().audited(caller, "web.display_name", &[("display_name", name.as_str())], change).await.map(drop)
+        self.accounts()
+            .audited(caller, "web.display_name", &[("display_name", name.as_str())], change)
+            .await
+            .map(drop)
     }
 
     /// The user of a browser session, as this gateway last knew it.

@@ -144,7 +144,10 @@ impl Space {
         let (record, lifetime) = (self.save_record(from), Duration::from_millis(STEP_WITHIN_MS));
         let before = self.gateway().get_expiring(&record).await?;
         // If the swap fails, the same person is renaming the same file in another request.
-        self.gateway().swap_expiring(&record, before, serde_json::to_vec(&aside).ok(), lifetime).await.map(drop)
+        self.gateway()
+            .swap_expiring(&record, before, serde_json::to_vec(&aside).ok(), lifetime)
+            .await
+            .map(drop)
     }
 
     /// The file of which content that arrives at a free name is the next version.

@@ -219,7 +219,13 @@ impl Session {
 
     pub(super) async fn change_password(&self, stream: &mut Stream, change: ChangePassword) -> Answer {
         let (_, caller) = self.caller()?;
-        match self.door.files.accounts().change_password_from_device(&caller, &change.current, change.new).await {
+        match self
+            .door
+            .files
+            .accounts()
+            .change_password_from_device(&caller, &change.current, change.new)
+            .await
+        {
             Ok(()) => {}
             Err(LoginError::Wrong | LoginError::WrongCode) => {
                 refuse(Code::Denied, "the current password is wrong")?;

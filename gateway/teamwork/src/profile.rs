@@ -53,8 +53,10 @@ pub async fn change_address(
     if address == user.email {
         return Ok(cancel_address(files, caller).await?);
     }
-    if let Some(wait) =
-        files.accounts().count_attempt(&format!("address/{}", user.name), CHANGES_AT_ONCE, CHANGE_PAUSE).await?
+    if let Some(wait) = files
+        .accounts()
+        .count_attempt(&format!("address/{}", user.name), CHANGES_AT_ONCE, CHANGE_PAUSE)
+        .await?
     {
         let message =
             format!("the address was changed too often: try again in {} min", wait.as_secs() / 60 + 1);
@@ -70,7 +72,8 @@ pub async fn change_address(
 async fn propose(files: &Files, caller: &Caller, user: &User, address: &str) -> Result<()> {
     let (meta, now_ms) = (files.gateway().meta(), unix_ms());
     let store = mailed_links::propose_address(meta, user, address, now_ms);
-    let token = files.accounts().audited(caller, "web.address.request", &[("address", address)], store).await?;
+    let token =
+        files.accounts().audited(caller, "web.address.request", &[("address", address)], store).await?;
     if mail::settings(&files.gateway().identities.directory.now()).is_some() {
         let until_ms = now_ms + CONFIRMATION_LIFETIME_MS;
         mail::queue(meta, address, None, Letter::ConfirmAddress { user: user.name.clone(), token, until_ms })
@@ -127,7 +130,8 @@ pub async fn confirm_address(files: &Files, token: &str, peer: Peer) -> Result<(
     };
     let caller = Caller { user: link.user.clone(), device: None, peer, via: Via::Web };
     let confirm = mailed_links::confirm_address(meta, &link, &address, unix_ms());
-    let old = files.accounts().audited(&caller, "web.address", &[("address", address.as_str())], confirm).await?;
+    let old =
+        files.accounts().audited(&caller, "web.address", &[("address", address.as_str())], confirm).await?;
     finish_change(files, &caller.user, old, &address).await;
     Ok((caller.user, address))
 }

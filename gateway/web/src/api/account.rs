@@ -136,7 +136,8 @@ struct PasswordChange {
 #[utoipa::path(put, path = "/account/password", request_body = PasswordChange, responses((status = 204)))]
 async fn change_password(user: User, Json(change): Json<PasswordChange>) -> ApiResult<StatusCode> {
     user.files
-        .accounts().change_password(&user.caller, &change.current, change.new)
+        .accounts()
+        .change_password(&user.caller, &change.current, change.new)
         .await
         .map_err(ApiError::of_confirmation)?;
     Ok(StatusCode::NO_CONTENT)

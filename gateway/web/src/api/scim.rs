@@ -57,7 +57,8 @@ async fn serve(app: App, peer: Peer, request: Request) -> (u16, Value) {
         .path_and_query()
         .and_then(|target| target.as_str().strip_prefix(SCIM_PATH))
         .unwrap_or_default();
-    let served = app.files.accounts().serve_scim(secret.trim(), head.method.as_str(), target, &body, peer).await;
+    let served =
+        app.files.accounts().serve_scim(secret.trim(), head.method.as_str(), target, &body, peer).await;
     served.unwrap_or_else(|error| refusal(&error))
 }
 

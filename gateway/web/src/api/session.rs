@@ -194,7 +194,12 @@ async fn sign_in(
             Session { code_needed: Some(true), two_step_secret, ..session_of(&app.files, None).await? };
         Ok(Json(session).into_response())
     };
-    match app.files.accounts().sign_in(login.user.trim(), &login.password, code, &browser_name(&headers), peer).await? {
+    match app
+        .files
+        .accounts()
+        .sign_in(login.user.trim(), &login.password, code, &browser_name(&headers), peer)
+        .await?
+    {
         SignIn::Session { user, secret, recovery_codes } => {
             let session = Session { recovery_codes, ..signed_in(&app, &user).await? };
             let cookie = [(header::SET_COOKIE, session_cookie(Some(&secret), peer, &base))];

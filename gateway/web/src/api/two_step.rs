@@ -58,20 +58,30 @@ async fn get_two_step(user: User) -> ApiResult<Json<TwoStep>> {
 /// Create a secret for an authenticator app
 #[utoipa::path(post, path = "/account/two-step", request_body = CurrentPassword, responses((status = 200, body = TwoStepSecret)))]
 async fn begin_two_step(user: User, Json(given): Json<CurrentPassword>) -> ApiResult<Json<TwoStepSecret>> {
-    let secret =
-        user.files.accounts().begin_two_step(&user.caller, &given.password).await.map_err(ApiError::of_confirmation)?;
+    let secret = user
+        .files
+        .accounts()
+        .begin_two_step(&user.caller, &given.password)
+        .await
+        .map_err(ApiError::of_confirmation)?;
     Ok(Json(TwoStepSecret { secret }))
 }
 
 /// Turn two-step verification on with the app's first code, and end the other browser sessions
 #[utoipa::path(post, path = "/account/two-step/confirm", request_body = OneTimeCode, responses((status = 200, body = RecoveryCodes)))]
 async fn confirm_two_step(user: User, Json(given): Json<OneTimeCode>) -> ApiResult<Json<RecoveryCodes>> {
-    Ok(Json(RecoveryCodes { recovery_codes: user.files.accounts().confirm_two_step(&user.caller, &given.code).await? }))
+    Ok(Json(RecoveryCodes {
+        recovery_codes: user.files.accounts().confirm_two_step(&user.caller, &given.code).await?,
+    }))
 }
 
 /// Turn two-step verification off
 #[utoipa::path(post, path = "/account/two-step/disable", request_body = CurrentPassword, responses((status = 204)))]
 async fn end_two_step(user: User, Json(given): Json<CurrentPassword>) -> ApiResult<StatusCode> {
-    user.files.accounts().end_two_step(&user.caller, &given.password).await.map_err(ApiError::of_confirmation)?;
+    user.files
+        .accounts()
+        .end_two_step(&user.caller, &given.password)
+        .await
+        .map_err(ApiError::of_confirmation)?;
     Ok(StatusCode::NO_CONTENT)
 }
