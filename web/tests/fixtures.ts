@@ -207,9 +207,12 @@ export async function sidebar(page: Page) {
 
 /** Runs in the page. Images outside the window may never load. */
 function imagesLoading(): number {
-  return [...document.images].filter((image) => {
-    const { top, bottom } = image.getBoundingClientRect();
-    return !image.complete && bottom > 0 && top < innerHeight;
+  const images = [...document.images].filter((image) => !image.complete);
+  return [...images, ...document.querySelectorAll('.thumbnail[data-state="loading"]')].filter((one) => {
+    const { top, bottom, left, width, height } = one.getBoundingClientRect();
+    if (one instanceof HTMLImageElement) return bottom > 0 && top < innerHeight;
+    // A thumbnail does not load while a scrolling parent hides it.
+    return one.contains(document.elementFromPoint(left + width / 2, top + height / 2));
   }).length;
 }
 

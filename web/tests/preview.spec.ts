@@ -1,4 +1,4 @@
-import { button, checkScreen, expect, folderUrl, openRow, row, test } from './fixtures.ts';
+import { button, checkScreen, expect, expectLoaded, folderUrl, openRow, row, test, viewer } from './fixtures.ts';
 import { audio, image, pdf, video } from './support/samples.ts';
 
 test('documents have a preview @phone', async ({ page, user }) => {
@@ -32,7 +32,7 @@ test('media play, images have thumbnails, and other files offer a download @desk
   for (const [name, content] of Object.entries(files)) await user.api.put(user.space, name, content);
   await page.goto(folderUrl(user.space));
   await button(page, 'Show as grid').click();
-  await expect(row(page, 'd.png').locator('img')).not.toHaveJSProperty('naturalWidth', 0);
+  await expectLoaded(row(page, 'd.png').locator('img'));
   await checkScreen(page, 'grid');
   await openRow(page, 'a.wav');
   await expect(page.locator('audio')).toHaveJSProperty('duration', 1);
@@ -43,6 +43,43 @@ test('media play, images have thumbnails, and other files offer a download @desk
   await button(page, 'Next file').click();
   await expect(button(page, 'Download file')).toBeVisible();
   await checkScreen(page, 'preview-none');
+});
+
+test('slow thumbnails load one at a time and do not block navigation @desktop', async ({ page, user }) => {
+  await page.route('**/api/v1/session', async (route) => {
+    const session = (await (await route.fetch()).json()) as object;
+    await route.fulfill({ json: { ...session, previews: { thumbnail: ['docx', 'png'], pdf: ['docx'] } } });
+  });
+  let requests = 0;
+  await page.route(/\/thumbnail\?.*\.docx/, () => {
+    requests += 1;
+  });
+  await page.route('**/api/v1/preview?*', (route) =>
+    route.fulfill({ status: 400, json: { code: 'protected', message: 'the file has a password' } }),
+  );
+  for (const name of ['a.docx', 'b.docx', 'c.docx']) await user.api.put(user.space, name, name);
+  await user.api.put(user.space, 'd.png', await image(page));
+  await page.goto(folderUrl(user.space));
+  await expectLoaded(row(page, 'd.png').locator('img'));
+  await openRow(page, 'c.docx');
+  await expect(viewer(page)).toContainText('The file has a password.');
+  await expect(button(page, 'Download file')).toBeVisible();
+  expect(requests).toBe(1);
+  await checkScreen(page, 'preview-refused');
+});
+
+test('an Office file has a thumbnail and a preview, also behind a link @long', async ({ page, user, otherPage }) => {
+  test.setTimeout(180_000);
+  const conversion = { timeout: 60_000 };
+  await user.api.put(user.space, 'letter.rtf', String.raw`{\rtf1\ansi Dear customer\par}`);
+  await page.goto(folderUrl(user.space));
+  await expect(row(page, 'letter.rtf').locator('img')).toBeVisible(conversion);
+  await openRow(page, 'letter.rtf');
+  await expect(page.getByRole('group', { name: 'Page 1' })).toContainText('Dear customer', conversion);
+  await checkScreen(page, 'preview-office');
+  const visitor = await otherPage();
+  await visitor.goto(await user.api.createLink(user.space, 'letter.rtf'));
+  await expect(visitor.getByRole('group', { name: 'Page 1' })).toContainText('Dear customer', conversion);
 });
 
 test('scripts in uploaded files never run @desktop', async ({ page, user }) => {

@@ -1,5 +1,6 @@
 // A tour of the screens that show files. Set HOLDFAST_SAMPLES to a directory of real photos and documents, and
-// HOLDFAST_SCREENSHOTS to a directory for the pictures.
+// HOLDFAST_SCREENSHOTS to a directory for the pictures. HOLDFAST_SAMPLES_QUERY is a search that finds some of
+// them; the default is "report".
 
 import type { Page } from '@playwright/test';
 import { readdir, readFile } from 'node:fs/promises';
@@ -20,6 +21,11 @@ import {
 import { image, pdf } from './support/samples.ts';
 
 const FOLDER = 'Samples';
+const PAGES = /\.(pdf|docx?|xlsx?|pptx?|od[tsp]|rtf)$/i;
+const PICTURES = /\.(jpe?g|png|gif|webp|avif|heic|heif|tiff?|svg)$/i;
+const VIDEOS = /\.(mp4|mov|webm|mkv|avi)$/i;
+/** The first preview of a file is converted on request. */
+const CONVERSION = { timeout: 120_000 };
 
 /** Files by name. Those in subdirectories are put beside the others. */
 async function samples(page: Page): Promise<Map<string, string | Buffer>> {
@@ -46,12 +52,15 @@ async function samples(page: Page): Promise<Map<string, string | Buffer>> {
 
 async function checkViewer(page: Page, name: string, screen: string) {
   await expect(viewer(page)).toBeVisible();
-  if (name.toLowerCase().endsWith('.pdf')) await expect(viewer(page).locator('canvas').first()).toBeVisible();
+  if (PAGES.test(name)) await expect(viewer(page).locator('canvas').first()).toBeVisible(CONVERSION);
+  if (PICTURES.test(name)) await expect(viewer(page).getByRole('img', { name })).toBeVisible(CONVERSION);
+  // A browser without the codec shows a frame.
+  if (VIDEOS.test(name)) await expect(viewer(page).locator('video, img')).toBeVisible(CONVERSION);
   await checkScreen(page, `${screen}-${extname(name).slice(1).toLowerCase()}`);
 }
 
-test('lists, viewers, details, home and links show sample files @long', async ({ page, user, otherPage }) => {
-  test.setTimeout(600_000);
+test('lists, viewers, details, search, home and links show sample files @long', async ({ page, user, otherPage }) => {
+  test.setTimeout(900_000);
   const { api, space } = user;
   const files = await samples(page);
   for (const [name, content] of files) await api.put(space, `${FOLDER}/${name}`, content);
@@ -61,6 +70,12 @@ test('lists, viewers, details, home and links show sample files @long', async ({
   const folder = folderUrl(space, FOLDER);
   const link = await api.createLink(space, FOLDER);
   const firstRow = page.getByRole('row').first();
+
+  // With these in the server's cache, no screen waits for a whole list of conversions.
+  for (const name of files.keys()) {
+    if (!PAGES.test(name)) continue;
+    await page.request.get('/api/v1/thumbnail', { params: { space, path: `${FOLDER}/${name}` }, ...CONVERSION });
+  }
 
   await page.goto(folder);
   await expect(firstRow).toBeVisible();
@@ -93,6 +108,15 @@ test('lists, viewers, details, home and links show sample files @long', async ({
       await checkViewer(page, name, 'samples-viewer');
     }
     await confirm(page, 'Close');
+  });
+
+  await test.step('search results', async () => {
+    const word = process.env.HOLDFAST_SAMPLES_QUERY ?? 'report';
+    await expect(async () => {
+      await page.goto(`/search?q=${encodeURIComponent(word)}`);
+      await expect(page.getByRole('main').locator('.thumbnail').first()).toBeVisible();
+    }).toPass(CONVERSION);
+    await checkScreen(page, 'samples-search');
   });
 
   await test.step('home and favourites', async () => {

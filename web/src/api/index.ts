@@ -1,4 +1,5 @@
 export * from './client';
+export * from './previews';
 export * from './queries';
 export * from './subjects';
 export * from './throttling';

@@ -10,6 +10,11 @@ export function thumbnailUrl(space: Pick<Space, 'id'>, path: string, version?: s
   return `${BASE}/api/v1/thumbnail${queryString({ space: space.id, path, version, size })}`;
 }
 
+/** An Office file as a PDF. */
+export function pdfPreviewUrl(space: Pick<Space, 'id'>, path: string, version?: string): string {
+  return `${BASE}/api/v1/preview${queryString({ space: space.id, path, version })}`;
+}
+
 /** A ZIP of the folder `path`, or of only those of its children that are named. */
 export function zipUrl(space: Pick<Space, 'id'>, path: string, names?: string[]): string {
   return `${BASE}/api/v1/zip${queryString({ space: space.id, path, name: names })}`;

@@ -29,7 +29,7 @@ function treeOf(linkUrl: string, fileUrl: string): FileTree | undefined {
 }
 
 function Content({ model: { link, file } }: { model: FileModel }) {
-  const { name, url, has_thumbnail: hasThumbnail } = file;
+  const { name, url, has_thumbnail: hasThumbnail, has_pdf: hasPdf } = file;
   const bytes = file.bytes ?? 0;
   const root = link.is_folder ? link.url : undefined;
   const source = useMemo<Source>(
@@ -39,9 +39,10 @@ function Content({ model: { link, file } }: { model: FileModel }) {
       url: `${url}?preview`,
       downloadUrl: url,
       thumbnailUrl: hasThumbnail && prefersThumbnail(name, bytes) ? `${url}?thumbnail=large` : undefined,
+      pdfUrl: hasPdf ? `${url}?pdf` : undefined,
       tree: root === undefined ? undefined : treeOf(root, url),
     }),
-    [name, bytes, url, hasThumbnail, root],
+    [name, bytes, url, hasThumbnail, hasPdf, root],
   );
   if (link.previews) return <Viewer key={`${url} ${file.modified_ms ?? ''}`} source={source} />;
   return (

@@ -19,6 +19,8 @@ export interface LinkEntry {
   bytes: number | null;
   modified_ms: number | null;
   has_thumbnail: boolean;
+  /** Whether `?pdf` gives the file as a PDF. Older gateways leave it out. */
+  has_pdf?: boolean;
 }
 
 interface Common {

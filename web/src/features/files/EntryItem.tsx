@@ -4,7 +4,7 @@ import { formatBytes, formatDateTime, formatWhen } from '../../lib/format';
 import { t } from '../../lib/i18n';
 import { FileIcon } from '../../ui/FileIcon';
 import { displayName, Name } from '../../ui/Name';
-import { Thumbnail, type ThumbnailProps } from './Thumbnail';
+import { Thumbnail } from './Thumbnail';
 import './files.css';
 
 interface EntryItemProps extends HTMLAttributes<HTMLDivElement> {
@@ -19,7 +19,6 @@ interface EntryItemProps extends HTMLAttributes<HTMLDivElement> {
   /** What a folder contains, at any depth. */
   totals?: { files: number; folders: number };
   thumbnail?: string;
-  refetchThumbnail?: ThumbnailProps['refetch'];
   /** Shown before the picture. */
   check?: ReactNode;
   /** Shown after the name. */
@@ -39,7 +38,6 @@ export function EntryItem({
   modifiedMs,
   totals,
   thumbnail,
-  refetchThumbnail,
   check,
   badges,
   action,
@@ -58,11 +56,7 @@ export function EntryItem({
         {check}
       </div>
       <div className="entry-picture" aria-hidden>
-        {thumbnail ? (
-          <Thumbnail key={thumbnail} url={thumbnail} fallback={icon} refetch={refetchThumbnail} />
-        ) : (
-          icon
-        )}
+        {thumbnail ? <Thumbnail key={thumbnail} name={name} url={thumbnail} fallback={icon} /> : icon}
       </div>
       <div role={cell} className="entry-name">
         <a href={href} data-part="name" tabIndex={isInGrid ? -1 : undefined} draggable={false}>

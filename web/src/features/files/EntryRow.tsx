@@ -1,7 +1,6 @@
 import { Ellipsis, Link2, Lock, MessageSquare, Star, Users } from 'lucide-react';
 import { memo, type ReactNode } from 'react';
-import { apiFetch, thumbnailUrl, type Entry, type Space } from '../../api';
-import { hasThumbnail } from '../../lib/file-types';
+import { hasThumbnail, thumbnailUrl, type Entry, type Space } from '../../api';
 import { formatNumber } from '../../lib/format';
 import { t } from '../../lib/i18n';
 import { joinPath } from '../../lib/paths';
@@ -85,7 +84,6 @@ export const EntryRow = memo(function EntryRow(props: EntryRowProps) {
         isFolder && hasSize(entry) ? { files: entry.files ?? 0, folders: entry.folders ?? 0 } : undefined
       }
       thumbnail={!isFolder && hasThumbnail(entry.name) ? thumbnailUrl(space, path, entry.version) : undefined}
-      refetchThumbnail={apiFetch}
       id={`entry-${index}`}
       aria-rowindex={index + 1}
       aria-selected={isSelected}

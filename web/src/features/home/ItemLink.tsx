@@ -1,7 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link } from 'react-aria-components';
 import {
-  apiFetch,
+  hasThumbnail,
   ownerLabel,
   spaceName,
   spacesQuery,
@@ -9,7 +9,6 @@ import {
   type Schemas,
   type Space,
 } from '../../api';
-import { hasThumbnail } from '../../lib/file-types';
 import { formatWhen } from '../../lib/format';
 import { t } from '../../lib/i18n';
 import { joinPath, parentPath } from '../../lib/paths';
@@ -46,7 +45,7 @@ export function ItemLink({ item, isTile }: { item: HomeItem; isTile: boolean }) 
       href={isRoot ? routes.files(place) : routes.entry(place, path, entry)}
     >
       <span className="home-picture">
-        {url ? <Thumbnail key={url} url={url} fallback={icon} refetch={apiFetch} /> : icon}
+        {url ? <Thumbnail key={url} name={entry.name} url={url} fallback={icon} /> : icon}
       </span>
       <span className="grow">
         <Name className="home-name">{isRoot && space ? spaceName(space) : entry.name}</Name>

@@ -1,15 +1,20 @@
 import { useState } from 'react';
 import { t } from '../../lib/i18n';
+import { extension } from '../../lib/paths';
 import { displayName, ErrorState, FileIcon } from '../../ui';
 import { ImageView } from './ImageView';
 import { previewKind } from './kind';
+import { OfficeView } from './OfficeView';
 import type { Source } from './source';
-import { Loading, NoPreview, Region } from './states';
+import { DownloadButton, Loading, NoPreview, Region } from './states';
 import { TextView } from './TextView';
 import { useLoad } from './useLoad';
 
 /** Shows one file, and fills a flex column. Give it a new `key` for another file. */
 export function Viewer({ source }: { source: Source }) {
+  // A .dot file is more often Graphviz text than a Word template.
+  if (source.pdfUrl && extension(source.name) !== 'dot')
+    return <OfficeView source={source} pdfUrl={source.pdfUrl} />;
   const kind = previewKind(source.name);
   switch (kind) {
     case 'image':
@@ -38,13 +43,7 @@ export function Viewer({ source }: { source: Source }) {
 
 function MediaView({ source, kind }: { source: Source; kind: 'audio' | 'video' }) {
   const [failed, setFailed] = useState(false);
-  if (failed)
-    return (
-      <NoPreview
-        source={source}
-        reason={t('The file could not be loaded, or this browser cannot play it.')}
-      />
-    );
+  if (failed) return <Unplayable source={source} />;
   const player = {
     src: source.url,
     controls: true,
@@ -52,11 +51,25 @@ function MediaView({ source, kind }: { source: Source; kind: 'audio' | 'video' }
     'aria-label': displayName(source.name),
     onError: () => setFailed(true),
   };
-  if (kind === 'video') return <video {...player} className="preview-media" playsInline />;
+  if (kind === 'video') return <video {...player} className="preview-media" poster={source.thumbnailUrl} playsInline />;
   return (
     <div className="preview-audio">
       <FileIcon name={source.name} size={96} />
       <audio {...player} />
+    </div>
+  );
+}
+
+/** Shows a frame of the video, if the server can make one. */
+function Unplayable({ source }: { source: Source }) {
+  const [frame, setFrame] = useState(source.thumbnailUrl);
+  const reason = t('The file could not be loaded, or this browser cannot play it.');
+  if (!frame) return <NoPreview source={source} reason={reason} />;
+  return (
+    <div className="preview-still">
+      <img src={frame} alt={displayName(source.name)} onError={() => setFrame(undefined)} />
+      <p className="muted">{reason}</p>
+      <DownloadButton source={source} />
     </div>
   );
 }

@@ -1,11 +1,13 @@
 // Where a preview gets its bytes: from the server, or from a copy on this device.
 import { apiFetch } from '../../api/client';
-import { hasThumbnail } from '../../lib/file-types';
+import { fileType } from '../../lib/file-types';
 import { t } from '../../lib/i18n';
 import { extension } from '../../lib/paths';
 
 /** Smaller images are shown as they are. */
 const THUMBNAIL_FROM_BYTES = 1_000_000;
+/** Most browsers cannot decode these. */
+const CONVERTED_IMAGES = ['heic', 'heif', 'hif', 'tif', 'tiff'];
 
 /** The space or link around a file. Its paths are decoded, relative to its root, and never contain "..". */
 export interface FileTree {
@@ -26,17 +28,22 @@ export interface Source {
   url: string;
   /** The default is `url`. */
   downloadUrl?: string;
-  /** A reduced picture, which is shown until the user zooms in. See `prefersThumbnail`. */
+  /** A reduced picture, which is shown until the user zooms in or plays the video. See `prefersThumbnail`. */
   thumbnailUrl?: string;
+  /** An Office file as a PDF. */
+  pdfUrl?: string;
   /** Set for a copy on this device. The Content-Security-Policy does not allow fetching its URL. */
   blob?: Blob;
   /** Without it, relative images and links in Markdown stay text. */
   tree?: FileTree;
 }
 
+/** Whether the viewer should start with the large thumbnail, if the server can make one. */
 export function prefersThumbnail(name: string, bytes: number): boolean {
-  // A thumbnail of a GIF would lose the animation.
-  return bytes > THUMBNAIL_FROM_BYTES && hasThumbnail(name) && extension(name) !== 'gif';
+  const type = fileType(name);
+  if (type === 'video' || CONVERTED_IMAGES.includes(extension(name))) return true;
+  // A GIF would lose its animation, and an SVG its sharpness.
+  return type === 'image' && bytes > THUMBNAIL_FROM_BYTES && !['gif', 'svg'].includes(extension(name));
 }
 
 /** Revoke the source's URL after use. */

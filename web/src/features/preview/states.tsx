@@ -28,24 +28,40 @@ export function Region({ ref, className = '', ...props }: RegionProps) {
   );
 }
 
-export function Loading() {
+export function Loading({ children }: { children?: string }) {
   return (
     <div className="preview-loading" role="status" aria-label={t('Loading')}>
       <Spinner size={28} />
+      {children}
     </div>
   );
 }
 
-export function NoPreview({ source, reason }: { source: Source; reason?: string }) {
+export function DownloadButton({ source }: { source: Source }) {
   const download = () => startDownload(source.downloadUrl ?? source.url, source.name);
+  return (
+    <Button variant="primary" icon={Download} onPress={download}>
+      {t('Download file')}
+    </Button>
+  );
+}
+
+interface NoPreviewProps {
+  source: Source;
+  reason?: string;
+  onRetry?: () => void;
+}
+
+export function NoPreview({ source, reason, onRetry }: NoPreviewProps) {
   return (
     <EmptyState
       icon={EyeOff}
       title={t('No preview')}
       actions={
-        <Button variant="primary" icon={Download} onPress={download}>
-          {t('Download file')}
-        </Button>
+        <>
+          <DownloadButton source={source} />
+          {onRetry && <Button onPress={onRetry}>{t('Try again')}</Button>}
+        </>
       }
     >
       {reason ?? t('This kind of file cannot be shown here. Download it to open it in another app.')}
