@@ -295,7 +295,8 @@ fn may_know(ask: &Ask, caller: Caller) -> bool {
         | Ask::IdentityChanges(_)
         | Ask::AttachedValues(_)
         | Ask::AttachedCounts(_)
-        | Ask::AttachedRecords(_) => {
+        | Ask::AttachedRecords(_)
+        | Ask::NodeStates(_) => {
             [Role::Gateway, Role::Operator, Role::Meta].iter().any(|role| caller.has(*role))
         }
         Ask::HeaderNow(_)
