@@ -27,6 +27,8 @@ pub(super) struct Site {
     pub texts: &'static Texts,
     /// Empty, or such as `/holdfast`.
     pub base: String,
+    /// Whether `Accept` names HTML, as a browser's does. `*/*` does not count, because curl sends it.
+    accepts_html: bool,
 }
 
 impl Site {
@@ -34,7 +36,9 @@ impl Site {
         let accepted = head.headers.get(header::ACCEPT_LANGUAGE).and_then(|value| value.to_str().ok());
         let language = Language::from_accept_language(accepted.unwrap_or_default());
         let base = head.extensions.get::<BasePath>().map(|base| base.as_str().to_owned()).unwrap_or_default();
-        Self { language, texts: Texts::of(language), base }
+        let media_types = head.headers.get(header::ACCEPT).and_then(|value| value.to_str().ok());
+        let accepts_html = media_types.is_some_and(|types| types.to_ascii_lowercase().contains("text/html"));
+        Self { language, texts: Texts::of(language), base, accepts_html }
     }
 }
 
@@ -206,12 +210,24 @@ pub(super) fn not_found(site: &Site) -> Reply {
     message(site, StatusCode::NOT_FOUND, Icon::Alert, site.texts.unavailable, site.texts.unavailable_why)
 }
 
+/// Says why a link has ended: a page for a browser, and a line of text for other clients.
+fn ended(site: &Site, status: StatusCode, symbol: Icon, title: &str) -> Reply {
+    let advice = site.texts.ask_again;
+    let mut response = if site.accepts_html {
+        message(site, status, symbol, title, advice)
+    } else {
+        localized(status, "text/plain; charset=utf-8", format!("{title}. {advice}\n"))
+    };
+    response.headers_mut().insert(header::VARY, HeaderValue::from_static("Accept, Accept-Language"));
+    response
+}
+
 pub(super) fn expired(site: &Site) -> Reply {
-    message(site, StatusCode::NOT_FOUND, Icon::Clock, site.texts.expired, site.texts.ask_again)
+    ended(site, StatusCode::NOT_FOUND, Icon::Clock, site.texts.expired)
 }
 
 pub(super) fn used_up(site: &Site, status: StatusCode) -> Reply {
-    message(site, status, Icon::Download, site.texts.used_up, site.texts.ask_again)
+    ended(site, status, Icon::Download, site.texts.used_up)
 }
 
 pub(super) fn throttled(site: &Site) -> Reply {
@@ -231,6 +247,25 @@ pub(super) fn not_allowed(site: &Site, methods: &'static str, paragraph: &str) -
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_ended_link_is_a_page_only_for_browsers() {
+        for (accept, media_type) in [
+            (None, "text/plain; charset=utf-8"),
+            (Some("*/*"), "text/plain; charset=utf-8"),
+            (Some("text/html,application/xhtml+xml,*/*;q=0.8"), "text/html; charset=utf-8"),
+        ] {
+            let (mut head, ()) = hyper::Request::new(()).into_parts();
+            if let Some(accept) = accept {
+                head.headers.insert(header::ACCEPT, HeaderValue::from_static(accept));
+            }
+            let site = Site::of(&head);
+            for (reply, status) in [(expired(&site), 404), (used_up(&site, StatusCode::GONE), 410)] {
+                assert_eq!(reply.status().as_u16(), status);
+                assert_eq!(reply.headers()[header::CONTENT_TYPE], media_type, "{accept:?}");
+            }
+        }
+    }
 
     #[test]
     fn names_stay_text() {

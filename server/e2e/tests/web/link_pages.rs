@@ -19,7 +19,8 @@ fn a_linked_folder_is_shown_as_in_the_app() {
         ok(alice.json("POST", "/links", new))["url_path"].as_str().expect("a path").to_owned()
     };
     let (open, limited) = (link(None), link(Some(1)));
-    let get = |link: &str, rest: &str| stranger.raw("GET", &format!("{link}{rest}"), b"");
+    let browser = stranger.with("accept", "text/html");
+    let get = |link: &str, rest: &str| browser.raw("GET", &format!("{link}{rest}"), b"");
 
     assert_eq!(each(&ok(get(&open, "?json"))["entries"], "name"), ["z", "1.gif", "2.gif", "10.gif"]);
     let file = ok(get(&open, "/2.gif?json"));
@@ -49,5 +50,8 @@ fn a_linked_folder_is_shown_as_in_the_app() {
             "{rest}"
         );
     }
+    let refusal = stranger.with("accept", "*/*").raw("GET", &format!("{limited}/1.gif"), b"");
+    assert_eq!(refusal.status, 410);
+    assert_eq!(refusal.text(), "This link has no downloads left. Ask the sender for a new one.\n");
     assert_eq!(get("/-/links/_app", "/index.html").status, 404);
 }
