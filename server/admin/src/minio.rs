@@ -7,7 +7,7 @@ mod cipher;
 mod cluster;
 mod error;
 mod groups;
-mod policies;
+pub(crate) mod policies;
 mod records;
 mod service_accounts;
 #[cfg(test)]

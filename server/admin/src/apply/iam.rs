@@ -1,6 +1,6 @@
 //! Writes the IAM users, groups, policies and keys of the root account for `holdfast apply`.
 
-use crate::AdminError;
+use crate::{AdminError, minio};
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_identity::{
     IdentityError, Key, OWNER_ACCOUNT, Records,
@@ -8,6 +8,7 @@ use holdfast_gateway_identity::{
     iam::{Entity, Kind, Managed, arn, built_in, new_id, record_key},
     root_key,
 };
+use holdfast_gateway_migrate::iam::entities::managed_policy;
 use holdfast_meta_raft_machine::ask::AccessKeys;
 use holdfast_meta_raft_server::Meta;
 use serde::Serialize;
@@ -79,6 +80,15 @@ fn put_policy(records: &mut Records, name: &str, document: &str) -> Result<(), I
     write(records, record_key(OWNER_ACCOUNT, "policy", name), &stored)
 }
 
+/// Stores MinIO's built-in policy of this name as `mc admin` does, unless the root account has a policy of the name.
+fn store_minio_policy(records: &mut Records, name: &str) -> Result<(), IdentityError> {
+    let Some(document) = minio::policies::built_in(name).filter(|_| policy(records, name).is_none()) else {
+        return Ok(());
+    };
+    let (managed, _) = managed_policy(name, &document, None, unix_ms()).map_err(IdentityError::Invalid)?;
+    write(records, record_key(OWNER_ACCOUNT, "policy", name), &managed)
+}
+
 /// A user or a group without policies. The fields that are left out have their defaults.
 fn new_entity(kind: Kind, name: &str) -> Result<Entity, IdentityError> {
     let fields = serde_json::json!({ "name": name, "path": "/", "id": new_id(kind.id_prefix()), "created_ms": unix_ms() });
@@ -103,6 +113,7 @@ impl IamStep {
             Self::Entity { kind, policies, members } => {
                 let mut stored = entity(records, *kind, name).map_or_else(|| new_entity(*kind, name), Ok)?;
                 if let Some(policies) = policies {
+                    policies.iter().try_for_each(|name| store_minio_policy(records, name))?;
                     let arns: Option<_> = policies.iter().map(|name| policy_arn(records, name)).collect();
                     stored.attached = arns.ok_or(IdentityError::Unknown("policy"))?;
                 }

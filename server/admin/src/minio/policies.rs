@@ -89,7 +89,7 @@ pub(super) fn normalized(mut policy: Value) -> Result<Value, Error> {
     Ok(policy)
 }
 
-fn built_in(name: &str) -> Option<Value> {
+pub(crate) fn built_in(name: &str) -> Option<Value> {
     let (_, actions) = BUILT_IN.into_iter().find(|(other, _)| *other == name)?;
     let statement = json!({"Effect": "Allow", "Action": actions, "Resource": ["arn:aws:s3:::*"]});
     Some(json!({"Version": VERSION, "Statement": Vec::from_iter((!actions.is_empty()).then_some(statement))}))

@@ -175,6 +175,22 @@ async fn groups_team_spaces_and_iam_users_are_applied_once_and_then_changed() {
 }
 
 #[tokio::test]
+async fn minios_built_in_policies_are_attached_once_and_never_replace_an_own_policy() {
+    let service = Service::start().await;
+    let run = async |state: &Value| {
+        apply(&service, "uid:0", json!({ "state": state })).await.expect("the state applies")
+    };
+    let state = json!({
+        "iam_policies": { "readonly": READ },
+        "iam_users": { "app": { "policies": ["readonly", "readwrite"] } },
+        "iam_groups": { "apps": { "policies": ["consoleAdmin", "diagnostics", "readwrite", "writeonly"] } },
+    });
+    let expected = ["iam-policy.create readonly", "iam-user.create app", "iam-group.create apps"];
+    assert_eq!(run(&state).await, expected);
+    assert!(run(&state).await.is_empty());
+}
+
+#[tokio::test]
 async fn a_hand_over_keeps_the_root_accounts_keys_until_they_are_removed() {
     let service = Service::start().await;
     let state = json!({

@@ -4,6 +4,7 @@ use super::{Planner, Step, is_same_json};
 use crate::{
     AdminError,
     apply::iam::{self, IamStep},
+    minio,
 };
 use bytesize::ByteSize;
 use holdfast_gateway_identity::{OWNER, groups, iam::Kind};
@@ -116,8 +117,9 @@ impl Planner<'_> {
         // `None` stands for a policy that this run creates.
         let mut arns = BTreeSet::new();
         for policy in policies.into_iter().flatten() {
-            let is_new =
-                self.state.iam.policies.contains_key(policy) && iam::policy(&self.records, policy).is_none();
+            let is_defined =
+                self.state.iam.policies.contains_key(policy) || minio::policies::built_in(policy).is_some();
+            let is_new = is_defined && iam::policy(&self.records, policy).is_none();
             let arn = iam::policy_arn(&self.records, policy).filter(|_| !is_new);
             if arn.is_none() && !is_new {
                 self.conflicts
