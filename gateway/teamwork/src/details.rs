@@ -1,4 +1,4 @@
-//! Who has access to a file or folder, and the marks that a folder's list shows.
+//! Lists the access to a file or folder, and the marks that a folder's list shows.
 
 use crate::{
     comments::count_comments,
@@ -87,7 +87,7 @@ async fn link_keys(files: &Files, caller: &Caller, space: &Space) -> Result<Opti
     Ok(Some(links.into_iter().filter(|link| link.active).map(|link| link.path).collect()))
 }
 
-/// Who has access to the file or folder at `path`, as far as the caller may know.
+/// Lists the access to the file or folder at `path`, limited to what the caller may see.
 ///
 /// # Errors
 /// If the path does not exist.

@@ -1,4 +1,4 @@
-//! Who has access to a file or folder, and the marks of a folder's list.
+//! Routes for the access list of a file or folder, and for the marks of a folder's list.
 
 use super::{
     comments::Collaborator,
