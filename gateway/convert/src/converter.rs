@@ -155,6 +155,8 @@ impl Converter {
                 }
             });
             DirBuilder::new().recursive(true).mode(0o700).create(scratch)?;
+            let stored = Self::ranges(format, bytes).iter().map(|range| range.end - range.start).sum();
+            crate::check_free_space(scratch, stored)?;
             let directory = tempfile::Builder::new().prefix(JOB_PREFIX).permissions(Permissions::from_mode(0o700)).tempdir_in(scratch)?;
             let file = File::options().read(true).write(true).create_new(true).open(directory.path().join(INPUT))?;
             let bytes = Self::ranges(format, bytes).last().map_or(0, |range| range.end);

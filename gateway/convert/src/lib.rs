@@ -5,6 +5,7 @@
 mod child;
 mod converter;
 mod format;
+mod free_space;
 mod job;
 mod picture;
 mod process;
@@ -18,6 +19,7 @@ pub use self::{
     child::run_child_if_asked,
     converter::{Capabilities, Converter, Input, Settings},
     format::Format,
+    free_space::check_free_space,
     job::{Job, Output, Priority},
     program::Program,
     refusal::Refusal,

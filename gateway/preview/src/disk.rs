@@ -172,6 +172,7 @@ impl DiskCache {
 
     fn write(&self, key: Key, position: u8, content: &[u8], now: SystemTime) -> io::Result<File> {
         DirBuilder::new().recursive(true).mode(0o700).create(&self.directory)?;
+        holdfast_gateway_convert::check_free_space(&self.directory, content.len() as u64)?;
         // Only its owner can read a temporary file.
         let mut file = tempfile::Builder::new().prefix(TEMPORARY_PREFIX).tempfile_in(&self.directory)?;
         file.write_all(hasher(key, position).update(content).finalize().as_bytes())?;

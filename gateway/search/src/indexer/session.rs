@@ -11,13 +11,14 @@ use super::{
     queue::{Finished, Queue},
 };
 use crate::{
-    Search,
+    EngineSettings, Search,
     mode::Mode,
     record::{BucketState, Record, Stage, TextState, keyword},
     status::{self, IndexState},
 };
 use holdfast_core::ids::BucketId;
 use holdfast_gateway_common::clock::unix_ms;
+use holdfast_gateway_convert::check_free_space;
 use holdfast_gateway_index::{Change, Document, Engine, IndexError, NumberField, Order, Query};
 use holdfast_meta_raft_machine::{ask::JournalHeads, changes::ChangeCursor};
 use serde::{Deserialize, Serialize};
@@ -317,6 +318,10 @@ impl Session {
         }
         self.has_changed |= has_bulk || !finished.is_empty();
         if !batch.is_empty() {
+            if let EngineSettings::Local { directory } = &self.search.0.settings {
+                check_free_space(directory, 0)
+                    .map_err(|error| IndexError::Unavailable(format!("{}: {error}", directory.display())))?;
+            }
             batch.commit().await?;
             self.has_changed = true;
             self.queue.wake();
