@@ -7,7 +7,7 @@ mod local;
 mod opensearch;
 mod shared;
 
-pub use local::LocalEngine;
+pub use local::{LocalEngine, remove_local_index};
 pub use opensearch::{OpenSearchEngine, OpenSearchSettings};
 
 use async_trait::async_trait;

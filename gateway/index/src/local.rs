@@ -11,7 +11,7 @@ use crate::{Change, Engine, Hit, IndexError, Order, Query, Result};
 use async_trait::async_trait;
 use directory::IndexDirectory;
 use open_index::OpenIndex;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
 use tokio::sync::oneshot;
 use writer::{Job, Writer};
@@ -57,6 +57,15 @@ impl Shared {
         *slot = Some(Arc::new(OpenIndex::create(&IndexDirectory::new(self.directory.clone()))?));
         Ok(())
     }
+}
+
+/// Removes an index that no engine uses, and then its directory. Other files are left alone.
+///
+/// # Errors
+/// If the directory is missing, cannot be changed, or holds other files.
+pub fn remove_local_index(directory: &Path) -> std::io::Result<()> {
+    IndexDirectory::new(directory.to_owned()).remove_files()?;
+    std::fs::remove_dir(directory)
 }
 
 fn interrupted() -> IndexError {

@@ -128,6 +128,7 @@ impl Finder {
                     self.incomplete |= state.mode != mode::of(view)
                         || !state.walks.is_empty()
                         || !state.moved.is_empty()
+                        || (self.search.is_failing() && head != Some(state.cursor))
                         || head.unwrap_or(0).saturating_sub(state.cursor) > BEHIND_MAX;
                 }
                 // A bucket that never had a file lacks nothing.

@@ -20,7 +20,10 @@ use holdfast_meta_raft_machine::{ask::NodesIndexed, cluster_version::SEARCH_INDE
 use holdfast_meta_raft_server::{Meta, MetaError};
 use lease::Lease;
 use session::Session;
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{Arc, atomic::Ordering},
+    time::Duration,
+};
 use thiserror::Error;
 use tokio::{
     runtime::Handle,
@@ -99,6 +102,7 @@ async fn publish(search: Search, status: watch::Receiver<IndexStatus>) {
         let capabilities = search.0.converter.capabilities();
         let current = IndexStatus { capabilities, ..IndexStatus::clone(&status.borrow()) };
         search.0.metrics.show(&current);
+        search.0.is_failing.store(current.state == IndexState::Failing, Ordering::Relaxed);
         if published.as_ref() != Some(&current) {
             let dated = IndexStatus { updated_ms: unix_ms(), ..current.clone() };
             match status::publish(meta(&search), search.0.host, &dated).await {

@@ -15,7 +15,7 @@ pub mod status;
 mod syntax;
 mod terms;
 
-pub use holdfast_gateway_index::OpenSearchSettings;
+pub use holdfast_gateway_index::{OpenSearchSettings, remove_local_index};
 pub use kind::Kind;
 pub use request::{PassagePart, SearchPage, SearchRequest, SearchResult, SortOrder};
 
@@ -64,6 +64,8 @@ struct Inner {
     metrics: Metrics,
     /// A query met damage that the indexer has not handled yet.
     is_damaged: AtomicBool,
+    /// The indexer cannot update the index, so even a small backlog stays.
+    is_failing: AtomicBool,
 }
 
 impl EngineSettings {
@@ -114,6 +116,7 @@ impl Search {
             host_name,
             metrics: Metrics::new(registry)?,
             is_damaged: AtomicBool::new(false),
+            is_failing: AtomicBool::new(false),
         })))
     }
 
@@ -140,6 +143,10 @@ impl Search {
         let ids: Vec<String> = buckets.iter().map(|bucket| BucketState::id(*bucket)).collect();
         let records = engine.records(&ids).await.inspect_err(|error| self.report(error))?;
         Ok(records.iter().map(|record| record.as_deref().and_then(BucketState::parse)).collect())
+    }
+
+    pub(crate) fn is_failing(&self) -> bool {
+        self.0.is_failing.load(Ordering::Relaxed)
     }
 
     /// Tells the indexer about an error that a query met. Damage leads to a rebuild.

@@ -157,16 +157,20 @@ impl IndexDirectory {
             }
             DirBuilder::new().recursive(true).mode(0o700).create(&self.root)?;
             fs::set_permissions(&self.root, Permissions::from_mode(0o700))?;
-            for name in [META.to_owned(), META_TEMPORARY.to_owned()].into_iter().chain(self.segment_files()?)
-            {
-                match fs::remove_file(self.root.join(name)) {
-                    Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
-                    _ => {}
-                }
-            }
-            Ok(())
+            self.remove_files()
         };
         clear().map_err(|error| self.faults.write_failed(&self.root, error))
+    }
+
+    /// Removes the index's files, and no others.
+    pub fn remove_files(&self) -> io::Result<()> {
+        for name in [META.to_owned(), META_TEMPORARY.to_owned()].into_iter().chain(self.segment_files()?) {
+            match fs::remove_file(self.root.join(name)) {
+                Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
+                _ => {}
+            }
+        }
+        Ok(())
     }
 
     fn segment_files(&self) -> io::Result<Vec<String>> {

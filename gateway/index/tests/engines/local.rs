@@ -61,6 +61,20 @@ async fn reset_makes_the_directory_private_and_keeps_other_files() {
 }
 
 #[tokio::test]
+async fn removing_an_index_keeps_other_files() {
+    let root = tempfile::tempdir().unwrap();
+    let directory = root.path().join("index");
+    let other = directory.join("notes.txt");
+    fill(&LocalEngine::new(directory.clone()), [document("a", "", "word")]).await;
+    fs::write(&other, "mine").unwrap();
+    assert!(holdfast_gateway_index::remove_local_index(&directory).is_err());
+    assert_eq!(files(&directory), std::slice::from_ref(&other));
+    fs::remove_file(other).unwrap();
+    holdfast_gateway_index::remove_local_index(&directory).unwrap();
+    assert!(!directory.exists());
+}
+
+#[tokio::test]
 async fn damage_to_any_file_is_reported_until_a_reset() {
     let harms: [fn(&Path); 4] = [
         |path| fs::remove_file(path).unwrap(),

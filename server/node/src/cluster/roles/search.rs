@@ -6,7 +6,7 @@ use futures::FutureExt;
 use holdfast_gateway_convert::{self as convert, Converter};
 use holdfast_gateway_files::Files;
 use holdfast_gateway_preview::{self as preview, Previews};
-use holdfast_gateway_search::{EngineSettings, Search};
+use holdfast_gateway_search::{EngineSettings, Search, remove_local_index};
 use holdfast_server_config::search::SearchEngine;
 use std::{io::ErrorKind, path::Path};
 
@@ -46,7 +46,7 @@ pub(super) fn start(
 
 /// An index that is no longer updated would keep the text of files that are deleted later.
 fn remove_unused_index(directory: &Path) {
-    match std::fs::remove_dir_all(directory) {
+    match remove_local_index(directory) {
         Ok(()) => tracing::info!(path = %directory.display(), "removed the unused search index"),
         Err(error) if error.kind() == ErrorKind::NotFound => {}
         Err(error) => {
