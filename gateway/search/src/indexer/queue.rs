@@ -21,7 +21,7 @@ use tokio::{task::JoinSet, time::Instant};
 const FRESH_MS: u64 = 60_000;
 
 /// Files in one group, and in a fresh one on a busy gateway.
-const GROUP_FILES_MAX: usize = 128;
+const GROUP_FILES_MAX: usize = 512;
 const BUSY_GROUP_FILES_MAX: usize = 8;
 
 /// The cost of one group, in bytes. It bounds the group's memory and the time until its results are stored.
