@@ -129,8 +129,11 @@ test('search finds names in subfolders @phone', async ({ page, user }) => {
   };
   await search('absent');
   await expect(page.getByRole('heading', { name: 'No matches' })).toBeVisible();
-  await search('note');
-  await expect(page.getByText('2 results')).toBeVisible();
+  // The index follows a moment after the files are saved.
+  await expect(async () => {
+    await search('note');
+    await expect(page.getByText('2 results')).toBeVisible({ timeout: 1000 });
+  }).toPass({ timeout: 30_000 });
   await checkScreen(page, 'search');
   await page.getByRole('link', { name: /Notes\.txt/ }).click();
   await expect(page.getByRole('region', { name: 'Preview' })).toHaveText('work/Notes.txt');

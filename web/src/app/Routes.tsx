@@ -146,7 +146,8 @@ export function Routes({ space }: { space?: Space }) {
         <SpacePage space={space} page={FolderPage} />
       </Route>
       <Route path={routes.searchPath}>
-        <SpacePage space={space} page={SearchPage} live />
+        {space && <LiveUpdates space={space} />}
+        <SearchPage />
       </Route>
       <Route path={routes.trashPath}>
         <SpacePage space={space} page={TrashPage} live />

@@ -9,7 +9,7 @@ import { UploadPanel } from '../features/uploads';
 import { useIsPhone } from '../lib/hooks';
 import { t } from '../lib/i18n';
 import { isConsolePath, useLocation } from '../lib/router';
-import { IconButton, Logo } from '../ui';
+import { IconButton } from '../ui';
 import { AccountMenu } from './AccountMenu';
 import { ConsoleSidebar } from './ConsoleSidebar';
 import { ErrorBoundary } from './ErrorBoundary';
@@ -65,13 +65,7 @@ export function Shell({ user }: { user: Profile }) {
           {isPhone && (
             <IconButton label={t('Open navigation')} icon={MenuIcon} onPress={() => setDrawerAt(address)} />
           )}
-          <div className="grow row">
-            {space?.kind === 'folder' ? (
-              <SearchBox key={space.id} space={space} />
-            ) : (
-              isPhone && !inConsole && <Logo />
-            )}
-          </div>
+          <div className="grow row">{!inConsole && <SearchBox space={space} />}</div>
           {inConsole && (
             <ErrorBoundary fallback={null}>
               <Suspense>

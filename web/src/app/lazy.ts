@@ -44,6 +44,9 @@ export const SharedByMePage = lazy(async () => ({
 export const StoragePage = lazy(async () => ({
   default: (await import('../features/spaces/StoragePage')).StoragePage,
 }));
+export const ContentSearchDialog = lazy(async () => ({
+  default: (await import('../features/spaces/ContentSearchDialog')).ContentSearchDialog,
+}));
 export const SearchPage = lazy(async () => ({
   default: (await import('../features/search/SearchPage')).SearchPage,
 }));

@@ -92,8 +92,8 @@ describe('reading URLs', () => {
 describe('history', () => {
   test('going to the current URL adds no entry', () => {
     const before = history.length;
-    navigate(routes.search(SPACE, 'a b'));
-    navigate(routes.search(SPACE, 'a b'));
+    navigate(routes.search({ q: 'a b' }));
+    navigate(routes.search({ q: 'a b' }));
     expect(history.length).toBe(before + 1);
   });
 

@@ -20,7 +20,8 @@ export const routes = {
     kind === 'folder'
       ? routes.files(space, path, undefined, id)
       : routes.files(space, parentPath(path), baseName(path), id),
-  search: (space: SpaceRef, q: string) => `${BASE}/search${queryString({ space: space.id, q })}`,
+  /** The parameters are listed in features/search/params.ts. */
+  search: (params: Record<string, string | undefined>) => `${BASE}/search${queryString(params)}`,
   trash: (space: SpaceRef) => `${BASE}/trash${queryString({ space: space.id })}`,
   activity: (space: SpaceRef) => `${BASE}/activity${queryString({ space: space.id })}`,
   sharedByMe: (space: SpaceRef) => `${BASE}/sharing${queryString({ space: space.id })}`,
@@ -60,6 +61,7 @@ export const routes = {
   signOn: withBase('/console/sign-on'),
   mail: withBase('/console/mail'),
   integrations: withBase('/console/integrations'),
+  searchIndex: withBase('/console/search'),
   audit: withBase('/console/audit'),
   offline: withBase('/offline'),
   setup: withBase('/setup'),

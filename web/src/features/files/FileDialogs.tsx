@@ -1,5 +1,5 @@
 import type { Entry, EntryKind } from '../../api';
-import { ConflictDialog, RewindDialog, ShareDialog, TransferDialog, VersionsDialog } from '../../app/lazy';
+import { ConflictDialog, ContentSearchDialog, RewindDialog, ShareDialog, TransferDialog, VersionsDialog } from '../../app/lazy';
 import { t } from '../../lib/i18n';
 import { ConfirmDialog } from '../../ui';
 import { DeclineShareDialog, RemoveSpaceDialog, RenameSpaceDialog } from '../spaces/SpaceDialogs';
@@ -8,7 +8,7 @@ import { NameDialog } from './NameDialog';
 import { createFolder, describe, remove, removePermanently, rename, type Place } from './operations';
 
 export type OpenDialog =
-  | { type: 'create' | 'rename-space' | 'remove-space' | 'decline' }
+  | { type: 'create' | 'rename-space' | 'remove-space' | 'decline' | 'content-search' }
   | { type: 'new-text' | 'new-markdown' }
   | { type: 'rename' | 'resolve' | 'lock'; entry: Entry }
   | { type: 'move' | 'copy'; entries: Entry[] }
@@ -102,6 +102,8 @@ export function FileDialogs({
       return <LockDialog place={place} entry={dialog.entry} onClose={onClose} />;
     case 'rename-space':
       return <RenameSpaceDialog space={space} onClose={onClose} />;
+    case 'content-search':
+      return <ContentSearchDialog space={space} onClose={onClose} />;
     case 'resolve':
       return <ConflictDialog place={place} copy={dialog.entry} onClose={onClose} />;
     case 'share':

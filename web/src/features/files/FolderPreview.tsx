@@ -33,8 +33,6 @@ export function FolderPreview({ place: { space, path }, entries, name, onCommand
   const filePath = joinPath(path, name);
   // The file may be on a page of the listing that has not arrived yet.
   const lookup = useQuery({ ...entryQuery(space.id, filePath), enabled: index < 0 });
-  const commentId = useLocation().searchParams.get('comment') ?? undefined;
-  const [showsComments, setShowsComments] = useState(commentId !== undefined);
   const close = () => {
     if (history.state === PUSHED) history.back();
     else navigate(routes.files(space, path), { replace: true });
@@ -45,11 +43,6 @@ export function FolderPreview({ place: { space, path }, entries, name, onCommand
       : undefined;
 
   const entry = files[index] ?? lookup.data;
-  const openedId = entry?.kind === 'file' ? entry.id : undefined;
-  useEffect(() => {
-    if (openedId !== undefined) reportOpened({ id: openedId, kind: 'file' });
-  }, [openedId]);
-
   if (entry?.kind !== 'file') {
     return lookup.error ? (
       <Dialog title={displayName(name)} onClose={close}>
@@ -58,13 +51,40 @@ export function FolderPreview({ place: { space, path }, entries, name, onCommand
     ) : null;
   }
   return (
-    <PreviewDialog
+    <FilePreview
       space={space}
       path={filePath}
       entry={entry}
       onClose={close}
       onPrevious={show(files[index - 1])}
       onNext={show(files[index + 1])}
+      onCommand={onCommand}
+    />
+  );
+}
+
+interface FilePreviewProps {
+  space: Place['space'];
+  /** The path of the file itself. */
+  path: string;
+  entry: Entry;
+  onClose: () => void;
+  onPrevious?: () => void;
+  onNext?: () => void;
+  onCommand: FolderPreviewProps['onCommand'];
+}
+
+/** The viewer with a file's comments and actions. */
+export function FilePreview({ space, path: filePath, entry, onCommand, ...frame }: FilePreviewProps) {
+  const commentId = useLocation().searchParams.get('comment') ?? undefined;
+  const [showsComments, setShowsComments] = useState(commentId !== undefined);
+  useEffect(() => reportOpened({ id: entry.id, kind: 'file' }), [entry.id]);
+  return (
+    <PreviewDialog
+      {...frame}
+      space={space}
+      path={filePath}
+      entry={entry}
       onEdit={canWrite(space) ? () => onCommand('edit', [entry]) : undefined}
       panel={
         showsComments && (

@@ -17,6 +17,7 @@ import {
   LogOut,
   Pencil,
   RotateCcw,
+  Search,
   Share2,
   Trash2,
   X,
@@ -174,6 +175,11 @@ export function FolderToolbar({ place, id, onDialog, ...details }: FolderToolbar
             {isOwner && !path && (
               <MenuItem icon={Pencil} onAction={() => onDialog({ type: 'rename-space' })}>
                 {t('Rename space')}
+              </MenuItem>
+            )}
+            {isOwner && !path && (
+              <MenuItem icon={Search} onAction={() => onDialog({ type: 'content-search' })}>
+                {t('Search inside files')}
               </MenuItem>
             )}
             {space.shared && !path && (

@@ -22,7 +22,7 @@ import { createFolder, describe, transfer, transferProblem, type Place } from '.
 
 const FOLDERS_STEP = 200;
 
-function Folders({
+export function Folders({
   place,
   excluded,
   onEnter,

@@ -38,7 +38,8 @@ const refreshViews = throttled((space) => {
   const keys = [
     ['account'],
     ['spaces'],
-    ...['search', 'trash', 'activity', 'versions', 'marks'].map((name) => [name, space]),
+    ['search'],
+    ...['trash', 'activity', 'versions', 'marks'].map((name) => [name, space]),
   ];
   for (const queryKey of keys) void queryClient.invalidateQueries({ queryKey });
 });

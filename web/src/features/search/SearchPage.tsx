@@ -1,78 +1,161 @@
-import { useInfiniteQuery } from '@tanstack/react-query';
-import { SearchX } from 'lucide-react';
-import { useEffect, useState } from 'react';
-import { Link } from 'react-aria-components';
-import { api, spaceName, unwrap, type Space } from '../../api';
-import { formatBytes, formatWhen } from '../../lib/format';
+import { useQuery } from '@tanstack/react-query';
+import { Search, SearchX } from 'lucide-react';
+import { Fragment } from 'react';
+import { ApiError, errorMessage, spacesQuery, type Space } from '../../api';
 import { t } from '../../lib/i18n';
-import { joinPath, parentPath } from '../../lib/paths';
-import { routes, useLocation } from '../../lib/router';
-import { Button, displayName, EmptyState, ErrorState, FileIcon, Name, Page, Skeleton } from '../../ui';
-import { hasSize } from '../files/order';
+import { navigate, routes, useLocation } from '../../lib/router';
+import { Button, displayName, EmptyState, ErrorNotice, ErrorState, Notice, Page, Skeleton } from '../../ui';
+import { Filters } from './Filters';
+import { readParams, toRequest, type SearchRequest } from './params';
+import { ResultPreview } from './ResultPreview';
+import { ResultRow } from './ResultRow';
+import { spaceOf, useResults } from './results';
+import { openTarget, useActions, type Actions } from './useActions';
 import './search.css';
 
-const RESULTS_STEP = 100;
+const SYNTAX = [
+  [t('"annual report"'), t('These words in this order')],
+  [t('budget -draft'), t('Without a word')],
+  ['*.pdf', t('Names that match a pattern')],
+  ['type:image size:>10MB', t('By type and size')],
+  ['after:2026-03 by:me', t('By date and person')],
+] as const;
 
-function Results({ space, q }: { space: Space; q: string }) {
-  const [wanted, setWanted] = useState(RESULTS_STEP);
-  const { data, error, hasNextPage, isFetching, isPending, fetchNextPage, refetch } = useInfiniteQuery({
-    queryKey: ['search', space.id, q],
-    queryFn: ({ pageParam: after, signal }) =>
-      unwrap(api.GET('/api/v1/search', { params: { query: { space: space.id, q, after } }, signal })),
-    initialPageParam: undefined as string | undefined,
-    getNextPageParam: (page) => page.next,
-  });
-  const results = data?.pages.flatMap((page) => page.results) ?? [];
-  // The server searches a part of the space for each page, so a page can be empty.
-  const needsMore = hasNextPage && results.length < wanted && !error;
-  useEffect(() => {
-    if (needsMore && !isFetching) void fetchNextPage();
-  }, [needsMore, isFetching, fetchNextPage, data]);
-
-  const isSearching = isPending || needsMore;
-  const hasMore = hasNextPage || results.length > wanted;
-  const shown = results.slice(0, wanted);
-  const values = { count: shown.length, space: displayName(spaceName(space)) };
-  const found = hasMore
-    ? t('{count, plural, one {# result} other {# results}} so far in {space}', values)
-    : t('{count, plural, one {# result} other {# results}} in {space}', values);
+function SyntaxHelp() {
   return (
-    <Page
-      title={t('Results for “{query}”', { query: displayName(q) })}
-      description={<span role="status">{isSearching ? t('Searching in {space}', values) : found}</span>}
-    >
-      <ul className="list">
-        {shown.map(({ path, entry }) => (
-          <li key={entry.id}>
-            <Link className="list-row search-result" href={routes.entry(space, path, entry)}>
-              <FileIcon name={entry.name} kind={entry.kind} />
-              <span className="grow">
-                <Name>{entry.name}</Name>
-                <Name className="small muted">{joinPath(spaceName(space), parentPath(path))}</Name>
-              </span>
-              <span className="search-detail small muted desktop-only">
-                {entry.modified_ms !== undefined && formatWhen(entry.modified_ms)}
-              </span>
-              <span className="search-detail small muted">{hasSize(entry) && formatBytes(entry.bytes)}</span>
-            </Link>
-          </li>
-        ))}
-      </ul>
-      {error && <ErrorState title={t('The search failed')} error={error} onRetry={refetch} />}
-      {isSearching && <Skeleton rows={3} />}
-      {!isSearching && !error && hasMore && (
-        <Button onPress={() => setWanted(wanted + RESULTS_STEP)}>{t('Show more')}</Button>
-      )}
-      {!isSearching && !error && results.length === 0 && (
-        <EmptyState icon={SearchX} title={t('No matches')}>
-          {t('Search looks at the names of files and folders in this space. Try a shorter word.')}
-        </EmptyState>
-      )}
-    </Page>
+    <dl className="search-help small">
+      {SYNTAX.map(([example, meaning]) => (
+        <Fragment key={example}>
+          <dt>
+            <code>{example}</code>
+          </dt>
+          <dd className="muted">{meaning}</dd>
+        </Fragment>
+      ))}
+    </dl>
   );
 }
 
-export function SearchPage({ space }: { space: Space }) {
-  const q = useLocation().searchParams.get('q') ?? '';
-  return <Results key={q} space={space} q={q} />;
+interface ResultsProps {
+  request: SearchRequest;
+  previewId: string | undefined;
+  spaces: Space[] | undefined;
+  actions: Actions;
+}
+
+function Results({ request, previewId, spaces, actions }: ResultsProps) {
+  const { results, files, error, refetch, isSearching, isIncomplete, hasMore, showMore } = useResults(
+    request,
+    previewId,
+  );
+  const count = results.length;
+  if (error && count === 0) {
+    return error instanceof ApiError && error.status === 400 ? (
+      <>
+        <ErrorNotice error={error} />
+        <SyntaxHelp />
+      </>
+    ) : (
+      <ErrorState title={t('The search failed')} error={error} onRetry={refetch} />
+    );
+  }
+
+  const found = hasMore
+    ? t('{count, plural, one {# result} other {# results}} so far', { count })
+    : t('{count, plural, one {# result} other {# results}}', { count });
+  return (
+    <>
+      <p className="small muted" role="status">
+        {isSearching ? t('Searching…') : found}
+      </p>
+      {isIncomplete && (
+        <Notice>{t('Some files may be missing, because the search index is not up to date yet.')}</Notice>
+      )}
+      {count > 0 && (
+        <ul className="list" aria-label={t('Search results')}>
+          {results.map((result) => {
+            const { path, entry } = result;
+            const space = spaceOf(result, spaces);
+            // A shared folder itself has no parent that the user could change.
+            const target = space && path !== '' ? { space, path, entry } : undefined;
+            return (
+              <ResultRow
+                key={entry.id}
+                result={result}
+                space={space}
+                onOpen={() =>
+                  target ? openTarget(target) : navigate(routes.entry({ id: result.space }, path, entry))
+                }
+                onMenu={target && ((menu) => actions.openMenu({ target, request: menu }))}
+              />
+            );
+          })}
+        </ul>
+      )}
+      {isSearching && count === 0 && <Skeleton rows={3} />}
+      {error && (
+        <div className="row">
+          <Notice tone="warning">
+            {t('This list may be incomplete or out of date.')} {errorMessage(error)}
+          </Notice>
+          <Button onPress={() => void refetch()}>{t('Try again')}</Button>
+        </div>
+      )}
+      {!error && hasMore && count > 0 && (
+        <Button isPending={isSearching} onPress={showMore}>
+          {t('Show more')}
+        </Button>
+      )}
+      {!isSearching && count === 0 && (
+        <>
+          <EmptyState icon={SearchX} title={t('No matches')}>
+            {t('Try other words or fewer filters. Inside files, only whole words match.')}
+          </EmptyState>
+          <SyntaxHelp />
+        </>
+      )}
+      {previewId !== undefined && spaces && (
+        <ResultPreview
+          id={previewId}
+          files={files}
+          spaces={spaces}
+          isSearching={isSearching}
+          onCommand={actions.run}
+        />
+      )}
+    </>
+  );
+}
+
+export function SearchPage() {
+  const params = readParams(useLocation());
+  const request = toRequest(params);
+  const spaces = useQuery(spacesQuery).data;
+  const actions = useActions();
+  const title = request?.q ? t('Results for “{query}”', { query: displayName(request.q) }) : t('Search files');
+  return (
+    <div className="search-page">
+      <Page title={title}>
+        <Filters params={params} />
+        {request ? (
+          <Results
+            key={JSON.stringify(request)}
+            request={request}
+            previewId={params.preview}
+            spaces={spaces}
+            actions={actions}
+          />
+        ) : (
+          <>
+            <EmptyState icon={Search} title={t('Search names and contents')}>
+              {t('Type in the search box, or choose a filter.')}
+            </EmptyState>
+            <SyntaxHelp />
+          </>
+        )}
+      </Page>
+      {params.preview === undefined && actions.panel}
+      {actions.overlays}
+    </div>
+  );
 }

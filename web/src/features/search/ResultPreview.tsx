@@ -1,0 +1,51 @@
+import { Suspense, useState } from 'react';
+import { Redirect } from 'wouter';
+import type { Space } from '../../api';
+import { routes } from '../../lib/router';
+import { FilePreview } from '../files/FolderPreview';
+import { changeParams } from './params';
+import { spaceOf, type Result } from './results';
+import { PUSHED, type Actions } from './useActions';
+
+interface ResultPreviewProps {
+  id: string;
+  files: Result[];
+  spaces: Space[];
+  isSearching: boolean;
+  onCommand: Actions['run'];
+}
+
+function close() {
+  if (history.state === PUSHED) history.back();
+  else changeParams({ preview: undefined }, { replace: true });
+}
+
+/** The viewer, with the other files of the results before and after it. */
+export function ResultPreview({ id, files, spaces, isSearching, onCommand }: ResultPreviewProps) {
+  const index = files.findIndex(({ entry }) => entry.id === id);
+  const found = files[index];
+  // An edited file can leave the results. It stays in the viewer.
+  const [latest, setLatest] = useState(found);
+  if (found && found !== latest) setLatest(found);
+  const result = found ?? (latest?.entry.id === id ? latest : undefined);
+  const space = result && spaceOf(result, spaces);
+  // After a reload, the file can be on a page that is not loaded. It then opens in its folder.
+  if (!result || !space) return isSearching ? null : <Redirect to={routes.byId(id)} replace />;
+
+  const show = (file?: Result) =>
+    file && found
+      ? () => changeParams({ preview: file.entry.id }, { replace: true, state: history.state })
+      : undefined;
+  const target = { space, path: result.path, entry: result.entry };
+  return (
+    <Suspense>
+      <FilePreview
+        {...target}
+        onClose={close}
+        onPrevious={show(files[index - 1])}
+        onNext={show(files[index + 1])}
+        onCommand={(command) => onCommand(command, target)}
+      />
+    </Suspense>
+  );
+}
