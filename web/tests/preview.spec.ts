@@ -45,27 +45,31 @@ test('media play, images have thumbnails, and other files offer a download @desk
   await checkScreen(page, 'preview-none');
 });
 
-test('slow thumbnails load one at a time and do not block navigation @desktop', async ({ page, user }) => {
-  await page.route('**/api/v1/session', async (route) => {
-    const session = (await (await route.fetch()).json()) as object;
-    await route.fulfill({ json: { ...session, previews: { thumbnail: ['docx', 'png'], pdf: ['docx'] } } });
+test.describe('with mocked conversions', () => {
+  test.use({ serviceWorkers: 'block' });
+
+  test('slow thumbnails load one at a time and do not block navigation @desktop', async ({ page, user }) => {
+    await page.route('**/api/v1/session', async (route) => {
+      const session = (await (await route.fetch()).json()) as object;
+      await route.fulfill({ json: { ...session, previews: { thumbnail: ['docx', 'png'], pdf: ['docx'] } } });
+    });
+    let requests = 0;
+    await page.route(/\/thumbnail\?.*\.docx/, () => {
+      requests += 1;
+    });
+    await page.route('**/api/v1/preview?*', (route) =>
+      route.fulfill({ status: 400, json: { code: 'protected', message: 'the file has a password' } }),
+    );
+    for (const name of ['a.docx', 'b.docx', 'c.docx']) await user.api.put(user.space, name, name);
+    await user.api.put(user.space, 'd.png', await image(page));
+    await page.goto(folderUrl(user.space));
+    await expectLoaded(row(page, 'd.png').locator('img'));
+    await openRow(page, 'c.docx');
+    await expect(viewer(page)).toContainText('The file has a password.');
+    await expect(button(page, 'Download file')).toBeVisible();
+    expect(requests).toBe(1);
+    await checkScreen(page, 'preview-refused');
   });
-  let requests = 0;
-  await page.route(/\/thumbnail\?.*\.docx/, () => {
-    requests += 1;
-  });
-  await page.route('**/api/v1/preview?*', (route) =>
-    route.fulfill({ status: 400, json: { code: 'protected', message: 'the file has a password' } }),
-  );
-  for (const name of ['a.docx', 'b.docx', 'c.docx']) await user.api.put(user.space, name, name);
-  await user.api.put(user.space, 'd.png', await image(page));
-  await page.goto(folderUrl(user.space));
-  await expectLoaded(row(page, 'd.png').locator('img'));
-  await openRow(page, 'c.docx');
-  await expect(viewer(page)).toContainText('The file has a password.');
-  await expect(button(page, 'Download file')).toBeVisible();
-  expect(requests).toBe(1);
-  await checkScreen(page, 'preview-refused');
 });
 
 test('an Office file has a thumbnail and a preview, also behind a link @long', async ({ page, user, otherPage }) => {
