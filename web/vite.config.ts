@@ -2,6 +2,7 @@ import react from '@vitejs/plugin-react';
 import { defineConfig } from 'vite';
 import { ariaLanguages } from './build/aria-languages.ts';
 import { gzip } from './build/gzip.ts';
+import { packCatalogues } from './build/pack-catalogues.ts';
 import { pdfData } from './build/pdf-data.ts';
 import { serviceWorker } from './build/service-worker.ts';
 
@@ -11,7 +12,7 @@ const server = { target: process.env.HOLDFAST_WEB_URL ?? 'http://127.0.0.1:9003'
 export default defineConfig({
   // The server chooses the app's path at run time, and link pages load the same files from another directory.
   base: './',
-  plugins: [react(), ariaLanguages(), pdfData(), serviceWorker(), gzip()],
+  plugins: [react(), ariaLanguages(), packCatalogues(), pdfData(), serviceWorker(), gzip()],
   server: { proxy: { '/api/': server, '/dav': server, '/-/': server } },
   build: {
     // The Content-Security-Policy allows no data: scripts or styles.

@@ -1,12 +1,14 @@
 // The message catalogue. A message is English text in ICU syntax, and is also the key of its translations.
 import { IntlMessageFormat } from 'intl-messageformat';
 import { createElement, Fragment, type ReactNode } from 'react';
+import { messageKey, unpack, type PackedCatalogue } from './message-key';
 
 /** Each language's name in that language. */
 export const LANGUAGES = { en: 'English', de: 'Deutsch' } as const;
 export type Language = keyof typeof LANGUAGES;
 
-type Catalogue = Record<string, string>;
+/** The build packs the catalogues. The development server and the unit tests load them as they are. */
+type Catalogue = Record<string, string> | PackedCatalogue;
 type Part = 'app' | 'console';
 
 const CATALOGUES: Record<Exclude<Language, 'en'>, Record<Part, () => Promise<{ default: Catalogue }>>> = {
@@ -42,14 +44,22 @@ export const language: Language =
 
 const translations = new Map<string, string>();
 const formats = new Map<string, IntlMessageFormat>();
+/** The seed of the keys in `translations`, if they are hashes. All catalogues of a build have the same one. */
+let seed: number | undefined;
+
+function translate(message: string): string {
+  return translations.get(seed === undefined ? message : messageKey(message, seed)) ?? message;
+}
 
 /** Modules translate while they are evaluated, so await this before importing them. If it fails, texts stay English. */
 export async function loadCatalogue(part: Part): Promise<void> {
   document.documentElement.lang = language;
   if (language === 'en') return;
   try {
-    const catalogue = await CATALOGUES[language][part]();
-    for (const [message, text] of Object.entries(catalogue.default)) translations.set(message, text);
+    const { default: catalogue } = await CATALOGUES[language][part]();
+    if (Array.isArray(catalogue)) seed = catalogue[0];
+    const entries = Array.isArray(catalogue) ? unpack(catalogue) : Object.entries(catalogue);
+    for (const [key, text] of entries) translations.set(key, text);
   } catch (error) {
     console.warn('The translation could not be loaded', error);
   }
@@ -67,7 +77,7 @@ const formatters = {
 };
 
 function compiled(message: string): IntlMessageFormat {
-  const text = translations.get(message) ?? message;
+  const text = translate(message);
   const format = formats.get(text) ?? new IntlMessageFormat(text, language, undefined, { formatters });
   formats.set(text, format);
   return format;
@@ -79,7 +89,7 @@ function compiled(message: string): IntlMessageFormat {
  * @example t('Moved {count, plural, one {# file} other {# files}} to {folder}', { count, folder })
  */
 export function t(message: string, values?: Record<string, string | number>): string {
-  return values ? String(compiled(message).format(values)) : (translations.get(message) ?? message);
+  return values ? String(compiled(message).format(values)) : translate(message);
 }
 
 /**

@@ -2,6 +2,8 @@
 import { IntlMessageFormat } from 'intl-messageformat';
 import { describe, expect, test } from 'vitest';
 import { extract, PARTS, readCatalogue, sourceFiles, translatedLanguages } from '../../build/messages.ts';
+import { findSeed, pack } from '../../build/pack-catalogues.ts';
+import { messageKey, unpack } from '../lib/message-key.ts';
 
 const { messages, notLiteral } = extract(sourceFiles());
 
@@ -49,6 +51,15 @@ test('every message is a literal in ICU syntax', () => {
 });
 
 describe.each(translatedLanguages())('%s', (language) => {
+  test.each(PARTS)('packed, %s.json gives each message its own text or none', (part) => {
+    const catalogue = readCatalogue(language, part);
+    const all = new Set(messages.keys());
+    const seed = findSeed(all);
+    const texts = new Map(unpack(pack(Object.fromEntries(catalogue), all, seed)));
+    const wrong = [...all].filter((message) => texts.get(messageKey(message, seed)) !== catalogue.get(message));
+    expect(wrong).toEqual([]);
+  });
+
   test.each(PARTS)('%s.json translates exactly its messages (see "npm run messages")', (part) => {
     const catalogue = readCatalogue(language, part);
     const own = [...messages.keys()].filter((message) => messages.get(message) === part);
