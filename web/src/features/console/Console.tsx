@@ -14,6 +14,7 @@ import { LimitsPage } from './limits/LimitsPage';
 import { MailPage } from './mail/MailPage';
 import { OverviewPage } from './overview/OverviewPage';
 import { GroupsPage, IamPage, KeysPage, LinksPage, SharesPage, UsersPage } from './people';
+import { SearchPage } from './search/SearchPage';
 import { SignOnPage } from './sign-on';
 import { TopologyPage } from './topology/TopologyPage';
 import './console.css';
@@ -38,6 +39,7 @@ export function Console() {
         <Route path={routes.backup} component={BackupPage} />
         <Route path={routes.buckets} component={BucketsPage} />
         <Route path={routes.integrations} component={IntegrationsPage} />
+        <Route path={routes.searchIndex} component={SearchPage} />
         <Route path={routes.links} component={LinksPage} />
         <Route path={routes.users} component={UsersPage} />
         <Route path={routes.groups} component={GroupsPage} />

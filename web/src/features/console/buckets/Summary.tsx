@@ -19,6 +19,7 @@ import {
 } from '../shared';
 import { ROOT_OWNER, type Bucket } from './bucket';
 import { BucketQuota } from './BucketQuota';
+import { ContentSearch } from './ContentSearch';
 import { DisplayName } from './DisplayName';
 import { HandOverDialog } from './HandOverDialog';
 import { Owner } from './parts';
@@ -136,6 +137,7 @@ export function Summary({ bucket }: { bucket: Bucket }) {
       </Section>
       <BucketQuota bucket={bucket} />
       <DisplayName bucket={bucket} />
+      <ContentSearch bucket={bucket} />
       {dialog === 'quota' && <QuotaDialog {...props} />}
       {dialog === 'hand-over' && <HandOverDialog {...props} />}
       {dialog === 'root-access' && <HandOverDialog {...props} endsRootAccess />}
