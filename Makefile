@@ -62,6 +62,7 @@ setup:
 
 setup-test: setup
 	@deploy/packages.sh test
+	@$(if $(filter all,$(TIER)),deploy/packages.sh test-all)
 
 rocksdb: setup
 	@deploy/rocksdb.sh >/dev/null
@@ -79,6 +80,7 @@ build: setup web ## Build holdfast, hf and holdfast-chaos in target/release
 	@$(RELEASE) $(PROGRAMS)
 
 run: build ## Build and start a whole system in one process
+	@deploy/packages.sh run
 	@target/release/holdfast dev $(ARGS)
 
 programs: setup-test web

@@ -81,7 +81,7 @@ make_tar() {
     done
 }
 
-pack_deb() { # package, program, dependencies other than libraries, description
+pack_deb() { # package, program, dependencies other than libraries, description, recommended packages
     local package=$1 root=$work/deb-$1 libraries full_version
     # The commit's time is the revision, so that apt takes a later build as an upgrade.
     full_version=${version/-/\~}-$(date -u -d "@$SOURCE_DATE_EPOCH" +%Y%m%d.%H%M%S)
@@ -98,7 +98,8 @@ Version: $full_version
 Architecture: $arch
 Maintainer: ${DEBFULLNAME:-Holdfast maintainers} <${DEBEMAIL:-root@localhost}>
 Installed-Size: $(du -sk --apparent-size "$root" | cut -f1)
-Depends: $libraries, $3
+Depends: $libraries, $3${5:+
+Recommends: $5}
 Section: net
 Priority: optional
 Description: $4
@@ -107,13 +108,16 @@ END
 }
 
 make_deb() {
-    local root=$work/deb-holdfast
+    local root=$work/deb-holdfast part
+    # The programs for search and previews. LibreOffice's desktop packages conflict with the -nogui ones, and work too.
+    local converters="poppler-utils, poppler-data, libheif-examples, librsvg2-bin, ffmpeg, tesseract-ocr, fonts-liberation"
+    for part in writer calc impress; do converters+=", libreoffice-$part-nogui | libreoffice-$part"; done
     install -D -m 644 -t "$root/etc/holdfast" "$repo/deploy/holdfast.toml"
     install -D -m 755 -t "$root/DEBIAN" "$repo"/deploy/debian/{postinst,prerm,postrm}
     echo /etc/holdfast/holdfast.toml >"$root/DEBIAN/conffiles"
     pack_deb holdfast holdfast "ca-certificates, passwd" "S3 object store and file sync server
  Holdfast deduplicates, compresses and erasure-codes data over several disks.
- It serves S3, WebDAV, a web app and sync clients, on one host or as a cluster."
+ It serves S3, WebDAV, a web app and sync clients, on one host or as a cluster." "$converters"
     pack_deb holdfast-hf hf ca-certificates "file sync client for Holdfast
  hf syncs, copies, restores and shares files on a Holdfast server."
 }

@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # Installs what a task needs on Debian 12. Usage: deploy/packages.sh TASK
 #   build, test, fuzz, dist   the make targets of the same names
+#   run                       programs for PDF search and common previews; a failure is only a warning
+#   test-all                  what the long tests need in addition to "test"
 #   deploy-quick              the quick tests in deploy/tests; "test" includes it
 #   deploy                    the tests of the Debian packages and the image
 #   cross, wine               building for Windows and macOS, and running Windows programs
@@ -34,6 +36,14 @@ build)
     want protobuf-compiler "command -v protoc"
     want npm "command -v npm"
     ;;
+run)
+    wish poppler-utils pdftotext
+    wish libheif-examples heif-convert
+    wish librsvg2-bin rsvg-convert
+    ;;
+test-all)
+    wish tesseract-ocr tesseract
+    ;;
 test)
     want awscli "command -v aws"
     want python3-boto3 "python3 -c 'import boto3'"
@@ -50,6 +60,12 @@ test)
     want oathtool "command -v oathtool"
     want slapd "test -x /usr/sbin/slapd"
     want python3-aiosmtpd "/usr/bin/python3 -c 'import aiosmtpd'"
+    want poppler-utils "command -v pdftotext"
+    want libheif-examples "command -v heif-convert && command -v heif-enc"
+    want librsvg2-bin "command -v rsvg-convert"
+    want ffmpeg "command -v ffmpeg"
+    want libreoffice-writer-nogui "test -e /usr/lib/libreoffice/program/libswlo.so"
+    want libreoffice-calc-nogui "test -e /usr/lib/libreoffice/program/libsclo.so"
     wish bindfs
     wish dbus-bin dbus-send
     wish dbus-daemon
@@ -107,7 +123,7 @@ wine)
     ;;
 unpack) ;;
 *)
-    echo "usage: $0 build|test|fuzz|dist|deploy-quick|deploy|cross|wine|unpack PACKAGE..." >&2
+    echo "usage: $0 build|run|test|test-all|fuzz|dist|deploy-quick|deploy|cross|wine|unpack PACKAGE..." >&2
     exit 2
     ;;
 esac
@@ -125,7 +141,15 @@ if [ "${#missing[@]}" -gt 0 ]; then
 fi
 if [ "${#wished[@]}" -gt 0 ]; then
     $sudo timeout 60 apt-get update -qq || true
-    install "${wished[@]}" || unavailable "${wished[*]}"
+    if [ "$1" = run ]; then
+        install "${wished[@]}" || echo "warning: could not install ${wished[*]}; search and previews will cover fewer formats" >&2
+    else
+        install "${wished[@]}" || unavailable "${wished[*]}"
+    fi
+fi
+
+if [ "$1" = test-all ]; then
+    "$(dirname "$0")/opensearch.sh" >/dev/null
 fi
 
 if [ "$1" = fuzz ]; then

@@ -14,6 +14,12 @@ services:
       HOLDFAST_ACCESS_KEY: ${HOLDFAST_ACCESS_KEY:-}
       HOLDFAST_SECRET_KEY: ${HOLDFAST_SECRET_KEY:-}
       HOLDFAST_PUBLIC_URL: ${HOLDFAST_PUBLIC_URL:-http://127.0.0.1:9000}
+      # The search index and previews are in /data/cache. See docs/operations/search.md.
+      HOLDFAST_SEARCH_ENGINE: ${HOLDFAST_SEARCH_ENGINE:-}
+      HOLDFAST_SEARCH_URL: ${HOLDFAST_SEARCH_URL:-}
+      HOLDFAST_SEARCH_USERNAME: ${HOLDFAST_SEARCH_USERNAME:-}
+      HOLDFAST_SEARCH_PASSWORD: ${HOLDFAST_SEARCH_PASSWORD:-}
+      HOLDFAST_PREVIEW_CACHE_SIZE: ${HOLDFAST_PREVIEW_CACHE_SIZE:-}
     # Only this machine can connect. Set up TLS before you remove "127.0.0.1:".
     ports:
       - 127.0.0.1:9000:9000 # S3

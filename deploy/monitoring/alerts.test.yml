@@ -471,3 +471,19 @@ tests:
             exp_annotations:
               summary: Expired backup objects cannot be deleted, or jobs are paused after a restore.
               runbook_url: docs/operations/runbook.md#holdfastbackupattention
+
+  - interval: 1m
+    input_series:
+      - series: 'holdfast_search_state{job="holdfast", instance="h1", state="failing"}'
+        values: 0x9 1x30
+      - series: 'holdfast_search_state{job="holdfast", instance="h2", state="building"}'
+        values: 1x40
+    alert_rule_test:
+      - {alertname: HoldfastSearchFailing, eval_time: 24m}
+      - alertname: HoldfastSearchFailing
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast, instance: h1}
+            exp_annotations:
+              summary: The search index of h1 is failing.
+              runbook_url: docs/operations/runbook.md#holdfastsearchfailing

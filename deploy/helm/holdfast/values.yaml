@@ -28,11 +28,15 @@ persistence:
     count: 2
     size: 100Gi
     storageClass: ""
+  # A volume for the search index and previews, such as 20Gi. Without a size, they share the metadata volume.
+  cache:
+    size: ""
+    storageClass: ""
 
 # A Secret with the keys `access-key`, `secret-key` and `cluster-secret`. Without it, the chart generates one.
 existingSecret: ""
 
-# Further configuration keys, such as `gc_grace: 2h` or `trusted_proxies: [10.0.0.0/8]`.
+# Further configuration keys, such as `gc_grace: 2h`, `search_engine: opensearch` or `trusted_proxies: [10.0.0.0/8]`.
 config: {}
 log:
   level: info

@@ -91,7 +91,7 @@ def guest(module_work: Path) -> Iterator[Guest]:
 @pytest.fixture(scope="module")
 def installation(guest: Guest) -> str:
     """The output of apt."""
-    return guest.sh("apt-get install -y /packages/old/*.deb 2>&1")
+    return guest.sh("apt-get install -y --no-install-recommends /packages/old/*.deb 2>&1")
 
 
 @pytest.fixture(scope="module")
@@ -147,6 +147,15 @@ def test_unit_is_valid_and_has_an_exposure_of_at_most_2(guest: Guest) -> None:
 
 
 @pytest.mark.usefixtures("installation")
+def test_converters_are_recommended_and_the_unit_allows_their_sandbox(guest: Guest) -> None:
+    recommended = set(guest.sh("dpkg-query --show --showformat='${Recommends}' holdfast").replace(",", " ").split())
+    assert {"poppler-utils", "libreoffice-writer-nogui", "ffmpeg", "libheif-examples", "librsvg2-bin", "tesseract-ocr"} <= recommended
+    calls = set(guest.sh("systemctl show --property SystemCallFilter --value holdfast").split())
+    assert {"seccomp", "landlock_create_ruleset", "landlock_add_rule", "landlock_restrict_self"} <= calls
+    assert guest.sh("systemctl show --property OOMPolicy --value holdfast").strip() == "continue"
+
+
+@pytest.mark.usefixtures("installation")
 def test_example_configuration_has_no_warnings(guest: Guest) -> None:
     guest.sh(f"sudo -u holdfast holdfast config check --strict --config {CONFIG}")
 
@@ -186,7 +195,7 @@ def test_server_works_with_an_unreadable_device(guest: Guest, client: Client) ->
 @pytest.mark.usefixtures("more_devices")
 def test_upgrade_restarts_the_server_and_keeps_configuration_and_data(guest: Guest, client: Client) -> None:
     pid = guest.main_pid()
-    guest.sh("apt-get install -y /packages/new/*.deb")
+    guest.sh("apt-get install -y --no-install-recommends /packages/new/*.deb")
     guest.expect_restart(pid)
     assert "/srv/holdfast" in guest.sh(f"cat {CONFIG}")
     eventually(lambda: client.expect_object("first/object", BODY), 60)

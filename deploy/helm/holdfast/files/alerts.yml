@@ -233,6 +233,14 @@ groups:
           summary: "{{ $labels.reader }} is over 1000 changes behind on bucket {{ $labels.bucket }}."
           runbook_url: docs/operations/runbook.md#holdfastdeliverybehind
 
+      - alert: HoldfastSearchFailing
+        expr: max by (job, instance) (holdfast_search_state{job=~"holdfast.*", state="failing"}) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The search index of {{ $labels.instance }} is failing."
+          runbook_url: docs/operations/runbook.md#holdfastsearchfailing
+
       - alert: HoldfastWarning
         expr: max by (job) (holdfast_health_level{job=~"holdfast.*"}) >= 1
         for: 60m

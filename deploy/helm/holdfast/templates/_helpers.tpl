@@ -100,6 +100,10 @@ holdfast/{{ .Release.Namespace }}/{{ include "holdfast.fullname" . }}
   {{- $scheme := empty .Values.ingress.tlsSecret | ternary "http" "https" }}
   {{- $_ := set $config "public_url" (printf "%s://%s" $scheme .Values.ingress.s3Host) }}
 {{- end }}
+{{- if (.Values.persistence.cache).size }}
+  {{- $_ := set $config "search_dir" "/cache" }}
+  {{- $_ := set $config "preview_dir" "/cache" }}
+{{- end }}
 {{- if (.Values.vault).address }}
   {{- $_ := set $config "vault_address" .Values.vault.address }}
   {{- $_ := set $config "vault_kubernetes_role" .Values.vault.role }}
@@ -109,7 +113,7 @@ holdfast/{{ .Release.Namespace }}/{{ include "holdfast.fullname" . }}
   {{- end }}
 {{- end }}
 {{- range $key, $value := .Values.config }}
-  {{- if has $key (list "vault_token" "vault_secret_id") }}
+  {{- if has $key (list "vault_token" "vault_secret_id" "search_password") }}
     {{- fail (printf "config.%s belongs in a Secret: use extraEnv" $key) }}
   {{- end }}
   {{- if has $key (list "secret_key" "cluster_secret" "access_key") }}

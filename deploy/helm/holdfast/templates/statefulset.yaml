@@ -121,6 +121,9 @@ spec:
             {{- toYaml .Values.securityContext | nindent 12 }}
           volumeMounts:
             - {name: metadata, mountPath: /data}
+            {{- if (.Values.persistence.cache).size }}
+            - {name: cache, mountPath: /cache}
+            {{- end }}
             {{- range until (int .Values.persistence.disks.count) }}
             - {name: disk-{{ . }}, mountPath: /disks/{{ . }}}
             {{- end }}
@@ -175,6 +178,9 @@ spec:
         {{- end }}
   volumeClaimTemplates:
     {{- $claims := dict "metadata" .Values.persistence.metadata }}
+    {{- if (.Values.persistence.cache).size }}
+      {{- $_ := set $claims "cache" .Values.persistence.cache }}
+    {{- end }}
     {{- range until (int .Values.persistence.disks.count) }}
       {{- $_ := set $claims (printf "disk-%d" .) $.Values.persistence.disks }}
     {{- end }}
