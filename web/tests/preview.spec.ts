@@ -1,4 +1,14 @@
-import { button, checkScreen, expect, expectLoaded, folderUrl, openRow, row, test, viewer } from './fixtures.ts';
+import {
+  button,
+  checkScreen,
+  expect,
+  expectLoaded,
+  folderUrl,
+  openRow,
+  row,
+  test,
+  viewer,
+} from './fixtures.ts';
 import { audio, image, pdf, video } from './support/samples.ts';
 
 test('documents have a preview @phone', async ({ page, user }) => {
@@ -72,7 +82,11 @@ test.describe('with mocked conversions', () => {
   });
 });
 
-test('an Office file has a thumbnail and a preview, also behind a link @long', async ({ page, user, otherPage }) => {
+test('an Office file has a thumbnail and a preview, also behind a link @long', async ({
+  page,
+  user,
+  otherPage,
+}) => {
   test.setTimeout(180_000);
   const conversion = { timeout: 60_000 };
   await user.api.put(user.space, 'letter.rtf', String.raw`{\rtf1\ansi Dear customer\par}`);

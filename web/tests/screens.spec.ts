@@ -59,7 +59,11 @@ async function checkViewer(page: Page, name: string, screen: string) {
   await checkScreen(page, `${screen}-${extname(name).slice(1).toLowerCase()}`);
 }
 
-test('lists, viewers, details, search, home and links show sample files @long', async ({ page, user, otherPage }) => {
+test('lists, viewers, details, search, home and links show sample files @long', async ({
+  page,
+  user,
+  otherPage,
+}) => {
   test.setTimeout(900_000);
   const { api, space } = user;
   const files = await samples(page);
@@ -74,7 +78,10 @@ test('lists, viewers, details, search, home and links show sample files @long', 
   // With these in the server's cache, no screen waits for a whole list of conversions.
   for (const name of files.keys()) {
     if (!PAGES.test(name)) continue;
-    await page.request.get('/api/v1/thumbnail', { params: { space, path: `${FOLDER}/${name}` }, ...CONVERSION });
+    await page.request.get('/api/v1/thumbnail', {
+      params: { space, path: `${FOLDER}/${name}` },
+      ...CONVERSION,
+    });
   }
 
   await page.goto(folder);

@@ -56,7 +56,9 @@ describe.each(translatedLanguages())('%s', (language) => {
     const all = new Set(messages.keys());
     const seed = findSeed(all);
     const texts = new Map(unpack(pack(Object.fromEntries(catalogue), all, seed)));
-    const wrong = [...all].filter((message) => texts.get(messageKey(message, seed)) !== catalogue.get(message));
+    const wrong = [...all].filter(
+      (message) => texts.get(messageKey(message, seed)) !== catalogue.get(message),
+    );
     expect(wrong).toEqual([]);
   });
 

@@ -1,7 +1,16 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link2, Share2 } from 'lucide-react';
 import { useState } from 'react';
-import { api, hasThumbnail, spaceName, thumbnailUrl, unwrap, type Entry, type Schemas, type Space } from '../../api';
+import {
+  api,
+  hasThumbnail,
+  spaceName,
+  thumbnailUrl,
+  unwrap,
+  type Entry,
+  type Schemas,
+  type Space,
+} from '../../api';
 import { formatBytes, formatDateTime } from '../../lib/format';
 import { t } from '../../lib/i18n';
 import { baseName, joinPath, parentPath } from '../../lib/paths';
@@ -33,12 +42,18 @@ export function Overview({ space, path, entry }: { space: Space; path: string; e
     [t('Modified'), modified_ms !== undefined && formatDateTime(modified_ms)],
     [t('Locked by'), lock !== undefined && lock.user],
   ];
-  const picture = kind === 'file' && hasThumbnail(entry.name) && thumbnailUrl(space, path, entry.version, 1600);
+  const picture =
+    kind === 'file' && hasThumbnail(entry.name) && thumbnailUrl(space, path, entry.version, 1600);
   return (
     <>
       {picture && (
         <div className="details-picture" aria-hidden>
-          <Thumbnail key={picture} name={entry.name} url={picture} fallback={<FileIcon name={entry.name} size={56} />} />
+          <Thumbnail
+            key={picture}
+            name={entry.name}
+            url={picture}
+            fallback={<FileIcon name={entry.name} size={56} />}
+          />
         </div>
       )}
       <div className="row wrap">

@@ -1,5 +1,12 @@
 import type { Entry, EntryKind } from '../../api';
-import { ConflictDialog, ContentSearchDialog, RewindDialog, ShareDialog, TransferDialog, VersionsDialog } from '../../app/lazy';
+import {
+  ConflictDialog,
+  ContentSearchDialog,
+  RewindDialog,
+  ShareDialog,
+  TransferDialog,
+  VersionsDialog,
+} from '../../app/lazy';
 import { t } from '../../lib/i18n';
 import { ConfirmDialog } from '../../ui';
 import { DeclineShareDialog, RemoveSpaceDialog, RenameSpaceDialog } from '../spaces/SpaceDialogs';

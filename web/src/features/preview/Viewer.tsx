@@ -51,7 +51,8 @@ function MediaView({ source, kind }: { source: Source; kind: 'audio' | 'video' }
     'aria-label': displayName(source.name),
     onError: () => setFailed(true),
   };
-  if (kind === 'video') return <video {...player} className="preview-media" poster={source.thumbnailUrl} playsInline />;
+  if (kind === 'video')
+    return <video {...player} className="preview-media" poster={source.thumbnailUrl} playsInline />;
   return (
     <div className="preview-audio">
       <FileIcon name={source.name} size={96} />

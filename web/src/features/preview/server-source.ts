@@ -1,4 +1,12 @@
-import { contentUrl, hasPdfPreview, hasThumbnail, pdfPreviewUrl, thumbnailUrl, type Entry, type Space } from '../../api';
+import {
+  contentUrl,
+  hasPdfPreview,
+  hasThumbnail,
+  pdfPreviewUrl,
+  thumbnailUrl,
+  type Entry,
+  type Space,
+} from '../../api';
 import { baseName, parentPath } from '../../lib/paths';
 import { navigate, routes } from '../../lib/router';
 import { prefersThumbnail, type FileTree, type Source } from './source';
@@ -20,7 +28,9 @@ export function serverSource(space: Space, path: string, entry: Entry, version?:
     bytes,
     url: contentUrl(space, path, version),
     thumbnailUrl:
-      hasThumbnail(name) && prefersThumbnail(name, bytes) ? thumbnailUrl(space, path, version, 1600) : undefined,
+      hasThumbnail(name) && prefersThumbnail(name, bytes)
+        ? thumbnailUrl(space, path, version, 1600)
+        : undefined,
     pdfUrl: hasPdfPreview(name) ? pdfPreviewUrl(space, path, version) : undefined,
     tree: spaceTree(space, path),
   };

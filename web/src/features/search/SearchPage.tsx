@@ -132,7 +132,9 @@ export function SearchPage() {
   const request = toRequest(params);
   const spaces = useQuery(spacesQuery).data;
   const actions = useActions();
-  const title = request?.q ? t('Results for “{query}”', { query: displayName(request.q) }) : t('Search files');
+  const title = request?.q
+    ? t('Results for “{query}”', { query: displayName(request.q) })
+    : t('Search files');
   return (
     <div className="search-page">
       <Page title={title}>

@@ -48,7 +48,8 @@ export function useActions() {
 
   async function askOrDelete(place: Place, entries: Entry[]) {
     const sharing = await describeSharing(place, entries);
-    const ask = (type: 'delete' | 'delete-shared') => setDialog({ place, dialog: { type, entries, sharing } });
+    const ask = (type: 'delete' | 'delete-shared') =>
+      setDialog({ place, dialog: { type, entries, sharing } });
     if (sharing) {
       const { keeps_versions } = await fetchPage(place.space.id, place.path, 1);
       ask(keeps_versions ? 'delete-shared' : 'delete');
