@@ -92,6 +92,9 @@ pub enum Query {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Order {
     /// The best score first. Among equal scores, the latest `modified` first.
+    ///
+    /// A score ignores how many documents have a term. Otherwise the order of a user's own files would tell whether a
+    /// word occurs in the files of others.
     Relevance,
     /// The highest value first.
     Descending(NumberField),

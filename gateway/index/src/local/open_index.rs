@@ -7,6 +7,7 @@ use crate::{Hit, IndexError, NumberField, Order, Query, Result};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use tantivy::collector::{Count, TopDocs};
 use tantivy::error::DataCorruption;
+use tantivy::query::Bm25StatisticsProvider;
 use tantivy::schema::{Field, IndexRecordOption, Value};
 use tantivy::{
     DocAddress, DocId, DocSet, Index, IndexReader, IndexSettings, ReloadPolicy, Score, Searcher,
@@ -18,6 +19,23 @@ pub struct OpenIndex {
     pub fields: Fields,
     pub index: Index,
     pub reader: IndexReader,
+}
+
+/// Gives every term the same document frequency, as [`Order::Relevance`] requires.
+struct EqualFrequencies<'a>(&'a Searcher);
+
+impl Bm25StatisticsProvider for EqualFrequencies<'_> {
+    fn total_num_tokens(&self, field: Field) -> tantivy::Result<u64> {
+        self.0.total_num_tokens(field)
+    }
+
+    fn total_num_docs(&self) -> tantivy::Result<u64> {
+        self.0.total_num_docs()
+    }
+
+    fn doc_freq(&self, _term: &Term) -> tantivy::Result<u64> {
+        Ok(self.total_num_docs()? / 2)
+    }
 }
 
 /// Runs tantivy, and sorts its errors and panics into damage and outages.
@@ -110,7 +128,8 @@ impl OpenIndex {
             });
         let searcher = self.reader.searcher();
         let mut hits = Vec::new();
-        for (_, address) in searcher.search(&query, &collector)? {
+        let statistics = EqualFrequencies(&searcher);
+        for (_, address) in searcher.search_with_statistics_provider(&query, &collector, &statistics)? {
             let document = searcher.doc(address)?;
             hits.push(Hit {
                 id: stored(&document, self.fields.id)?,

@@ -7,13 +7,21 @@ use serde_json::{Value, json};
 /// The key in the mapping's `_meta` that marks an index as Holdfast's, with its format.
 pub const MARKER: &str = "holdfast_format";
 
+/// BM25 without the document frequency, as [`Order::Relevance`] requires.
+const SCORE_SCRIPT: &str = "double average = (field.sumTotalTermFreq + 1.0) / (field.docCount + 1.0); \
+    return query.boost * 1.5 * doc.freq / (doc.freq + 0.3 + 0.9 * doc.length / average);";
+
 pub fn index_definition(alias: &str) -> Value {
     let stored = json!({ "type": "text", "index": false, "store": true });
-    let terms = json!({ "type": "text", "analyzer": "whitespace" });
+    let terms = json!({ "type": "text", "analyzer": "whitespace", "similarity": "without_idf" });
     let number = json!({ "type": "long" });
     json!({
         "aliases": { alias: {} },
-        "settings": { "auto_expand_replicas": "0-1", "merge.policy.expunge_deletes_allowed": 0 },
+        "settings": {
+            "auto_expand_replicas": "0-1",
+            "merge.policy.expunge_deletes_allowed": 0,
+            "similarity": { "without_idf": { "type": "scripted", "script": { "source": SCORE_SCRIPT } } },
+        },
         "mappings": {
             "_meta": { MARKER: FORMAT },
             "_source": { "enabled": false },

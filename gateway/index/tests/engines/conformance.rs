@@ -174,6 +174,8 @@ async fn hits_are_ordered(engine: &dyn Engine) {
         (keywords("k l"), Order::Relevance, "c b a"),
         (Query::Prefix(Content, "ant".to_owned()), Order::Relevance, "c a"),
         (Query::Any(vec![boost(fox(), 100.0), phrase(Content, "dog")]), Order::Relevance, "a b c"),
+        // A rare term counts no more than a common one.
+        (Query::Any(vec![fox(), boost(phrase(Content, "dog"), 0.25)]), Order::Relevance, "a b c"),
         (fox(), Order::Descending(Modified), "c b a"),
         (fox(), Order::Descending(Bytes), "a c b"),
         (fox(), Order::Descending(Saved), "b a c"),

@@ -14,7 +14,7 @@ use holdfast_core::ids::NodeId;
 use holdfast_gateway_files::SearchRoot;
 use holdfast_gateway_index::{NumberField, Query, TextField};
 
-/// The weights are far apart, so that a rare word in a content does not outrank a common one in a name.
+/// The weights are far apart, so that a word in a content does not outrank one in a name.
 const WHOLE_NAME: f32 = 100_000.0;
 const NAME_PHRASE: f32 = 2000.0;
 const NAME_WORD: f32 = 1000.0;
