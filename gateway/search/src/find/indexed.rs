@@ -22,6 +22,10 @@ use std::{
 /// Hits that one page checks in vain before it gives up.
 const REJECTED_MAX: usize = 2000;
 
+/// The limits on hits vary at random by up to this many. A caller could fill an exact limit with their own files, and
+/// learn from one search whether a file that they may not read matches.
+const LIMIT_JITTER: usize = 2000;
+
 /// Hits beyond the page that the first query asks for, so that a few rejected ones need no second query.
 const SPARE_HITS: usize = 10;
 
@@ -84,6 +88,8 @@ impl Finder {
         };
         let wanted = self.shown + self.limit + 1;
         let (mut visible, mut seen) = (Vec::<Visible>::new(), BTreeSet::new());
+        let jitter = usize::from(rand::random::<u16>()) % LIMIT_JITTER;
+        let (rejected_max, window) = (REJECTED_MAX + jitter, WINDOW_MAX - jitter);
         let (mut skip, mut checked, mut batch) = (0, 0, wanted + SPARE_HITS);
         loop {
             let Some(hits) = self.search.answer(engine.search(query, order, skip, batch)).await else {
@@ -101,17 +107,17 @@ impl Finder {
                 if visible.len() >= wanted {
                     return Ok(Some(visible));
                 }
-                if checked - visible.len() >= REJECTED_MAX {
+                if checked - visible.len() >= rejected_max {
                     self.incomplete = true;
                     return Ok(Some(visible));
                 }
             }
             skip += batch;
-            if hits.len() < batch || skip >= WINDOW_MAX {
+            if hits.len() < batch || skip >= window {
                 self.incomplete |= hits.len() >= batch;
                 return Ok(Some(visible));
             }
-            batch = (batch * 4).min(WINDOW_MAX - skip);
+            batch = (batch * 4).min(window - skip);
         }
     }
 
