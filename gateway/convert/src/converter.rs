@@ -8,25 +8,22 @@ use crate::{
     program::Tools,
     render::INPUT,
     sandbox::Support,
+    scratch::JobDirectory,
 };
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use std::{
-    fs::{self, DirBuilder, File, Permissions},
+    fs::{DirBuilder, File},
     io,
     ops::Range,
-    os::unix::fs::{DirBuilderExt, FileExt, PermissionsExt},
+    os::unix::fs::{DirBuilderExt, FileExt},
     path::PathBuf,
     sync::{Arc, Mutex, Once, PoisonError},
     time::{Duration, Instant},
 };
-use tempfile::TempDir;
 
 /// The time after which the programs are looked for again.
 const TOOLS_LIFETIME: Duration = Duration::from_secs(30);
-
-/// The start of the name of each job's directory.
-const JOB_PREFIX: &str = "job-";
 
 #[derive(Clone, Debug)]
 pub struct Settings {
@@ -62,7 +59,7 @@ pub struct Input {
     format: Format,
     bytes: u64,
     file: Arc<File>,
-    directory: TempDir,
+    directory: JobDirectory,
 }
 
 impl Input {
@@ -145,20 +142,13 @@ impl Converter {
         let shared = Arc::clone(&self.0);
         blocking(move || {
             let scratch = &shared.settings.scratch;
-            shared.cleanup.call_once(|| {
-                for entry in fs::read_dir(scratch).into_iter().flatten().flatten() {
-                    if entry.file_name().to_string_lossy().starts_with(JOB_PREFIX)
-                        && let Err(error) = fs::remove_dir_all(entry.path())
-                    {
-                        tracing::warn!(path = %entry.path().display(), %error, "cannot remove an old scratch directory");
-                    }
-                }
-            });
+            shared.cleanup.call_once(|| JobDirectory::remove_all_in(scratch));
             DirBuilder::new().recursive(true).mode(0o700).create(scratch)?;
             let stored = Self::ranges(format, bytes).iter().map(|range| range.end - range.start).sum();
             crate::check_free_space(scratch, stored)?;
-            let directory = tempfile::Builder::new().prefix(JOB_PREFIX).permissions(Permissions::from_mode(0o700)).tempdir_in(scratch)?;
-            let file = File::options().read(true).write(true).create_new(true).open(directory.path().join(INPUT))?;
+            let directory = JobDirectory::create_in(scratch)?;
+            let file =
+                File::options().read(true).write(true).create_new(true).open(directory.path().join(INPUT))?;
             let bytes = Self::ranges(format, bytes).last().map_or(0, |range| range.end);
             file.set_len(bytes)?;
             Ok(Input { format, bytes, file: Arc::new(file), directory })

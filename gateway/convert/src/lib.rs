@@ -13,6 +13,7 @@ mod program;
 mod refusal;
 mod render;
 mod sandbox;
+mod scratch;
 mod text;
 
 pub use self::{

@@ -5,6 +5,7 @@
 use crate::{
     Job, Output, Refusal,
     child::{ARGUMENT, Request, refusal_of_code},
+    scratch::JobDirectory,
 };
 use rustix::process::{Pid, Signal, WaitOptions, kill_process_group, waitpgid};
 use std::{
@@ -20,7 +21,6 @@ use std::{
     path::Path,
     process::{Command, ExitStatus, Stdio},
 };
-use tempfile::TempDir;
 
 /// Landlock confines only threads that start later, so the allocator must start none. Retained mappings would count
 /// against the memory limit.
@@ -35,7 +35,7 @@ impl Drop for Cancel {
     }
 }
 
-pub(crate) async fn run(request: Request, directory: TempDir) -> Result<Output, Refusal> {
+pub(crate) async fn run(request: Request, directory: JobDirectory) -> Result<Output, Refusal> {
     let (job, priority) = (request.job, request.priority);
     let (ours, theirs) = UnixStream::pair().map_err(Refusal::failed)?;
     let _cancel = Cancel(ours.try_clone().map_err(Refusal::failed)?);

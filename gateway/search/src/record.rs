@@ -196,11 +196,13 @@ impl Text {
 
 /// Names the text of a file: files with equal keys have equal texts. `None` for a folder or an unknown format. A stored
 /// text is current if its key equals this one.
+///
+/// Buckets share no texts. Otherwise fast indexing would tell a user that another owner has the same file.
 pub(crate) fn content_key(state: &NodeState) -> Option<String> {
     let file = state.named.file.as_ref()?;
     let format = Format::of(&String::from_utf8_lossy(&state.named.name))?.name();
     Some(match file.content {
-        Some(hash) => format!("{format}:{}", hex::encode(hash)),
+        Some(hash) => format!("{format}:{}-{}", state.bucket, hex::encode(hash)),
         None => format!("{format}:{}-{}-{}", state.named.node, file.version, file.modified_ms),
     })
 }
@@ -381,6 +383,7 @@ pub(crate) mod tests {
         assert_eq!(key, content_key(&file_state(21, "b.txt", 1)));
         assert_ne!(key, content_key(&file_state(20, "a.txt", 2)));
         assert_ne!(key, content_key(&file_state(20, "a.pdf", 1)));
+        assert_ne!(key, content_key(&NodeState { bucket: BucketId(999), ..file_state(20, "a.txt", 1) }));
         let without_hash = |node| {
             let mut state = file_state(node, "a.txt", 1);
             state.named.file.as_mut().expect("a file").content = None;
