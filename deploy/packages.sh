@@ -38,6 +38,7 @@ build)
     ;;
 run)
     wish poppler-utils pdftotext
+    [ -d /usr/share/poppler/cMap ] || wished+=(poppler-data)
     wish libheif-examples heif-convert
     wish librsvg2-bin rsvg-convert
     ;;

@@ -50,7 +50,14 @@ fn check(formats: &[Format], bytes: &[u8]) {
 }
 
 libfuzzer_sys::fuzz_target!(|data: &[u8]| {
-    check(&[Format::Text, Format::Html, Format::Mail, Format::Outlook, Format::Office], data);
+    check(
+        &[Format::Text, Format::Html, Format::Mail, Format::Outlook, Format::Office, Format::LegacyOffice],
+        data,
+    );
+    let mut slides = cfb::CompoundFile::create(std::io::Cursor::new(Vec::new())).unwrap();
+    slides.create_stream("PowerPoint Document").unwrap().write_all(data).unwrap();
+    slides.flush().unwrap();
+    check(&[Format::LegacyOffice], slides.into_inner().get_ref());
     if let Ok(archive) = zip(data) {
         check(&[Format::Office], &archive);
     }

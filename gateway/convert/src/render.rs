@@ -39,6 +39,10 @@ pub(crate) fn run(request: &Request) -> Result<(Vec<u8>, bool), Refusal> {
         }
         Job::Text => {
             let (format, file) = if format == Format::LegacyOffice {
+                match text::extract(format, &input) {
+                    Err(Refusal::Unsupported) => {}
+                    read => return Ok((text_bytes(read?), false)),
+                }
                 (Format::Office, office::to_open_document(tools)?)
             } else {
                 (format, input)

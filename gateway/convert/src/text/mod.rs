@@ -11,6 +11,7 @@ mod ooxml;
 mod open_document;
 mod outlook;
 mod sink;
+mod slides;
 mod workbook;
 
 use std::{
@@ -47,7 +48,8 @@ pub fn extract(format: Format, input: &File) -> Result<String, Refusal> {
         Format::Mail => mail::extract(&read_start(input, MAIL_BYTES_MAX)?, &mut sink)?,
         Format::Outlook => outlook::extract(input, &mut sink)?,
         Format::Office => office::extract(input, &mut sink)?,
-        Format::LegacyOffice | Format::Pdf | Format::Image | Format::Heif | Format::Svg | Format::Video => {
+        Format::LegacyOffice => slides::extract(input, &mut sink)?,
+        Format::Pdf | Format::Image | Format::Heif | Format::Svg | Format::Video => {
             return Err(Refusal::Unsupported);
         }
     }

@@ -423,6 +423,33 @@ fn expansion_and_output_are_bounded() {
 }
 
 /// Overwrites a byte, inserts one, or cuts the end.
+fn ppt_records() -> Vec<u8> {
+    let record = |version: u16, kind: u16, content: &[u8]| {
+        [&version.to_le_bytes()[..], &kind.to_le_bytes(), &(content.len() as u32).to_le_bytes(), content]
+            .concat()
+    };
+    let wide = |text: &str| text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<u8>>();
+    [
+        record(0xf, 0x03f8, &record(0, 0x0fa8, b"Click to edit")),
+        record(0xf, 0x0fd9, &record(0, 0x0fba, &wide("Footer"))),
+        record(0, 0x0fba, &wide("___PPT10")),
+        record(
+            0xf,
+            0x03ee,
+            &[record(0, 0x0fa8, b"Caf\xe9\rMenu"), record(0, 0x0fa0, &wide("報告"))].concat(),
+        ),
+    ]
+    .concat()
+}
+
+#[test]
+fn binary_presentations_give_slides_and_footers_without_placeholders() {
+    let file = compound_file(&[("PowerPoint Document", ppt_records())]);
+    assert_eq!(extract(Format::LegacyOffice, &file).as_deref(), Ok("Footer\nCafé\nMenu\n報告"));
+    let other = compound_file(&[("WordDocument", ppt_records())]);
+    assert_eq!(extract(Format::LegacyOffice, &other), Err(Refusal::Unsupported));
+}
+
 fn mutate(mut bytes: Vec<u8>, edits: &[(Index, u8, u8)]) -> Vec<u8> {
     for (place, operation, byte) in edits {
         let place = place.index(bytes.len());
@@ -446,6 +473,7 @@ proptest! {
         let html = "<meta charset=gbk><p title='é'>&eacute;語<!-- c --><script>é</script><![CDATA[é]]>";
         let mut files = vec![(Format::Html, html.into()), (Format::Text, utf16(JAPANESE, u16::to_le_bytes)), (Format::Mail, MAIL.into()), (Format::Outlook, outlook_message()), (Format::Office, zip(&pptx()))];
         files = files.into_iter().map(|(format, bytes)| (format, mutate(bytes, &edits))).collect();
+        files.push((Format::LegacyOffice, compound_file(&[("PowerPoint Document", mutate(ppt_records(), &edits))])));
         for parts in [docx_with_related_parts(), xlsx(), pptx(), odt(), epub()] {
             let mut parts: Vec<_> = parts.into_iter().map(|(name, content)| (name, content.into_bytes())).collect();
             let (_, content) = part.get_mut(&mut parts);

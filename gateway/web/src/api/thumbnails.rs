@@ -124,9 +124,12 @@ fn send(mut headers: HeaderMap, name: &str, preview: Preview) -> Response {
 fn refused(failure: Failure) -> ApiError {
     match failure {
         Failure::Refused(refusal) => {
-            let is_temporary = matches!(refusal, Refusal::Failed(_));
-            let status = if is_temporary { StatusCode::SERVICE_UNAVAILABLE } else { StatusCode::BAD_REQUEST };
-            ApiError::new(status, refusal.code(), refusal.to_string())
+            if matches!(refusal, Refusal::Failed(_)) {
+                // The cause can name the server's paths. The log has it.
+                let message = "The server could not make the preview. Try again later.";
+                return ApiError::new(StatusCode::SERVICE_UNAVAILABLE, refusal.code(), message);
+            }
+            ApiError::new(StatusCode::BAD_REQUEST, refusal.code(), refusal.to_string())
         }
         Failure::Throttled(throttled) => throttled.into(),
         Failure::Read(error) => error.into(),
