@@ -6,7 +6,8 @@ test('the console shows and controls the search index @desktop', async ({ page, 
   await admin.setUp('admin');
   const space = await admin.createSpace('reports');
   await admin.put(space, 'notes.txt', 'Quarterly figures');
-  await admin.put(space, 'broken.docx', 'This is not a Word file.');
+  // It begins like a ZIP archive, so LibreOffice is not asked to read it.
+  await admin.put(space, 'broken.docx', 'PK, but not a Word file.');
   const dialog = page.getByRole('dialog');
   await page.goto('/console');
   await goTo(page, /^Search$/);

@@ -13,7 +13,7 @@ use holdfast_gateway_convert::{Converter, Format, Input, Job, Priority, Refusal,
 use holdfast_gateway_index::Engine;
 use holdfast_meta_raft_machine::ask::VersionsOf;
 use std::{collections::BTreeSet, fmt::Display, sync::Arc, time::Duration};
-use tokio::time::timeout;
+use tokio::time::{error::Elapsed, timeout};
 
 /// Plain text files of one group that are read at once.
 const PLAIN_AT_ONCE: usize = 8;
@@ -61,6 +61,10 @@ fn passing(error: impl Display) -> Problem {
     Problem::Passing(error.to_string())
 }
 
+fn too_slow(_: Elapsed) -> Problem {
+    passing("reading a file took too long")
+}
+
 pub(super) fn is_plain(record: &Record) -> bool {
     Format::of(&record.name) == Some(Format::Text)
 }
@@ -100,17 +104,31 @@ async fn read(
 
 /// The text, and whether OCR would find more.
 async fn extract(search: &Search, work: &Work) -> std::result::Result<(String, bool), Problem> {
-    let (record, converter) = (&work.record, &search.0.converter);
+    let record = &work.record;
     let format = Format::of(&record.name).ok_or(Refusal::Unsupported)?;
-    let too_slow = |_| passing("reading a file took too long");
     if !work.is_covered {
         return Err(Problem::Outdated);
     }
     if format == Format::Text {
         let bytes = timeout(READ_TIMEOUT, read(search, record, format, None)).await.map_err(too_slow)??;
         let text = spawn_background(move || decode_text(&bytes)).await.map_err(passing)?;
-        return Ok((text.unwrap_or_default(), false));
+        return Ok((text.ok_or(Refusal::Damaged)?, false));
     }
+    match convert(search, work, format).await {
+        // Older documents often have the extension of a current format.
+        Err(Problem::Refused(Refusal::Unsupported)) if format == Format::Office => {}
+        result => return result,
+    }
+    convert(search, work, Format::LegacyOffice).await
+}
+
+/// Reads the file as `format` in a child process.
+async fn convert(
+    search: &Search,
+    work: &Work,
+    format: Format,
+) -> std::result::Result<(String, bool), Problem> {
+    let (record, converter) = (&work.record, &search.0.converter);
     let job = if work.stage == Stage::Scan { Job::Ocr } else { Job::Text };
     let bytes = record.file.as_ref().map_or(0, |file| file.bytes);
     converter.supports(format, job, bytes)?;
@@ -149,7 +167,12 @@ async fn outcome_of(search: &Search, work: Work, round: u64) -> Outcome {
         Err(Problem::Refused(refusal)) if is_passing(&refusal, &search.0.converter) => {
             outcome.error = Some(refusal.to_string());
         }
-        Err(Problem::Refused(Refusal::Unsupported)) => outcome.state = TextState::Done,
+        // OCR is turned off.
+        Err(Problem::Refused(Refusal::Unsupported)) if stage == Stage::Scan => {
+            outcome.state = TextState::Done;
+        }
+        // The extension is supported, so the content does not match it.
+        Err(Problem::Refused(Refusal::Unsupported)) => outcome.state = TextState::Refused(Refusal::Damaged),
         Err(Problem::Refused(refusal)) => outcome.state = TextState::Refused(refusal),
         Err(Problem::Passing(error)) => outcome.error = Some(error),
         Err(Problem::Outdated) => {}

@@ -51,6 +51,17 @@ fn each_gateway_of_a_cluster_answers() {
 }
 
 #[test]
+fn an_older_document_with_a_current_extension_is_read() {
+    if !can("LibreOffice", || succeeds("soffice", &["--version"])) {
+        return;
+    }
+    let world = Engine::Tantivy.world("misnamed");
+    let alice = Web::alice(&world);
+    alice.put("docs", "letter.docx", br"{\rtf1\ansi A wooden wheelbarrow\par}");
+    until_found(&alice, "wheelbarrow", &["letter.docx"]);
+}
+
+#[test]
 fn text_in_a_picture_is_recognized() {
     if !can("text recognition", || succeeds("tesseract", &["--version"]) && succeeds("pdftoppm", &["-v"])) {
         return;
