@@ -1,5 +1,19 @@
 //! The file formats that can be converted, by extension.
 
+/// Well-known text files that have no extension.
+const TEXT_NAMES: [&str; 10] = [
+    "readme",
+    "license",
+    "licence",
+    "copying",
+    "notice",
+    "authors",
+    "changelog",
+    "todo",
+    "makefile",
+    "dockerfile",
+];
+
 /// A family of file formats that are read in the same way.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, serde::Serialize, serde::Deserialize)]
 pub enum Format {
@@ -36,8 +50,11 @@ impl Format {
         Self::Video,
     ];
 
-    /// The format that the extension of a file name stands for, in any case.
+    /// The format that a file's extension or well-known name stands for, in any case.
     pub fn of(file_name: &str) -> Option<Self> {
+        if TEXT_NAMES.iter().any(|known| known.eq_ignore_ascii_case(file_name)) {
+            return Some(Self::Text);
+        }
         let (_, extension) = file_name.rsplit_once('.')?;
         Self::ALL
             .into_iter()
@@ -68,7 +85,7 @@ impl Format {
                 "json", "jsonl", "xml", "yaml", "yml", "toml", "ini", "cfg", "conf", "srt", "vtt", "ics",
                 "vcf", "sql", "sh", "bat", "ps1", "py", "rb", "pl", "php", "js", "mjs", "jsx", "ts", "tsx",
                 "css", "scss", "c", "h", "cc", "cpp", "hpp", "cs", "go", "rs", "java", "kt", "swift", "lua",
-                "r", "diff", "patch",
+                "r", "diff", "patch", "ipynb",
             ],
             Self::Html => &["html", "htm", "xhtml"],
             Self::Mail => &["eml", "mbox", "mht", "mhtml"],

@@ -127,7 +127,8 @@ impl Files {
         Ok(node.map(|node| SearchRoot::new(view, format!("{name}/@{node}"), key.clone(), node, false)))
     }
 
-    /// The contents of the folder at `path` below `root`, if it exists. `path` has no slash at either end.
+    /// The contents of the folder at `path` below `root`, if it exists. `path` has no slash at either end, and can
+    /// be in any Unicode form.
     ///
     /// # Errors
     /// If the metadata service does not answer.
@@ -136,7 +137,9 @@ impl Files {
         if path.is_empty() || root.is_file {
             return Ok(path.is_empty().then(|| SearchRoot { includes_itself: root.is_file, ..root.clone() }));
         }
-        let key = [root.key.as_slice(), path, b"/"].concat();
+        let folder = [path, b"/".as_slice()].concat();
+        let folder = self.resolve_below(&root.bucket, &root.key, &folder).await?;
+        let key = [root.key.as_slice(), folder.as_slice()].concat();
         let node = self.directory_node(root.bucket.bucket.id, &key).await?;
         Ok(node.map(|node| SearchRoot { key, node, includes_itself: false, ..root.clone() }))
     }
@@ -157,8 +160,7 @@ impl Space {
         if let Some(node) = node {
             let root = SearchRoot::new(self.bucket.clone(), self.name.clone(), key, node, self.is_file());
             let folder = folder.strip_suffix(b"/").unwrap_or(folder);
-            let folder = if folder.is_empty() { Vec::new() } else { self.resolve(folder).await? };
-            if let Some(root) = self.files.search_root_below(&root, &folder).await? {
+            if let Some(root) = self.files.search_root_below(&root, folder).await? {
                 return Ok(root);
             }
         }

@@ -142,6 +142,16 @@ impl Resolver<'_> {
 }
 
 impl Files {
+    /// The stored spelling of a path below the directory with the key `base`.
+    pub(crate) async fn resolve_below(
+        &self,
+        bucket: &BucketView,
+        base: &[u8],
+        path: &[u8],
+    ) -> Result<Vec<u8>> {
+        Resolver { files: self, bucket, base }.resolve(path, Prefer::Live).await
+    }
+
     /// The stored spelling of a path below a download link. An upload link reveals nothing about its folder.
     ///
     /// # Errors

@@ -63,7 +63,7 @@ fn first_part(text: &str) -> (Part<'_>, &str) {
     let filtered = text.split_once(':').and_then(|(name, rest)| {
         Some((FILTERS.into_iter().find(|filter| filter.eq_ignore_ascii_case(name))?, rest))
     });
-    let text = filtered.map_or(text, |(_, rest)| rest);
+    let text = filtered.map_or(text, |(_, rest)| rest.trim_start());
     let quoted = text.strip_prefix(QUOTES);
     let (value, rest) = match quoted {
         Some(inner) => inner.split_once(QUOTES).unwrap_or((inner, "")),
@@ -89,6 +89,15 @@ pub fn parse(text: &str, clock: Clock) -> Result<Parsed, String> {
         }
         let (part, after) = first_part(rest);
         rest = after.trim_start();
+        let is_bare = !part.is_negated && !part.is_quoted && part.filter.is_none();
+        if is_bare && parts > 1 && !rest.is_empty() {
+            if part.value == "AND" {
+                continue;
+            }
+            if part.value == "OR" {
+                return Err("OR is not supported: search for each word separately, or put OR in quotes to find that word".to_owned());
+            }
+        }
         let mut value = part.value.to_owned();
         // The unit of a size can follow after a space.
         let next = rest.split(char::is_whitespace).next().unwrap_or_default();

@@ -21,6 +21,8 @@ fn words_phrases_and_globs_are_told_apart() {
         ("„annual report“ \"open end", "Whole annual report, Whole open end"),
         ("a - b -c -\"d e\"", "Plain a, Plain b, Whole c, Whole d e"),
         ("budg* *.PDF 東京*", "Prefix budg, Glob *.pdf, Plain 東京"),
+        ("zebra AND alpha and b", "Plain zebra, Plain alpha, Plain and, Plain b"),
+        ("AND a \"OR\" b OR", "Plain and, Plain a, Whole or, Plain b, Plain or"),
         ("foo:bar why? \"type:pdf\"", "Plain foo:bar, Plain why?, Whole type:pdf"),
         ("name:\"my *.txt\" \"\"", "Glob my *.txt"),
     ] {
@@ -97,6 +99,11 @@ fn filters_take_lists_and_quotes() {
 }
 
 #[test]
+fn a_space_can_follow_the_colon_of_a_filter() {
+    assert_eq!(parsed("type: pdf a by: \"First Last\""), parsed("type:pdf a by:\"First Last\""));
+}
+
+#[test]
 fn a_bad_value_is_explained() {
     for (text, expected) in [
         ("type:cake", "ext:docx"),
@@ -105,6 +112,7 @@ fn a_bad_value_is_explained() {
         ("before:2026-255", "before:2026-03-14"),
         ("size:big", "size:>10MB"),
         ("size:5-1", "size:>10MB"),
+        ("zebra OR alpha", "OR is not supported"),
         ("by:", "by:me"),
         ("in:/", "in:Projects"),
         ("-size:1", "-type:pdf"),

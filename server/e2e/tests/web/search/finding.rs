@@ -18,6 +18,8 @@ pub fn run(engine: &Engine) {
         ("page.html", b"<html><body><p class=\"markup\">Visible <b>paragraph</b></p></body></html>".to_vec()),
         ("chinese.txt", "我们明天在北京讨论预算。".into()),
         ("japanese.txt", "東京で新しいプロジェクトの会議があります。".into()),
+        ("Bu\u{308}ro/README", b"Feed the zebra".to_vec()),
+        ("plot.ipynb", br#"{"cells": [{"source": ["Count each zebra"]}]}"#.to_vec()),
         ("large.bin", vec![0; 50_000]),
     ];
     for (path, bytes) in &files {
@@ -47,6 +49,8 @@ const QUERIES: &[(&str, &[&str])] = &[
     ("北京", &["chinese.txt"]),
     ("プロジェクト 会議", &["japanese.txt"]),
     ("nightly", &["from-s3.txt"]),
+    ("zebra", &["README", "plot.ipynb"]),
+    ("zebra in:docs/B\u{fc}ro", &["README"]),
     ("resume", &["Résumé.md"]),
     ("Re\u{301}sume\u{301} keeper", &["Résumé.md"]),
     ("agre\u{301}able", &["narrow.txt"]),
@@ -61,7 +65,7 @@ const QUERIES: &[(&str, &[&str])] = &[
     ("crane *.docx", &["letter.docx"]),
     ("crane type:spreadsheet", &["costs.xlsx"]),
     ("crane ext:pdf", &["annual.pdf"]),
-    ("type:folder", &["old", "reports"]),
+    ("type:folder", &["Bu\u{308}ro", "old", "reports"]),
     ("size:>40kB", &["large.bin"]),
     ("crane after:2001-01-01", CRANES),
     ("crane before:2001-01-01", &[]),
