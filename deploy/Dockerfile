@@ -7,7 +7,7 @@ FROM docker.io/library/debian:12-slim
 # LibreOffice needs an entry for its user in /etc/passwd.
 RUN apt-get update \
     && apt-get install -y --no-install-recommends ca-certificates poppler-utils poppler-data libheif-examples librsvg2-bin ffmpeg \
-        tesseract-ocr libreoffice-writer-nogui libreoffice-calc-nogui libreoffice-impress-nogui fonts-liberation \
+        tesseract-ocr libreoffice-writer-nogui libreoffice-calc-nogui libreoffice-impress-nogui fonts-liberation fonts-noto-cjk \
     && rm -rf /var/lib/apt/lists/* \
     && groupadd --gid 10001 holdfast \
     && useradd --uid 10001 --gid 10001 --home-dir /data holdfast \

@@ -110,7 +110,7 @@ END
 make_deb() {
     local root=$work/deb-holdfast part
     # The programs for search and previews. LibreOffice's desktop packages conflict with the -nogui ones, and work too.
-    local converters="poppler-utils, poppler-data, libheif-examples, librsvg2-bin, ffmpeg, tesseract-ocr, fonts-liberation"
+    local converters="poppler-utils, poppler-data, libheif-examples, librsvg2-bin, ffmpeg, tesseract-ocr, fonts-liberation, fonts-noto-cjk"
     for part in writer calc impress; do converters+=", libreoffice-$part-nogui | libreoffice-$part"; done
     install -D -m 644 -t "$root/etc/holdfast" "$repo/deploy/holdfast.toml"
     install -D -m 755 -t "$root/DEBIAN" "$repo"/deploy/debian/{postinst,prerm,postrm}

@@ -150,6 +150,7 @@ def test_unit_is_valid_and_has_an_exposure_of_at_most_2(guest: Guest) -> None:
 def test_converters_are_recommended_and_the_unit_allows_their_sandbox(guest: Guest) -> None:
     recommended = set(guest.sh("dpkg-query --show --showformat='${Recommends}' holdfast").replace(",", " ").split())
     assert {"poppler-utils", "libreoffice-writer-nogui", "ffmpeg", "libheif-examples", "librsvg2-bin", "tesseract-ocr"} <= recommended
+    assert "fonts-noto-cjk" in recommended
     calls = set(guest.sh("systemctl show --property SystemCallFilter --value holdfast").split())
     assert {"seccomp", "landlock_create_ruleset", "landlock_add_rule", "landlock_restrict_self"} <= calls
     assert guest.sh("systemctl show --property OOMPolicy --value holdfast").strip() == "continue"
