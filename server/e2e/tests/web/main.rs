@@ -27,6 +27,7 @@ mod link_pages;
 mod link_settings;
 mod listing;
 mod mail;
+mod nextcloud;
 mod notifications;
 mod people;
 mod previews;
