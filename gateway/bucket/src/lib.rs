@@ -10,6 +10,7 @@ pub mod admission;
 pub mod auth;
 pub mod author;
 pub mod buckets;
+pub mod checksum;
 pub mod classes;
 pub mod create;
 pub mod encryption;

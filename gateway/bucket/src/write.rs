@@ -10,7 +10,7 @@ use crate::{
     classes::{HAS_CLASSES, class_of},
     encryption::Encryption,
     origin::Origin,
-    replication,
+    properties, replication,
 };
 use holdfast_core::ids::{BucketId, NodeId, UploadId, VersionId};
 use holdfast_gateway_common::RequestIds;
@@ -76,6 +76,7 @@ impl Gateway {
         if let Some(encryption) = encryption {
             encryption.keep(&mut extra)?;
         }
+        properties::remove_checksum_if_encrypted(&mut extra);
         match replica {
             None => replication::mark_pending(bucket, &name, &mut extra),
             Some(Replica { source }) => {

@@ -55,6 +55,7 @@ pub(crate) async fn put(session: &Session, headers: &HeaderMap, body: s3s::Body)
         length,
         mtime_ns,
         placement: Placement { on_conflict, create_parents: false, expected },
+        checksum: None,
     };
     let placed = session.space(at).await?.write_file(&at.path, options, body).await.map_err(|error| {
         let kind = error.kind();

@@ -86,7 +86,7 @@ pub use holdfast_gateway_accounts::{
     SignIn, SsoError, TwoStep, credentials_of,
 };
 pub use holdfast_gateway_bucket::{
-    ErrorKind, GatewayError, LinkLimit, Result, author::Author, properties::Properties,
+    ErrorKind, GatewayError, LinkLimit, Result, author::Author, checksum::Checksum, properties::Properties,
 };
 pub use holdfast_gateway_identity::administrators::AdminRole;
 pub use holdfast_gateway_identity::iam_admin::{IamEntry, IamKind};

@@ -204,7 +204,7 @@ impl LinkVisit {
         });
         let metered = metered.fuse().boxed();
         let placement = Placement { create_parents: folder.is_some(), ..KEEP_BOTH };
-        let options = WriteOptions { length, mtime_ns: None, placement };
+        let options = WriteOptions { length, mtime_ns: None, placement, checksum: None };
         let written = space.write_file(&path, options, metered).await;
         let charge = charge.get().copied().flatten();
         match written {

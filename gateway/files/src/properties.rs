@@ -20,8 +20,10 @@ impl Space {
             let (path, on) = file;
             return Ok(TreeChange::Describe { path, on, name: FILE.to_owned(), text: wanted.to_document() });
         }
-        self.redescribed(file, |was| Properties { mtime_ns: was.mtime_ns.or(wanted.mtime_ns), ..wanted })
-            .await
+        let Properties { mtime_ns, executable, link, .. } = wanted;
+        let change =
+            |was: Properties| Properties { mtime_ns: was.mtime_ns.or(mtime_ns), executable, link, ..was };
+        self.redescribed(file, change).await
     }
 
     /// The change that gives it another time.

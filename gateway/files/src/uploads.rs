@@ -259,6 +259,7 @@ impl Upload {
             bytes: self.plan.file.bytes,
             etag: Etag::Multipart { md5: rand::random(), parts: pieces.max(1) as u16 },
             mtime_ns: self.plan.file.mtime_ns,
+            checksum: None,
             encryption: self.encryption.clone(),
             extra: Extra::default(),
         };

@@ -1,7 +1,7 @@
 //! Writes a whole file from a byte stream. The file appears in one commit after its bytes are durable, or not at all.
 
 use crate::{
-    Entry, FileInfo, Operation, Placed, Placement, Properties, Space,
+    Checksum, Entry, FileInfo, Operation, Placed, Placement, Properties, Space,
     custom_properties::CUSTOM_PROPERTIES,
     fail,
     paths::{
@@ -39,6 +39,8 @@ pub struct WriteOptions {
     /// The modification time, in nanoseconds since 1970.
     pub mtime_ns: Option<i64>,
     pub placement: Placement,
+    /// A body with another checksum is refused. Listings have it afterwards, unless the file is encrypted.
+    pub checksum: Option<Checksum>,
 }
 
 /// A file whose content is durable, and that has no name yet.
@@ -46,6 +48,8 @@ pub(crate) struct StoredFile {
     pub bytes: u64,
     pub etag: Etag,
     pub mtime_ns: Option<i64>,
+    /// Verified against the content.
+    pub checksum: Option<Checksum>,
     pub encryption: Option<Encryption>,
     /// Documents that describe the stored content.
     pub extra: Extra,
@@ -93,7 +97,7 @@ impl Space {
     /// Creates a file or a new version of one. A body that is cut off must end with an error.
     ///
     /// # Errors
-    /// If the path is invalid or taken, the caller may not write it, the body is incomplete, or the quota is too small.
+    /// If the path is invalid or taken, the caller may not write it, the body is incomplete or damaged, or the quota is too small.
     pub async fn write_file<S>(&self, path: &[u8], options: WriteOptions, body: S) -> Result<Placed>
     where
         S: Stream<Item = Result<Bytes, BoxError>> + Send + Unpin,
@@ -104,7 +108,7 @@ impl Space {
     }
 
     async fn write_stream(&self, path: &[u8], options: WriteOptions, body: Body<'_>) -> Result<Placed> {
-        let WriteOptions { length, mtime_ns, placement } = options;
+        let WriteOptions { length, mtime_ns, placement, checksum } = options;
         let engine = &self.gateway().engine;
         let destination = self.destination(path, placement, false).await?;
         let replaced = destination.replaced_file()?;
@@ -117,14 +121,19 @@ impl Space {
         let previous = replaced.or(original.as_ref().map(|original| &original.file));
         let encryption = self.encryption_over(previous).await?;
 
-        let mut digest = BodyDigest::new(&engine.shared.md5, length, [None, None]);
+        let algorithm = checksum.as_ref().map(Checksum::algorithm);
+        let mut digest = BodyDigest::new(&engine.shared.md5, length, [algorithm, None]);
         let mut body = self.while_writable(&destination.path, body);
         let stored = self.store(&mut body, length, room, encryption.as_ref(), &mut digest, true);
         let ingested = stored.await?;
-        let (md5, _) = digest.finish().await.ok_or(EngineError::ShuttingDown)?;
+        let (md5, [computed, _]) = digest.finish().await.ok_or(EngineError::ShuttingDown)?;
+        if computed.as_deref() != checksum.as_ref().map(Checksum::digest) {
+            return Err(checksum_mismatch());
+        }
         let mut extra = Extra::default();
         ingested.name_plain(&mut extra);
-        let file = StoredFile { bytes: ingested.bytes, etag: Etag::Md5(md5), mtime_ns, encryption, extra };
+        let file =
+            StoredFile { bytes: ingested.bytes, etag: Etag::Md5(md5), mtime_ns, checksum, encryption, extra };
 
         let space = self.reopen().await?;
         if original.is_some() {
@@ -265,6 +274,7 @@ impl Space {
             mtime_ns: file.mtime_ns,
             executable: before.executable && !before.link,
             link: false,
+            checksum: file.checksum.filter(|_| file.encryption.is_none()),
         };
         let mut extra = file.extra.clone();
         let custom = documents.and_then(|documents| documents.get(CUSTOM_PROPERTIES));
@@ -319,6 +329,11 @@ impl Space {
 pub(crate) type Body<'a> = &'a mut (dyn Stream<Item = Result<Bytes, BoxError>> + Send + Unpin);
 
 pub(crate) type BoxedBody<'a> = Box<dyn Stream<Item = Result<Bytes, BoxError>> + Send + Unpin + 'a>;
+
+pub(crate) fn checksum_mismatch() -> GatewayError {
+    let message = "the upload does not match its checksum, and nothing of it was saved: send it again";
+    GatewayError::new(ErrorKind::Malformed, message)
+}
 
 fn too_large() -> GatewayError {
     GatewayError::new(ErrorKind::Invalid, "a file must not be larger than 5 TiB")

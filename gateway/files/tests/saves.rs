@@ -21,7 +21,8 @@ const REPLACE: Placement =
 
 async fn upload(space: &Space, path: &str, text: &str) -> Result<Placed> {
     let body = stream::iter([Ok::<_, BoxError>(Bytes::from(text.to_owned()))]);
-    let options = WriteOptions { length: Some(text.len() as u64), mtime_ns: None, placement: REPLACE };
+    let options =
+        WriteOptions { length: Some(text.len() as u64), placement: REPLACE, ..WriteOptions::default() };
     space.write_file(path.as_bytes(), options, body).await
 }
 

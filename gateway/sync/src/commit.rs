@@ -128,7 +128,7 @@ fn too_large_to_seal(changes: &[NameChange], chosen: &BTreeMap<u32, Encryption>)
 
 fn properties(sent: Option<sync::Properties>) -> Properties {
     let sync::Properties { mtime_ns, executable, link } = sent.unwrap_or_default();
-    Properties { mtime_ns, executable, link }
+    Properties { mtime_ns, executable, link, checksum: None }
 }
 
 impl Session {

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 pub(super) fn encode_file(file: FileInfo) -> File {
     let FileInfo { version, bytes, modified_ms, content, properties } = file;
-    let Properties { mtime_ns, executable, link } = properties;
+    let Properties { mtime_ns, executable, link, checksum: _ } = properties;
     File {
         version: version.0,
         bytes,

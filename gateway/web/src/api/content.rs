@@ -173,7 +173,7 @@ async fn upload_file(
             Placement { expected: Some((node, version)), ..placement(Some(OnConflict::Replace)) }
         }
     };
-    let options = WriteOptions { length, mtime_ns, placement };
+    let options = WriteOptions { length, mtime_ns, placement, checksum: None };
     Ok(Json(space.write_file(query.path.as_bytes(), options, body).await?.into()))
 }
 
