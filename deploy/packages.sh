@@ -44,6 +44,9 @@ run)
     ;;
 test-all)
     wish tesseract-ocr tesseract
+    wish nextcloud-desktop nextcloud
+    wish xdotool
+    wish xvfb Xvfb
     ;;
 test)
     want awscli "command -v aws"
@@ -74,6 +77,7 @@ test)
     wish exfatprogs mkfs.exfat
     wish fuse3 fusermount3
     wish litmus
+    wish nextcloud-desktop-cmd nextcloudcmd
     wish nginx-light nginx
     wish rclone
     wish s3cmd
@@ -151,6 +155,11 @@ fi
 
 if [ "$1" = test-all ]; then
     "$(dirname "$0")/opensearch.sh" >/dev/null
+    "$(dirname "$0")/nextcloudcmd.sh" || unavailable "Debian 13's nextcloudcmd"
+    # Debian 12's rclone is too old for Nextcloud's chunked uploads.
+    [ -x "$cache/clients/rclone/bin/rclone" ] ||
+        micromamba create --quiet --yes --prefix "$cache/clients/rclone" --override-channels --channel conda-forge \
+            'rclone>=1.73' >&2 || unavailable "a current rclone (micromamba gets it from conda-forge)"
 fi
 
 if [ "$1" = fuzz ]; then
@@ -212,6 +221,11 @@ fi
 if ! PYTHONPATH="$clients/python" python3 -c \
     'import botocore, sys; sys.exit([int(part) for part in botocore.__version__.split(".")[:2]] < [1, 43])'; then
     pip3 install --quiet --disable-pip-version-check --upgrade --target "$clients/python" 'boto3>=1.43' >&2
+fi
+# It has a directory of its own, because its libraries conflict with boto3's.
+if ! [ -d "$clients/nc-py-api/nc_py_api-0.30.3.dist-info" ]; then
+    pip3 install --quiet --disable-pip-version-check --upgrade --target "$clients/nc-py-api" 'nc-py-api==0.30.3' >&2 ||
+        unavailable nc-py-api
 fi
 if ! NODE_PATH="$clients/node_modules" node -e 'require("minio")' 2>/dev/null; then
     npm install --silent --no-fund --no-audit --prefix "$clients" minio@8 >&2 || unavailable "minio for JavaScript"
