@@ -17,6 +17,7 @@ import {
   startServer,
   test,
 } from './fixtures.ts';
+import { startAppLogin } from './support/app-login.ts';
 import { CLIENT, startProvider } from './support/oidc.ts';
 import { oneTimeCode } from './support/totp.ts';
 
@@ -91,8 +92,13 @@ test('single sign-on maps a claim to a group, and an outage locks no administrat
     });
 
     await test.step('sign in, and return to the page that was asked for', async () => {
-      await dana.goto('/account');
+      const app = await startAppLogin(stranger.request, server.url);
+      await dana.goto(app.login);
       await signInAtProvider(dana, 'dana');
+      await button(dana, 'Approve').click();
+      await expect(dana.getByRole('heading', { name: 'App approved' })).toBeVisible();
+      expect(await (await app.poll()).json()).toMatchObject({ loginName: 'dana' });
+      await dana.goto('/account');
       await expect(dana.getByText('Signed in as <b>dana</b> (dana)')).toBeVisible();
       await expect(dana.getByText('You sign in through your organization')).toBeVisible();
       await expect(button(dana, 'Change password')).toBeHidden();

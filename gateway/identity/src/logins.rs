@@ -17,7 +17,7 @@ const EXTERNAL_SESSION_SECONDS: u64 = 12 * 60 * 60;
 const LOGINS_MAX: usize = 50;
 
 /// Bytes of a login's name.
-const NAME_MAX: usize = 64;
+pub const NAME_MAX: usize = 64;
 
 /// Secrets have 160 bits, in characters that are easy to type on a phone.
 const SECRET_LETTERS: &[u8] = b"abcdefghijkmnpqrstuvwxyz23456789";
@@ -82,6 +82,15 @@ pub(super) fn remove_where(records: &mut Records, user: &str, selected: impl Fn(
     }
 }
 
+/// # Errors
+/// If a user who has `existing` app passwords cannot have another.
+pub fn check_app_password_count(existing: usize) -> Result<(), IdentityError> {
+    if existing >= LOGINS_MAX {
+        return invalid(format!("a user can have at most {LOGINS_MAX} app passwords: revoke one"));
+    }
+    Ok(())
+}
+
 /// Creates a login for `user`, and returns it with its secret. `user` is the record that the caller has authenticated.
 ///
 /// # Errors
@@ -115,13 +124,12 @@ pub async fn create(
         remove_where(records, &user.name, |login| !login.is_valid(now_ms));
         let mut same_kind = logins_of(records, &user.name);
         same_kind.retain(|login| login.kind == kind);
-        if same_kind.len() >= LOGINS_MAX {
-            if kind == LoginKind::AppPassword {
-                return invalid(format!("a user can have at most {LOGINS_MAX} app passwords: revoke one"));
-            }
-            if let Some(oldest) = same_kind.iter().min_by_key(|login| login.created_ms) {
-                records.remove(&key_of(&user.name, &oldest.id));
-            }
+        if kind == LoginKind::AppPassword {
+            check_app_password_count(same_kind.len())?;
+        } else if same_kind.len() >= LOGINS_MAX
+            && let Some(oldest) = same_kind.iter().min_by_key(|login| login.created_ms)
+        {
+            records.remove(&key_of(&user.name, &oldest.id));
         }
         write(records, key_of(&user.name, &login.id), &login)
     })

@@ -102,6 +102,8 @@ pub struct Doorway {
 pub struct Services {
     pub files: Files,
     pub previews: Previews,
+    /// Whether the web port speaks the protocol of Nextcloud's apps.
+    pub nextcloud_apps: bool,
 }
 
 /// Serves S3, IAM and share links on `listener`, and the web app, WebDAV, share links and the sync tunnel on the listener of `web`.
@@ -117,7 +119,7 @@ pub async fn serve(
     mut stop: BoxFuture<'static, ()>,
 ) {
     let Doorway { domains, tls, proxies, idle_timeout, web_path } = doorway;
-    let Services { files, previews } = services;
+    let Services { files, previews, nextcloud_apps } = services;
     let gateway = files.gateway().clone();
     let (links, logged) = (Links::new(files.clone(), previews.clone()), files.clone());
     let (start_draining, draining) = watch::channel(());

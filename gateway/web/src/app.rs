@@ -38,6 +38,8 @@ pub struct Endpoints {
     pub sync: Option<(SocketAddr, String)>,
     /// HOST:PORT at which clients reach the sync port, if the operator has set it.
     pub public_sync_address: Option<String>,
+    /// The web port speaks the protocol of Nextcloud's apps.
+    pub nextcloud_apps: bool,
 }
 
 /// A request to the admin API from a signed-in administrator.

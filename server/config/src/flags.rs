@@ -29,6 +29,9 @@ pub struct DevArgs {
     /// Path under which a reverse proxy offers the web app and WebDAV, such as /holdfast [default: /]
     #[arg(long, value_name = "PATH", value_parser = BasePath::new)]
     pub web_path: Option<BasePath>,
+    /// Refuse Nextcloud's desktop and phone apps on the web port
+    #[arg(long)]
+    pub no_nextcloud_apps: bool,
     /// Domain for BUCKET.NAME (S3) and BUCKET.s3-website.NAME (websites); can be repeated
     #[arg(long = "domain", value_name = "NAME", default_value = "localhost")]
     pub domains: Vec<String>,

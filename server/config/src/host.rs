@@ -83,6 +83,7 @@ const ROLE_KEYS: [(Role, &str, &[&str]); 4] = [
             "sync_connections",
             "web",
             "web_path",
+            "nextcloud_apps",
             "domains",
             "tls_cert",
             "tls_key",

@@ -109,6 +109,8 @@ pub struct DoorConfig {
     pub proxies: Proxies,
     /// The path under which a proxy offers the web port.
     pub web_path: BasePath,
+    /// Whether the web port speaks the protocol of Nextcloud's apps.
+    pub nextcloud_apps: bool,
     /// HOST:PORT at which clients reach the sync port.
     pub public_sync_address: Option<String>,
     /// How long the gateway keeps accepting connections after it was told to stop.
@@ -187,6 +189,7 @@ impl File<'_> {
             idle_timeout: self.parsed("idle_timeout", proxies::idle_timeout).unwrap_or(IDLE_TIMEOUT),
             proxies: self.proxies(),
             web_path: self.parsed("web_path", BasePath::new).unwrap_or_default(),
+            nextcloud_apps: self.boolean("nextcloud_apps").unwrap_or(true),
             public_sync_address: self
                 .parsed("public_sync_address", |text| values::reachable(text).map(|()| text.to_owned())),
             shutdown_delay: self.parsed("shutdown_delay", shutdown_delay).unwrap_or_default(),
@@ -309,6 +312,7 @@ impl Config {
                 idle_timeout: dev.proxy.idle_timeout.unwrap_or(IDLE_TIMEOUT),
                 proxies: dev.proxy.proxies(),
                 web_path: dev.web_path.unwrap_or_default(),
+                nextcloud_apps: !dev.no_nextcloud_apps,
                 public_sync_address: None,
                 shutdown_delay: Duration::ZERO,
             },

@@ -57,6 +57,8 @@ struct Account {
     mail_available: bool,
     /// The version of the server, for choosing a client.
     server_version: String,
+    /// Nextcloud's apps can connect.
+    nextcloud_apps: bool,
 }
 
 /// Show the quota, the e-mail address, and the addresses for S3 and sync
@@ -87,6 +89,7 @@ async fn get_account(
         pending_address: addresses.pending,
         mail_available: addresses.has_mail,
         server_version: env!("CARGO_PKG_VERSION").to_owned(),
+        nextcloud_apps: app.endpoints.nextcloud_apps,
     }))
 }
 

@@ -1,6 +1,7 @@
 //! The JSON API of the web app. Handlers only translate: the `files` crate authorizes and does the work.
 
 mod account;
+mod app_login;
 mod auth;
 mod comments;
 mod console;
@@ -51,6 +52,7 @@ fn public_routes() -> OpenApiRouter<App> {
 fn protected_routes() -> OpenApiRouter<App> {
     OpenApiRouter::new()
         .merge(account::routes())
+        .merge(app_login::routes())
         .merge(comments::routes())
         .merge(content::routes())
         .merge(details::routes())

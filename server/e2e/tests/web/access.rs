@@ -87,7 +87,7 @@ fn every_route_refuses_who_has_no_right() {
         "/comments text": "a comment", "/comments id": "missing", "/favourites id": file_id, "/recent id": file_id,
         "/files/move/undo id": "1", "/trash/restore id": "1", "/trash/purge id": "1", "location": "eA",
         "/files/by-id id": ok(alice.get("/files/entry", &[("space", "docs"), ("path", "plans/a.png")]))["id"],
-        "address": "new@example.org", "/account/iam/{kind} kind": "users", "disabled": true,
+        "address": "new@example.org", "/account/iam/{kind} kind": "users", "disabled": true, "flow": "0-guess",
         "at_ms": ok(alice.get("/versions", &[("space", "docs"), ("path", "plans/a.png")]))[1]["modified_ms"],
     }));
     let document = ok(alice.get("/openapi.json", &[]));

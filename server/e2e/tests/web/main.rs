@@ -6,6 +6,7 @@
 mod access;
 mod account;
 mod admin;
+mod app_login;
 mod backup;
 mod base_path;
 mod client;

@@ -49,7 +49,7 @@ export function AccountPage() {
   const tabs = [
     { id: 'general', label: t('General'), content: <General user={user} account={account} /> },
     { id: 'notifications', label: t('Notifications'), content: <NotificationSettings user={user} /> },
-    { id: 'apps', label: t('Apps'), content: <Clients account={account} /> },
+    { id: 'apps', label: t('Apps'), content: <Clients user={user.name} account={account} /> },
   ];
   return (
     <Page title={t('Account')} description={t('Signed in as {name}.', { name: who })}>

@@ -1,10 +1,9 @@
 import { KeyRound, Plus } from 'lucide-react';
 import { useState } from 'react';
-import { api, unwrap } from '../../api';
 import { t } from '../../lib/i18n';
 import { Button, CopyField, FormDialog, TextField } from '../../ui';
 import { appAddress } from './addresses';
-import { credentialsChanged, revokeCredential, useCredentials } from './credentials';
+import { createAppPassword, revokeCredential, useCredentials } from './credentials';
 import { RevocableRow, Rows, SecretDialog, Section } from './parts';
 
 export function AppPasswords({ user }: { user: string }) {
@@ -15,10 +14,8 @@ export function AppPasswords({ user }: { user: string }) {
   const address = <CopyField label={t('WebDAV address')} value={`${appAddress()}/dav/`} />;
 
   async function create(label: string) {
-    const created = await unwrap(api.POST('/api/v1/account/app-passwords', { body: { name: label.trim() } }));
-    await credentialsChanged();
+    setPassword(await createAppPassword(label));
     setName(undefined);
-    setPassword(created.password);
   }
 
   return (

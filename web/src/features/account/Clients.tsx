@@ -5,11 +5,12 @@ import { rich, t } from '../../lib/i18n';
 import { routes } from '../../lib/router';
 import { CopyField, LinkButton, Notice } from '../../ui';
 import { appAddress, reachable, shellWord } from './addresses';
+import { ConnectApp } from './ConnectApp';
 import { Section } from './parts';
 
 const code = (text: ReactNode) => <code>{text}</code>;
 
-export function Clients({ account }: { account: Schemas['Account'] }) {
+export function Clients({ user, account }: { user: string; account: Schemas['Account'] }) {
   const version = account.server_version;
   const manage = <LinkButton href={routes.account}>{t('Manage passwords and keys')}</LinkButton>;
   return (
@@ -59,6 +60,7 @@ export function Clients({ account }: { account: Schemas['Account'] }) {
           </Notice>
         )}
       </Section>
+      {account.nextcloud_apps && <ConnectApp user={user} />}
       <Section
         title={t('Phones and tablets')}
         description={t(

@@ -16,6 +16,13 @@ export function useCredentials(...kinds: Schemas['CredentialKind'][]) {
   });
 }
 
+/** Returns the new password. */
+export async function createAppPassword(name: string): Promise<string> {
+  const created = await unwrap(api.POST('/api/v1/account/app-passwords', { body: { name: name.trim() } }));
+  await credentialsChanged();
+  return created.password;
+}
+
 export async function revokeCredential(id: string) {
   await unwrap(api.DELETE('/api/v1/account/credentials/{id}', { params: { path: { id } } }));
   await credentialsChanged();

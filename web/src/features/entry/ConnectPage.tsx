@@ -5,8 +5,10 @@ import { t } from '../../lib/i18n';
 import { routes, useLocation } from '../../lib/router';
 import { ErrorState, LinkButton, Name, Notice, Skeleton } from '../../ui';
 import { reachable } from '../account/addresses';
+import { AppApproval } from './AppApproval';
 import { EntryForm } from './EntryForm';
 import { EntryFrame } from './EntryFrame';
+import { Outcome } from './Outcome';
 
 const TITLE = t('Connect this computer?');
 
@@ -15,8 +17,19 @@ function parsePort(text: string | null): number | undefined {
   return text && /^[1-9]\d{0,4}$/.test(text) && Number(text) <= 65_535 ? Number(text) : undefined;
 }
 
-/** Hands a pairing code to `hf login`, which listens on this computer. */
+/** The page that an app or `hf login` opens in the browser. */
 export function ConnectPage() {
+  const flow = useLocation().searchParams.get('flow');
+  const user = useUser();
+  return flow !== null && user ? (
+    <AppApproval key={flow} flow={flow} user={user.name} />
+  ) : (
+    <ConnectComputer />
+  );
+}
+
+/** Hands a pairing code to `hf login`, which listens on this computer. */
+function ConnectComputer() {
   const { searchParams } = useLocation();
   const user = useUser();
   const { data: account, error, refetch } = useQuery(accountQuery);
@@ -25,9 +38,9 @@ export function ConnectPage() {
 
   if (!port || !state) {
     return (
-      <Refusal title={t('This link is not valid')}>
+      <Outcome title={t('This link is not valid')}>
         {t('Run hf login again, and open the whole address that it prints.')}
-      </Refusal>
+      </Outcome>
     );
   }
   if (!user || !account) {
@@ -40,21 +53,13 @@ export function ConnectPage() {
   const { sync_address: address, sync_fingerprint: fingerprint } = account;
   if (!address || !fingerprint) {
     return (
-      <Refusal title={t('Syncing is off')}>
+      <Outcome title={t('Syncing is off')}>
         {t('This server does not offer syncing with hf. Ask your administrator to turn it on.')}
-      </Refusal>
+      </Outcome>
     );
   }
   const grant = { state, server: reachable(address), fingerprint, user: user.name };
   return <Confirmation device={searchParams.get('device') ?? t('This computer')} port={port} grant={grant} />;
-}
-
-function Refusal({ title, children }: { title: string; children: string }) {
-  return (
-    <EntryFrame title={title} description={children}>
-      <LinkButton href={routes.home}>{t('Go to your files')}</LinkButton>
-    </EntryFrame>
-  );
 }
 
 interface ConfirmationProps {

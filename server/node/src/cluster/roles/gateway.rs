@@ -55,7 +55,9 @@ pub(super) async fn start(
     let files = Files::new(gateway, host.config.door.url(address), host.config.door.public_url.is_some());
     let (search, previews) = super::search::start(host, &files, duties)?;
     let public_sync_address = host.config.door.public_sync_address.clone();
-    let mut endpoints = Endpoints { s3_url: host.config.door.url(address), sync: None, public_sync_address };
+    let nextcloud_apps = host.config.door.nextcloud_apps;
+    let mut endpoints =
+        Endpoints { s3_url: host.config.door.url(address), sync: None, public_sync_address, nextcloud_apps };
     let mut tunnels = None;
     if let Some(bound) = sync {
         let (endpoint, sender) = start_sync(host, &files, search.clone(), bound, ready, duties).await?;
@@ -74,7 +76,7 @@ pub(super) async fn start(
         (listener, app, tunnels)
     });
     let (doorway, stop) = (host.config.door.open()?, Box::pin(until(host.stopped.clone())));
-    let services = Services { files, previews };
+    let services = Services { files, previews, nextcloud_apps };
     Ok(tokio::spawn(serve(listener, web, services, minio, doorway, host.closing.clone(), stop)))
 }
 
