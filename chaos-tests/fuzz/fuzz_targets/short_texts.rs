@@ -1,4 +1,4 @@
-//! Short texts from users: a backup's address, a base path, `Accept-Language`, and mentions in comments.
+//! Short texts from users: a backup's address, a base path, `Accept-Language`, mentions in comments, and chunk names.
 #![no_main]
 
 // What the included files import from their crates.
@@ -7,6 +7,8 @@ extern crate url as reqwest;
 
 #[path = "../../../gateway/common/src/base_path.rs"]
 mod base_path;
+#[path = "../../../gateway/files/src/chunk_names.rs"]
+mod chunk_names;
 #[path = "../../../gateway/inbox/src/language.rs"]
 mod language;
 #[path = "../../../gateway/backup/src/store/location.rs"]
@@ -15,6 +17,7 @@ mod location;
 mod mentions;
 
 use base_path::BasePath;
+use chunk_names::ChunkName;
 use holdfast_meta_raft_machine::records::RemoteAccess;
 use language::Language;
 use std::path::PathBuf;
@@ -45,6 +48,11 @@ fn check_location(text: &str) {
 libfuzzer_sys::fuzz_target!(|data: &[u8]| {
     let text = String::from_utf8_lossy(data);
     check_location(&text);
+    if let Some(name) = ChunkName::parse(&text) {
+        assert_eq!(ChunkName::from_bytes(name.to_bytes()), Some(name));
+        assert_eq!(name.to_string(), text);
+        assert!(!chunk_names::is_contiguous(&[(name, 2), (name, 2)]));
+    }
     if let Ok(base) = BasePath::new(&text) {
         assert_eq!(BasePath::new(base.as_str()).as_ref(), Ok(&base));
         assert_eq!(base.strip(&format!("{base}/api")), Some("/api"));

@@ -7,7 +7,7 @@
 use crate::{
     Caller, Files, OnConflict, Operation, Placed, Placement, Space, fail,
     paths::{ATTEMPTS, explain, first_change, kept_changing, lost_race},
-    write::StoredFile,
+    write::{Body, StoredFile},
 };
 use base64::{Engine as _, prelude::BASE64_URL_SAFE_NO_PAD};
 use bytes::Bytes;
@@ -53,6 +53,9 @@ struct Plan {
     /// Whether the visitor of an upload link sends it in the user's name.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     through_link: bool,
+    /// Whether it holds a [`ChunkedUpload`](crate::ChunkedUpload), whose parts are not pieces.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    chunked: bool,
 }
 
 /// An unfinished upload, opened by the user who started it.
@@ -62,7 +65,7 @@ pub struct Upload {
     pub(crate) key: Vec<u8>,
     pub(crate) id: UploadId,
     plan: Plan,
-    encryption: Option<Encryption>,
+    pub(crate) encryption: Option<Encryption>,
 }
 
 /// Small files get small pieces, so that a retry costs little. Large ones get large pieces, which need fewer commits.
@@ -96,6 +99,10 @@ impl Space {
     /// # Errors
     /// If the file could not be written now: see [`write_file`](Self::write_file).
     pub async fn start_upload(&self, path: &[u8], file: NewUpload) -> Result<Upload> {
+        self.begin_upload(path, file, false).await
+    }
+
+    pub(crate) async fn begin_upload(&self, path: &[u8], file: NewUpload, chunked: bool) -> Result<Upload> {
         let path: &[u8] = &self.resolve(path).await?;
         let Some(piece_bytes) = piece_bytes(file.bytes) else {
             let limit = PIECE_BYTES_MAX * u64::from(PARTS_MAX) / 1_000_000_000;
@@ -110,8 +117,13 @@ impl Space {
         // The pieces count towards the quota beside the file that they replace.
         self.room_for(file.bytes, None).await?;
         let encryption = self.encryption_over(replaced).await?;
-        let plan =
-            Plan { user: self.caller.user.clone(), piece_bytes, file, through_link: self.link.is_some() };
+        let plan = Plan {
+            user: self.caller.user.clone(),
+            piece_bytes,
+            file,
+            through_link: self.link.is_some(),
+            chunked,
+        };
         let document = serde_json::to_string(&plan)
             .map_err(|error| GatewayError::new(ErrorKind::Internal, error.to_string()))?;
         let extra = Extra { documents: [(RESUMABLE_UPLOAD.to_owned(), document)].into(), ..Extra::default() };
@@ -133,7 +145,8 @@ impl Files {
     /// `NotFound` if it has finished, has expired or is another user's. `Denied` if the caller may no longer write it.
     pub async fn open_upload(&self, caller: &Caller, id: &str) -> Result<Upload> {
         let (id, space, path) = parse_id(id).ok_or_else(missing)?;
-        self.open(caller, &space).await?.open_upload(id, path).await
+        let upload = self.open(caller, &space).await?.open_upload(id, path).await?;
+        if upload.plan.chunked { Err(missing()) } else { Ok(upload) }
     }
 }
 
@@ -220,13 +233,26 @@ impl Upload {
         if declared.is_some_and(|declared| declared != bytes) {
             return fail(ErrorKind::Invalid, format!("piece {number} must have {bytes} bytes"));
         }
-        let (space, mut digest) = (&self.space, BodyDigest::none());
-        let mut body = space.while_writable(&self.path, &mut body);
-        let stored = space.store(&mut body, Some(bytes), bytes, self.encryption.as_ref(), &mut digest, false);
-        let ingested = Box::pin(stored).await?;
-        space.reauthorize(Operation::Write, &self.path, None).await?;
         // The ETag of a file in parts is no MD5 of its bytes, so nothing needs the MD5 of a piece.
         let md5 = rand::random();
+        self.put_part(number, md5, Some(bytes), bytes, &mut body).await
+    }
+
+    /// Stores a part of exactly `length` bytes, or one of unknown length up to `room`.
+    pub(crate) async fn put_part(
+        &self,
+        number: u16,
+        md5: [u8; 16],
+        length: Option<u64>,
+        room: u64,
+        body: Body<'_>,
+    ) -> Result<()> {
+        let (space, mut digest) = (&self.space, BodyDigest::none());
+        let mut body = space.while_writable(&self.path, body);
+        let stored = space.store(&mut body, length, room, self.encryption.as_ref(), &mut digest, false);
+        let ingested = Box::pin(stored).await?;
+        space.reauthorize(Operation::Write, &self.path, None).await?;
+        let bytes = ingested.bytes;
         let command = |content| Command::PutPart {
             bucket: space.bucket.bucket.id,
             key: self.key.clone(),
@@ -264,14 +290,25 @@ impl Upload {
             extra: Extra::default(),
         };
         let content = NewContent::Segments(parts.into_iter().flat_map(|(_, part)| part.segments).collect());
-        let placed =
-            match self.space.commit_file(&self.path, self.plan.file.placement(), &file, &content).await {
-                Ok(placed) => placed,
-                Err(error) if is_over_bytes(&error) => {
-                    return self.exchange(&file, &content).await.map_err(explain);
-                }
-                Err(error) => return Err(explain(error)),
-            };
+        self.commit(&self.space, &self.path, self.plan.file.placement(), &file, &content).await
+    }
+
+    /// Gives the upload's content a name in any space, and ends the upload.
+    pub(crate) async fn commit(
+        &self,
+        space: &Space,
+        path: &[u8],
+        placement: Placement,
+        file: &StoredFile,
+        content: &NewContent,
+    ) -> Result<Placed> {
+        let placed = match space.commit_file(path, placement, file, content).await {
+            Ok(placed) => placed,
+            Err(error) if is_over_bytes(&error) => {
+                return self.exchange(space, path, placement, file, content).await.map_err(explain);
+            }
+            Err(error) => return Err(explain(error)),
+        };
         if let Err(error) = self.abort().await {
             tracing::warn!(%error, "cannot remove the pieces of a completed upload, they remain until it expires");
         }
@@ -279,17 +316,25 @@ impl Upload {
     }
 
     /// Completes an upload that fits into the quota only once. The pieces are released only if the file is committed.
-    async fn exchange(&self, file: &StoredFile, content: &NewContent) -> Result<Placed> {
-        let (space, placement) = (&self.space, self.plan.file.placement());
+    async fn exchange(
+        &self,
+        space: &Space,
+        path: &[u8],
+        placement: Placement,
+        file: &StoredFile,
+        content: &NewContent,
+    ) -> Result<Placed> {
+        // Chunked uploads, which can end at another path, do not start before this version.
         if space.gateway().is_before(ATOMIC_UPLOAD_COMMITS).await? {
             return self.exchange_in_two_commands(file, content).await;
         }
         for _ in 0..ATTEMPTS {
-            let destination = space.destination(&self.path, placement, false).await?;
+            let destination = space.destination(path, placement, false).await?;
             let pending = space.prepare_file(file, destination, placement).await?;
             let put = pending.command(space, content.clone());
             space.check_locks(&put).await?;
-            let command = Command::commit_upload(space.bucket.bucket.id, self.key.clone(), self.id, &put);
+            let command =
+                Command::commit_upload(self.space.bucket.bucket.id, self.key.clone(), self.id, &put);
             match space.run_logged(space.pending_events(&put), command).await {
                 Err(error) if lost_race(&error) => {}
                 outcome => return Ok(pending.placed(first_change(outcome?)?)),

@@ -335,6 +335,6 @@ pub(crate) fn checksum_mismatch() -> GatewayError {
     GatewayError::new(ErrorKind::Malformed, message)
 }
 
-fn too_large() -> GatewayError {
+pub(crate) fn too_large() -> GatewayError {
     GatewayError::new(ErrorKind::Invalid, "a file must not be larger than 5 TiB")
 }

@@ -1,5 +1,7 @@
 //! Nextcloud's client protocol. This module has the HTTP client that the tests in its submodules share.
 
+mod uploads;
+
 use crate::client::{Web, each, ok};
 use holdfast_e2e::client::Response;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
