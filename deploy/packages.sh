@@ -62,6 +62,7 @@ test)
     want e2fsprogs "command -v mkfs.ext4 || test -x /usr/sbin/mkfs.ext4"
     want shellcheck "command -v shellcheck"
     want oathtool "command -v oathtool"
+    want pebble "command -v pebble && command -v pebble-challtestsrv"
     want slapd "test -x /usr/sbin/slapd"
     want python3-aiosmtpd "/usr/bin/python3 -c 'import aiosmtpd'"
     want poppler-utils "command -v pdftotext"

@@ -239,7 +239,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: holdfast}
             exp_annotations:
-              summary: A certificate expires soon or has expired.
+              summary: A certificate cannot be renewed, expires soon or has expired.
               runbook_url: docs/operations/runbook.md#holdfastcertificateexpiring
 
   - interval: 1m

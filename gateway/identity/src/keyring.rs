@@ -32,6 +32,9 @@ pub const SESSION_KEY: &str = "holdfast/sessions";
 /// The key of the stored secrets of links, and of the folder tokens of upload links. No client can name it.
 pub const LINK_KEY: &str = "holdfast/links";
 
+/// The key of the ACME account's and certificates' private keys. No client can name it.
+pub const ACME_KEY: &str = "holdfast/acme";
+
 /// Opened keys that are remembered.
 const REMEMBERED: NonZeroUsize = NonZeroUsize::new(1024).expect("it is not zero");
 
@@ -111,7 +114,7 @@ impl Keyring {
     /// Where there is no such key, or it is disabled.
     #[boxed]
     pub async fn newest(&self, id: &str) -> Result<(u32, Seal), KeyringError> {
-        let ours = [SYSTEM_KEY, DEFAULT_KEY, SESSION_KEY, LINK_KEY].contains(&id);
+        let ours = [SYSTEM_KEY, DEFAULT_KEY, SESSION_KEY, LINK_KEY, ACME_KEY].contains(&id);
         if ours && !self.directory.now().kms.contains_key(id) {
             kms::ensure(&self.meta, id, holdfast_gateway_common::clock::unix_ms()).await?;
             self.directory.refresh(u64::MAX).await?;

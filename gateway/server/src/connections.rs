@@ -283,7 +283,7 @@ impl Connections {
         let wait = if origin.is_proxy { self.idle_timeout } else { header_timeout(&self.engine) };
         match tls {
             Some(tls) => {
-                let Ok(Ok(stream)) = timeout(wait, tls.acceptor.accept(stream)).await else { return };
+                let Ok(Some(stream)) = timeout(wait, tls.accept(stream)).await else { return };
                 let session = stream.get_ref().1;
                 let is_2 = session.alpn_protocol() == Some(b"h2");
                 let old = session.protocol_version() == Some(ProtocolVersion::TLSv1_2);

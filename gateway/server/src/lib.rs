@@ -1,5 +1,6 @@
 //! The gateway's HTTP listeners: connections, TLS, limits, and routing to the front ends.
 
+mod acme_http;
 mod connections;
 mod idle;
 mod listener;
@@ -15,6 +16,7 @@ mod tls;
 mod traces;
 mod web_routes;
 
+pub use acme_http::serve_acme_http;
 pub use connections::{Doorway, Services, serve};
 pub use holdfast_gateway_common::{
     BasePath,

@@ -41,6 +41,8 @@ pub struct DevArgs {
     /// PEM private key for --tls-cert
     #[arg(long, value_name = "FILE", requires = "tls_cert")]
     pub tls_key: Option<PathBuf>,
+    #[command(flatten)]
+    pub acme: crate::acme::AcmeArgs,
     /// Base URL of public links [default: the S3 listen address]
     #[arg(long, value_name = "URL", value_parser = crate::url)]
     pub public_url: Option<String>,

@@ -71,7 +71,7 @@ pub struct HostConfig {
 }
 
 /// Keys that only one role uses.
-const ROLE_KEYS: [(Role, &str, &[&str]); 4] = [
+const ROLE_KEYS: [(Role, &str, &[&str]); 5] = [
     (Role::Meta, "meta", &["admin", "out_after", "lifecycle_day", "metadata_cache", "metadata_log"]),
     (Role::Storage, "storage", &["scrub_period", "index_cache", "index_dir"]),
     (
@@ -101,6 +101,7 @@ const ROLE_KEYS: [(Role, &str, &[&str]); 4] = [
             "read_cache_dir",
         ],
     ),
+    (Role::Gateway, "gateway", &super::acme::KEYS),
     (Role::Gateway, "gateway", &super::search::GATEWAY_KEYS),
 ];
 
@@ -245,6 +246,7 @@ impl HostConfig {
             ("s3", gateway.then_some(self.s3)),
             ("sync", self.sync.filter(|_| gateway)),
             ("web", self.web.filter(|_| gateway).map(|web| web.address)),
+            ("acme_http_listen", self.door.acme.as_ref().and_then(super::acme::AcmeConfig::http_address)),
             ("admin", self.admin.filter(|_| meta)),
         ]);
     }

@@ -1,5 +1,6 @@
 //! What to run: from the command line or from a file, checked before anything starts.
 
+pub mod acme;
 pub mod check;
 pub mod credentials;
 mod environment;
@@ -23,6 +24,7 @@ pub mod vault;
 use crate::flags::{DevArgs, class_pool};
 use file::{Checked, File};
 use holdfast_core::{profile::Profile, text, topology::Place};
+use holdfast_gateway_acme::Acme;
 use holdfast_gateway_pipeline::engine::CLIENT_TIMEOUT;
 use holdfast_gateway_s3::Domains;
 use holdfast_gateway_server::{BasePath, DoorTls, Doorway, IDLE_TIMEOUT, Proxies, TlsError, TlsFiles};
@@ -99,6 +101,8 @@ pub struct DeviceConfig {
 pub struct DoorConfig {
     pub domains: Domains,
     pub tls: Option<TlsFiles>,
+    /// Never set together with `tls`.
+    pub acme: Option<acme::AcmeConfig>,
     /// What addresses of the door begin with, as others reach it.
     pub public_url: Option<String>,
     /// Whether buckets encrypt that say nothing of it.
@@ -121,18 +125,24 @@ impl DoorConfig {
     /// What addresses of the door begin with, which listens at `address`.
     pub fn url(&self, address: SocketAddr) -> String {
         let known = self.public_url.as_ref().map(|url| url.trim_end_matches('/').to_owned());
+        let known = known.or_else(|| self.acme.as_ref().map(|acme| acme.url(address.port())));
         known.unwrap_or_else(|| format!("{}://{address}", self.scheme()))
     }
 
-    /// The door as it is served. Its certificate is read.
+    /// Whether [`Self::url`] has a configured name instead of the listen address.
+    pub fn has_public_url(&self) -> bool {
+        self.public_url.is_some() || self.acme.is_some()
+    }
+
+    /// The listeners' settings, with the certificate of `acme` or else of the files.
     ///
     /// # Errors
-    /// Where that cannot be.
-    pub fn open(&self) -> Result<Doorway, TlsError> {
-        let tls = self.tls.clone().map(DoorTls::new).transpose()?;
+    /// If the certificate files cannot be used.
+    pub fn open(&self, acme: Option<Acme>) -> Result<Doorway, TlsError> {
+        let tls = acme.map(DoorTls::with_acme).or_else(|| self.tls.clone().map(DoorTls::new)).transpose()?;
         let domains = self.domains.clone();
-        let domains = match &self.public_url {
-            Some(url) => domains.known_at(url),
+        let domains = match self.public_url.clone().or_else(|| self.acme.as_ref().map(|acme| acme.url(443))) {
+            Some(url) => domains.known_at(&url),
             None => domains,
         };
         Ok(Doorway {
@@ -146,7 +156,7 @@ impl DoorConfig {
 
     /// With what addresses of the door begin.
     pub fn scheme(&self) -> &'static str {
-        if self.tls.is_some() { "https" } else { "http" }
+        if self.tls.is_some() || self.acme.is_some() { "https" } else { "http" }
     }
 }
 
@@ -183,6 +193,7 @@ impl File<'_> {
         DoorConfig {
             domains: domains.unwrap_or_default(),
             tls: self.tls(serves),
+            acme: self.acme(serves),
             public_url: self.parsed("public_url", url),
             encrypt: self.boolean("encrypt").unwrap_or(false),
             client_timeout: self.parsed("client_timeout", client_timeout).unwrap_or(CLIENT_TIMEOUT),
@@ -306,6 +317,7 @@ impl Config {
             door: DoorConfig {
                 domains,
                 tls,
+                acme: dev.acme.check().map_err(|error| ConfigError(vec![error]))?,
                 public_url: dev.public_url,
                 encrypt: dev.encrypt,
                 client_timeout: dev.client_timeout.unwrap_or(CLIENT_TIMEOUT),
@@ -437,6 +449,7 @@ impl Config {
             ("metrics", Some(config.metrics)),
             ("sync", Some(config.sync)),
             ("web", config.web.map(|web| web.address)),
+            ("acme_http_listen", config.door.acme.as_ref().and_then(acme::AcmeConfig::http_address)),
             ("listen", listen),
             ("admin", config.cluster.admin),
         ]);

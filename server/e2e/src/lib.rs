@@ -15,6 +15,7 @@ pub mod marker;
 pub mod mounted;
 pub mod network;
 pub mod nginx;
+pub mod pebble;
 pub mod random;
 pub mod smtp;
 pub mod suites;

@@ -329,6 +329,9 @@ impl<'a> Checks<'a> {
                 let (kind, at) = (&certificate.kind, date(certificate.not_after));
                 let action = match kind.as_str() {
                     "s3" => "replace the certificate and key files; the gateway reloads them",
+                    "acme" => {
+                        "fix the cause that the reason `acme_failing` names; the gateways retry by themselves"
+                    }
                     _ => "check the host's clock, and look for renewal errors in its log",
                 };
                 let message = format!("the {kind} certificate of {} {verb} at {at}", host.name);

@@ -8,6 +8,7 @@ use holdfast_core::{
     ids::{DeviceId, HostId, PgId},
     roles::Role,
 };
+use holdfast_gateway_acme::{Report, read_reports};
 use holdfast_meta_raft_machine::{
     ask::{
         DegradedPacks, HeaderNow, MaintenanceNow, PackDamageNow, PackOf, PoolShown, SettingsNow, Topology,
@@ -72,6 +73,8 @@ pub struct Facts {
     /// They remain for a while after the archive has been written again.
     pub lost_archive_pieces: u64,
     pub delivery: DeliveryReport,
+    /// From the gateways that use ACME.
+    pub acme: Vec<(HostId, Report)>,
     /// `None` if the cluster has never had a backup.
     pub backup: Option<BackupReport>,
     /// Maintenance windows that have not ended.
@@ -111,6 +114,7 @@ impl Facts {
         );
         let now_ms = UNIX_EPOCH.elapsed().map_or(0, |since| since.as_millis() as u64);
         let delivery = unless_refused(DeliveryReport::read(meta).await)?;
+        let acme = unless_refused(read_reports(meta).await)?;
         let mut maintenance = unless_refused(maintenance)?;
         maintenance.retain(|(id, window)| {
             window.until_ms > now_ms && topology.host(*id).is_some_and(|host| !host.revoked)
@@ -125,6 +129,7 @@ impl Facts {
             packs,
             lost_archive_pieces,
             delivery,
+            acme,
             backup,
             maintenance,
             stuck: None,

@@ -99,7 +99,10 @@ impl Impact {
         // Stopping a host does not make these worse.
         reasons.retain(|reason| {
             reason.level == Level::Critical
-                && !matches!(reason.code, Code::DataLost | Code::CertificateExpired | Code::BackupSuperseded)
+                && !matches!(
+                    reason.code,
+                    Code::DataLost | Code::CertificateExpired | Code::AcmeOverdue | Code::BackupSuperseded
+                )
         });
         let voters = &facts.heartbeats.voters;
         let down = voters.iter().map(|id| HostId(*id)).filter(|id| !live.is_member_up(*id));

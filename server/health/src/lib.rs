@@ -3,6 +3,7 @@
 //! Everything here is a pure function of [`Facts`]. `what-if` and `ok-to-stop` assess a copy of the facts in
 //! which some hosts and devices are down.
 
+mod acme;
 pub mod backup;
 pub mod capacity;
 pub mod changes;
@@ -82,6 +83,7 @@ codes! {
     MetadataFull "metadata_full" Critical,
     NoGateway "no_gateway" Critical,
     CertificateExpired "certificate_expired" Critical,
+    AcmeOverdue "acme_overdue" Critical,
     HostDown "host_down" Warning,
     HostUnreachable "host_unreachable" Warning,
     KeyServiceFailing "key_service_failing" Warning,
@@ -116,6 +118,8 @@ codes! {
     DeliveryBehind "delivery_behind" Warning,
     MailFailing "mail_failing" Warning,
     CollectionStopped "collection_stopped" Warning,
+    AcmeFailing "acme_failing" Warning,
+    AcmePending "acme_pending" Warning,
     CertificateExpiring "certificate_expiring" Warning,
     MixedVersions "mixed_versions" Warning,
     Maintenance "maintenance" Warning,
@@ -194,6 +198,9 @@ impl Reason {
                 | Code::EventsFailing
                 | Code::DeliveryBehind
                 | Code::MailFailing
+                | Code::AcmeOverdue
+                | Code::AcmeFailing
+                | Code::AcmePending
                 | Code::CertificateExpiring
                 | Code::MixedVersions
                 | Code::Maintenance
@@ -250,6 +257,7 @@ pub fn assess(facts: &Facts) -> Health {
     reasons.extend(key_service::check(facts, &live));
     reasons.extend(delivery::check(facts));
     reasons.extend(mail::check(facts, &live));
+    reasons.extend(acme::check(facts, &live));
     reasons.extend(backup::check(facts, &live));
     Health::of(reasons)
 }

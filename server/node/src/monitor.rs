@@ -10,6 +10,7 @@ mod metrics;
 use crate::system::SystemError;
 use arc_swap::{ArcSwap, ArcSwapOption};
 use holdfast_core::{ids::HostId, roles::Role, text::in_one_line};
+use holdfast_gateway_acme::{Acme, Validity};
 use holdfast_gateway_server::{Probe, Probes};
 use holdfast_gateway_sync::ConnectionLimit;
 use holdfast_kv::durable;
@@ -80,6 +81,7 @@ pub struct Monitor {
     /// What this host's heartbeats say about it.
     own: ArcSwap<HostFacts>,
     sync_connections: OnceLock<ConnectionLimit>,
+    acme: OnceLock<Acme>,
 }
 
 impl Monitor {
@@ -105,6 +107,7 @@ impl Monitor {
             snapshot: ArcSwapOption::empty(),
             own: ArcSwap::from_pointee(own),
             sync_connections: OnceLock::new(),
+            acme: OnceLock::new(),
         });
         metrics::register(monitor.clone(), registry)?;
         Ok(monitor)
@@ -129,12 +132,21 @@ impl Monitor {
         self.sync_connections.get_or_init(|| limit);
     }
 
+    /// Adds the gateway's ACME certificate to the host's heartbeats and metrics.
+    pub fn report_acme(&self, acme: Acme) {
+        self.acme.get_or_init(|| acme);
+    }
+
     /// The host's name, release, certificates and use of limits, for its heartbeats.
     pub fn own_facts(&self) -> HostFacts {
         let (sync_connections, sync_connections_max) =
             self.sync_connections.get().map_or((0, 0), |limit| (limit.used(), limit.max()));
         let load = host_load::read();
-        HostFacts { sync_connections, sync_connections_max, load, ..HostFacts::clone(&self.own.load()) }
+        let mut facts = HostFacts::clone(&self.own.load());
+        if let Some(Validity { not_before, not_after }) = self.acme.get().and_then(Acme::validity) {
+            facts.certificates.push(CertificateLife { kind: "acme".to_owned(), not_before, not_after });
+        }
+        HostFacts { sync_connections, sync_connections_max, load, ..facts }
     }
 
     /// The last assessment.

@@ -45,6 +45,8 @@ pub enum SystemError {
     Webhooks(#[from] holdfast_gateway_workers::notify::ClientError),
     #[error("cannot load the TLS certificate for S3: {0}")]
     DoorTls(#[from] holdfast_gateway_server::TlsError),
+    #[error("cannot start automatic HTTPS: {0}")]
+    Acme(#[from] holdfast_gateway_acme::KeyError),
     #[error("cannot start the sync service: {0}")]
     Sync(#[from] LinkError),
     #[error(transparent)]

@@ -184,11 +184,11 @@ groups:
           runbook_url: docs/operations/runbook.md#holdfastclockskew
 
       - alert: HoldfastCertificateExpiring
-        expr: max by (job) (holdfast_health_reasons{job=~"holdfast.*", code=~"certificate_expiring|certificate_expired"}) > 0
+        expr: max by (job) (holdfast_health_reasons{job=~"holdfast.*", code=~"certificate_expiring|certificate_expired|acme_failing|acme_overdue"}) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: A certificate expires soon or has expired.
+          summary: A certificate cannot be renewed, expires soon or has expired.
           runbook_url: docs/operations/runbook.md#holdfastcertificateexpiring
 
       - alert: HoldfastNearLimit

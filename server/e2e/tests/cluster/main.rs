@@ -1,5 +1,6 @@
 //! End-to-end tests of storage and operations: crashes, repair, recovery, administration and upgrades.
 
+mod acme;
 mod admin;
 mod apply;
 mod audit;

@@ -1,5 +1,6 @@
 //! Running a host's roles: metadata member, storage node, gateway, in any mixture.
 
+mod acme;
 mod gateway;
 mod member;
 mod readiness;
@@ -113,7 +114,7 @@ pub async fn run(
     single: Option<SingleHost>,
 ) -> Result<(), SystemError> {
     let (stop, stopped) = watch::channel(false);
-    let Ports { s3, sync, web, admin, metrics } = ports;
+    let Ports { s3, sync, web, acme_http, admin, metrics } = ports;
     let metrics_address = metrics.local_addr().map_err(io_at("metrics"))?;
     let mut running = start(config, lock, metrics, single, stopped).await?;
     let host = running.host.clone();
@@ -158,7 +159,7 @@ pub async fn run(
     let mut serving = None;
     let mut ready = ready;
     if let (Some(listener), Some(gateway)) = (s3, gateway) {
-        let listeners = gateway::Listeners { s3: listener, sync, web, metrics_address };
+        let listeners = gateway::Listeners { s3: listener, sync, web, acme_http, metrics_address };
         serving =
             Some(gateway::start(&host, gateway, &engine, listeners, &mut ready, &mut running.duties).await?);
     }

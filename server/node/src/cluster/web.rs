@@ -21,7 +21,9 @@ pub async fn announce(files: &Files, config: &HostConfig, address: SocketAddr) -
     if address.ip().is_unspecified() {
         reachable.set_ip(Ipv4Addr::LOCALHOST.into());
     }
-    let url = format!("{scheme}://{reachable}{}", config.door.web_path);
+    let origin = config.door.acme.as_ref().map(|acme| acme.url(address.port()));
+    let origin = origin.unwrap_or_else(|| format!("{scheme}://{reachable}"));
+    let url = format!("{origin}{}", config.door.web_path);
     println!("Web app:           {url}");
     let token = tokio::time::timeout(TOKEN_TIMEOUT, files.new_setup_token()).await;
     match token.map_err(|error| error.to_string()).and_then(|token| token.map_err(|error| error.to_string()))

@@ -21,6 +21,7 @@ pub(super) struct Listeners {
     pub s3: TcpListener,
     pub sync: Option<Bound>,
     pub web: Option<TcpListener>,
+    pub acme_http: Option<TcpListener>,
     pub metrics_address: SocketAddr,
 }
 
@@ -33,16 +34,19 @@ pub(super) async fn start(
     ready: &mut String,
     duties: &mut Duties,
 ) -> Result<JoinHandle<()>, SystemError> {
-    let Listeners { s3: listener, sync, web, metrics_address } = listeners;
+    let Listeners { s3: listener, sync, web, acme_http, metrics_address } = listeners;
     let address = listener.local_addr().map_err(io_at("S3"))?;
     let url = format!("{}://{address}", host.config.door.scheme());
     match &host.single {
         Some(single) => {
-            single.announce(&url, output_is_logged(&host.config));
+            let named = host.config.door.acme.as_ref().map(|acme| acme.url(address.port()));
+            single.announce(named.as_ref().unwrap_or(&url), output_is_logged(&host.config));
             *ready = format!("ready s3={url} metrics=http://{metrics_address}");
         }
         None => ready.push_str(&format!(" s3={url}")),
     }
+    let web_address = web.as_ref().map(TcpListener::local_addr).transpose().map_err(io_at("web"))?;
+    let acme = super::acme::start(host, &gateway, acme_http, (address, web_address), ready, duties).await?;
     let (meta, monitor) = (gateway.meta().clone(), host.watch.monitor.clone());
     let health = monitor.health_source();
     duties.spawn(holdfast_gateway_inbox::mail::run_sender(meta.clone(), until(host.stopped.clone())).map(Ok));
@@ -52,7 +56,7 @@ pub(super) async fn start(
     let console = console::admin_api(host.admin.get().cloned(), host.remote.clone(), health, &gateway);
     let availability = host.watch.monitor.availability();
     let minio = MinioRoutes { admin: minio::admin_api(&gateway, console.clone()), availability };
-    let files = Files::new(gateway, host.config.door.url(address), host.config.door.public_url.is_some());
+    let files = Files::new(gateway, host.config.door.url(address), host.config.door.has_public_url());
     let (search, previews) = super::search::start(host, &files, duties)?;
     let public_sync_address = host.config.door.public_sync_address.clone();
     let nextcloud_apps = host.config.door.nextcloud_apps;
@@ -63,8 +67,7 @@ pub(super) async fn start(
         let (endpoint, sender) = start_sync(host, &files, search.clone(), bound, ready, duties).await?;
         (endpoints.sync, tunnels) = (Some(endpoint), Some(sender));
     }
-    if let Some(listener) = &web {
-        let address = listener.local_addr().map_err(io_at("web"))?;
+    if let Some(address) = web_address {
         ready.push_str(&format!(
             " web={}",
             crate::cluster::web::announce(&files, &host.config, address).await
@@ -75,7 +78,7 @@ pub(super) async fn start(
             WebApp::new(files.clone(), search, previews.clone(), endpoints, console, host.stopped.clone());
         (listener, app, tunnels)
     });
-    let (doorway, stop) = (host.config.door.open()?, Box::pin(until(host.stopped.clone())));
+    let (doorway, stop) = (host.config.door.open(acme)?, Box::pin(until(host.stopped.clone())));
     let services = Services { files, previews, nextcloud_apps };
     Ok(tokio::spawn(serve(listener, web, services, minio, doorway, host.closing.clone(), stop)))
 }
