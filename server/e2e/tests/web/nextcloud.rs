@@ -1,5 +1,8 @@
 //! Nextcloud's client protocol. This module has the HTTP client that the tests in its submodules share.
 
+mod desktop;
+mod proxy;
+mod tools;
 mod uploads;
 
 use crate::client::{Web, each, ok};
