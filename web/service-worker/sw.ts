@@ -10,7 +10,7 @@ declare const BUILD: { id: string; files: string[] };
 const BASE = self.location.pathname.replace(/\/[^/]*$/, '');
 const SHELL_PREFIX = `holdfast-shell${BASE}-`;
 const SHELL = SHELL_PREFIX + BUILD.id;
-const SERVER_PREFIXES = ['/api/', '/dav/', '/-/'];
+const SERVER_PREFIXES = ['/api/', '/dav/', '/-/', '/index.php/', '/remote.php/', '/ocs/'];
 /** How long a page load waits for the server before it uses the cached shell. */
 const NAVIGATION_TIMEOUT_MS = 4000;
 

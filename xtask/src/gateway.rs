@@ -3,9 +3,9 @@
 use crate::{rust_files, server::is_server_crate};
 use std::path::Path;
 
-/// Each layered crate, and the layered crates that it may depend on. A front end (`dav`, `iam`, `s3`, `sync`, `web`) appears on
-/// the right only for `server`, which routes to them.
-const LAYERS: [(&str, &[&str]); 24] = [
+/// Each layered crate, and the layered crates that it may depend on. A front end (`dav`, `iam`, `nextcloud`, `s3`, `sync`,
+/// `web`) appears on the right only for `server`, which routes to them.
+const LAYERS: [(&str, &[&str]); 26] = [
     ("common", &[]),
     ("pipeline", &["common"]),
     ("identity", &["common"]),
@@ -14,6 +14,7 @@ const LAYERS: [(&str, &[&str]); 24] = [
     ("bucket", &["common", "pipeline", "identity"]),
     ("workers", &["common", "pipeline", "identity", "bucket"]),
     ("signon", &["common", "identity"]),
+    ("acme", &["common", "identity"]),
     ("inbox", &["common", "identity"]),
     ("accounts", &["common", "pipeline", "identity", "bucket", "signon"]),
     ("files", &["common", "pipeline", "identity", "bucket", "signon", "inbox", "accounts"]),
@@ -35,7 +36,26 @@ const LAYERS: [(&str, &[&str]); 24] = [
         ],
     ),
     ("dav", &["common", "pipeline", "identity", "bucket", "files"]),
-    ("server", &["common", "pipeline", "bucket", "files", "preview", "dav", "iam", "s3", "web"]),
+    (
+        "nextcloud",
+        &["common", "pipeline", "identity", "bucket", "accounts", "files", "teamwork", "preview", "search"],
+    ),
+    (
+        "server",
+        &[
+            "common",
+            "pipeline",
+            "acme",
+            "bucket",
+            "files",
+            "preview",
+            "dav",
+            "nextcloud",
+            "iam",
+            "s3",
+            "web",
+        ],
+    ),
 ];
 
 /// The service layer takes no HTTP request and no sync connection.

@@ -96,6 +96,26 @@ impl GatewayError {
         }
     }
 
+    /// The status and the message for a WebDAV client. The cause of an internal error goes to the log instead.
+    pub fn webdav_status(&self) -> (u16, String) {
+        let status = match self.kind() {
+            ErrorKind::Malformed | ErrorKind::Invalid => 400,
+            ErrorKind::Unauthenticated => 401,
+            ErrorKind::Denied => 403,
+            ErrorKind::NotFound => 404,
+            ErrorKind::Exists => 405,
+            ErrorKind::Conflict => 409,
+            ErrorKind::Locked => 423,
+            ErrorKind::Quota | ErrorKind::Full => 507,
+            ErrorKind::Busy | ErrorKind::ChunksGone => 503,
+            ErrorKind::Internal => {
+                tracing::error!(error = %self, "WebDAV request failed");
+                return (500, "internal error: the server's log has the cause".to_owned());
+            }
+        };
+        (status, self.to_string())
+    }
+
     /// Whether the external key service is the cause. The message is for the user.
     pub fn is_from_key_service(&self) -> bool {
         matches!(self, Self::Keyring(KeyringError::Unavailable(_) | KeyringError::Refused(_)))

@@ -13,6 +13,7 @@ pub mod s3_client;
 pub mod seal;
 pub mod signing;
 pub mod text;
+pub mod webdav;
 
 pub use base_path::BasePath;
 pub use request::{Operation, Peer, RequestIds, Tls};

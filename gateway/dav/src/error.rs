@@ -1,7 +1,8 @@
 //! Failures, as HTTP statuses with a line of plain text.
 
 use holdfast_gateway_bucket::admission::Throttled;
-use holdfast_gateway_files::{ErrorKind, GatewayError};
+use holdfast_gateway_common::webdav::Refusal;
+use holdfast_gateway_files::GatewayError;
 use hyper::{
     Response, StatusCode,
     header::{self, HeaderValue},
@@ -21,23 +22,14 @@ pub(crate) fn fail<T>(status: StatusCode, message: impl Into<String>) -> Result<
 
 impl From<GatewayError> for Failure {
     fn from(error: GatewayError) -> Self {
-        let status = match error.kind() {
-            ErrorKind::Malformed | ErrorKind::Invalid => StatusCode::BAD_REQUEST,
-            ErrorKind::Unauthenticated => StatusCode::UNAUTHORIZED,
-            ErrorKind::Denied => StatusCode::FORBIDDEN,
-            ErrorKind::NotFound => StatusCode::NOT_FOUND,
-            ErrorKind::Exists => StatusCode::METHOD_NOT_ALLOWED,
-            ErrorKind::Conflict => StatusCode::CONFLICT,
-            ErrorKind::Locked => StatusCode::LOCKED,
-            ErrorKind::Quota | ErrorKind::Full => StatusCode::INSUFFICIENT_STORAGE,
-            ErrorKind::Busy | ErrorKind::ChunksGone => StatusCode::SERVICE_UNAVAILABLE,
-            ErrorKind::Internal => {
-                tracing::error!(%error, "WebDAV request failed");
-                let message = "internal error: the server's log has the cause".to_owned();
-                return Self { status: StatusCode::INTERNAL_SERVER_ERROR, message };
-            }
-        };
-        Self { status, message: error.to_string() }
+        let (status, message) = error.webdav_status();
+        Self { status: StatusCode::from_u16(status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR), message }
+    }
+}
+
+impl From<Refusal> for Failure {
+    fn from((status, message): Refusal) -> Self {
+        Self { status, message }
     }
 }
 

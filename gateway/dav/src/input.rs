@@ -2,19 +2,12 @@
 
 use crate::error::{Result, fail};
 use bytes::Bytes;
-use futures::StreamExt;
+use holdfast_gateway_common::webdav::{check_xml, read_body};
 use hyper::{
     HeaderMap, StatusCode,
     header::{self, HeaderValue},
 };
-use std::time::Duration;
 
-const XML_BYTES_MAX: usize = 64 << 10;
-const XML_ELEMENTS_MAX: usize = 256;
-const XML_NAMESPACES_MAX: usize = 128;
-const XML_TIMEOUT: Duration = Duration::from_secs(30);
-/// The parser and the response repeat a namespace for every element.
-const NAMESPACE_BYTES_MAX: usize = 256;
 const IF_BYTES_MAX: usize = 8 << 10;
 
 pub(crate) fn text<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
@@ -22,47 +15,10 @@ pub(crate) fn text<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
 }
 
 /// The body of any request but a PUT.
-pub(crate) async fn read_xml(mut body: s3s::Body) -> Result<Bytes> {
-    let mut xml = Vec::new();
-    let deadline = tokio::time::Instant::now() + XML_TIMEOUT;
-    loop {
-        match tokio::time::timeout_at(deadline, body.next()).await {
-            Ok(None) => return check_xml(&xml).map(|()| xml.into()),
-            Ok(Some(Ok(piece))) if xml.len() + piece.len() <= XML_BYTES_MAX => xml.extend_from_slice(&piece),
-            Ok(Some(Ok(_))) => {
-                let message = format!("the request's XML must not exceed {XML_BYTES_MAX} bytes");
-                return fail(StatusCode::PAYLOAD_TOO_LARGE, message);
-            }
-            Ok(Some(Err(_))) | Err(_) => return fail(StatusCode::BAD_REQUEST, "the request was cut off"),
-        }
-    }
-}
-
-fn check_xml(xml: &[u8]) -> Result<()> {
-    // UTF-16 would hide its markup from the counts below.
-    let Some(xml) = str::from_utf8(xml).ok().filter(|xml| !xml.contains('\0')) else {
-        return fail(StatusCode::UNSUPPORTED_MEDIA_TYPE, "send XML in UTF-8");
-    };
-    if xml.contains("<!DOCTYPE") {
-        return fail(StatusCode::BAD_REQUEST, "send XML without a DOCTYPE");
-    }
-    let elements = xml.matches('<').count() - xml.matches("</").count();
-    if elements > XML_ELEMENTS_MAX || xml.matches("xmlns").count() > XML_NAMESPACES_MAX {
-        let message = format!(
-            "the request's XML must have at most {XML_ELEMENTS_MAX} elements and \
-             {XML_NAMESPACES_MAX} namespaces"
-        );
-        return fail(StatusCode::PAYLOAD_TOO_LARGE, message);
-    }
-    let is_long = |after_xmlns: &str| {
-        let quoted = after_xmlns.find(['"', '\'']).map(|at| after_xmlns[at..].split_at(1));
-        quoted.is_some_and(|(quote, rest)| rest.find(quote).is_some_and(|end| end > NAMESPACE_BYTES_MAX))
-    };
-    if xml.match_indices("xmlns").any(|(at, _)| is_long(&xml[at..])) {
-        let message = format!("an XML namespace must be at most {NAMESPACE_BYTES_MAX} bytes long");
-        return fail(StatusCode::PAYLOAD_TOO_LARGE, message);
-    }
-    Ok(())
+pub(crate) async fn read_xml(body: s3s::Body) -> Result<Bytes> {
+    let xml = read_body(body).await?;
+    check_xml(&xml)?;
+    Ok(xml)
 }
 
 pub(crate) fn check_conditions(headers: &HeaderMap) -> Result<()> {

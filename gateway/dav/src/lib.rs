@@ -15,7 +15,6 @@ mod session;
 mod spelling;
 
 use async_recursion::async_recursion as boxed;
-use base64::{Engine as _, prelude::BASE64_STANDARD};
 use bytes::Bytes;
 use dav_server::{DavHandler, body::BodyType};
 use error::{Failure, Result, fail};
@@ -25,7 +24,11 @@ use holdfast_gateway_bucket::{
     admission::{Party, Work},
     rates::Payer,
 };
-use holdfast_gateway_common::{BasePath, Peer, meter::PROMPT_BODY};
+use holdfast_gateway_common::{
+    BasePath, Peer,
+    meter::PROMPT_BODY,
+    webdav::{XML_EXPANSION, basic_credentials},
+};
 use holdfast_gateway_files::{Caller, Files};
 use http_body_util::{Full, StreamBody};
 use hyper::{
@@ -44,9 +47,6 @@ const METHODS: &str = "OPTIONS, GET, HEAD, PUT, DELETE, MKCOL, COPY, MOVE, PROPF
 
 /// The largest piece of a download.
 const PIECE_BYTES: usize = 4 << 20;
-
-/// dav-server copies the namespaces into every element, so XML takes up to this many times its size.
-const XML_EXPANSION: u64 = 400;
 
 /// The web app has the same origin, so nothing that users store may run in a browser.
 const SAFETY_HEADERS: [(&str, &str); 4] = [
@@ -146,16 +146,12 @@ impl Dav {
     }
 
     async fn authenticate(&self, headers: &HeaderMap, peer: Peer) -> Result<Caller> {
-        let credentials = text(headers, "authorization")
-            .and_then(|value| value.split_once(' '))
-            .filter(|(scheme, _)| scheme.eq_ignore_ascii_case("basic"))
-            .and_then(|(_, encoded)| String::from_utf8(BASE64_STANDARD.decode(encoded.trim()).ok()?).ok());
-        let Some((user, password)) = credentials.as_deref().and_then(|both| both.rsplit_once(':')) else {
+        let Some((user, password)) = basic_credentials(headers) else {
             let message =
                 "sign in with your user name and an app password from the Account page of the web app";
             return fail(StatusCode::UNAUTHORIZED, message);
         };
-        Ok(self.files.accounts().authenticate_app_password(user, password, peer).await?)
+        Ok(self.files.accounts().authenticate_app_password(&user, &password, peer).await?)
     }
 }
 

@@ -3,9 +3,9 @@
 //! Totals need no permission check of their own: a user who can open a space may list everything below its root, and
 //! folders above that root are never read.
 
-use crate::{Entry, Space, file_share::file_name, paths::Node};
+use crate::{Entry, Space, file_share::file_name, paths::{Node, with_slash}};
 use holdfast_core::ids::NodeId;
-use holdfast_gateway_bucket::Result;
+use holdfast_gateway_bucket::{Result, policy};
 use holdfast_meta_raft_machine::{
     ask::FolderStatsOf,
     cluster_version::NODE_INDEX,
@@ -70,6 +70,30 @@ impl Space {
         let mut entry = self.stat(path).await?;
         self.add_totals(entry.iter_mut().collect()).await?;
         Ok(entry)
+    }
+
+    /// [`stat_with_totals`](Self::stat_with_totals), but a folder wins over a file of the same name, which S3 allows.
+    ///
+    /// # Errors
+    /// If the path is invalid.
+    pub async fn stat_preferring_folder(&self, path: &[u8]) -> Result<Option<Entry>> {
+        let path = &self.resolve(path).await?;
+        let mut entry = self.stat_with_totals(path).await?;
+        if entry.as_ref().is_some_and(|entry| entry.file.is_some())
+            && let Some(node) = self.directory_at(&with_slash(&self.to_key(path))).await?
+        {
+            self.add_totals(vec![entry.insert(Node::Folder(node).entry(path))]).await?;
+        }
+        Ok(entry)
+    }
+
+    /// Changes with the caller's role in the space, the shares that give it, and the bucket's policy.
+    pub fn access_tag(&self) -> u64 {
+        let mut grants = self.bucket.config.documents.get(policy::DOCUMENT).cloned().unwrap_or_default().into_bytes();
+        for share in &self.shares {
+            grants.extend([share.path.as_slice(), &[0, u8::from(share.writes)]].concat());
+        }
+        tag([self.is_read_only().into(), self.is_owned_by_caller().into(), 0, 0], &grants)
     }
 
     /// The root of a single shared file's space.

@@ -4,18 +4,18 @@
 //! bucket, so a space that is handed over becomes an ordinary one, and its former owner gets a new personal space.
 
 use crate::{
-    Caller, Files, NewSpace, OWNERSHIP,
+    Caller, Files, NewSpace, OWNERSHIP, Space,
     space_label::{bucket_stem, grants_access},
 };
 use holdfast_core::ids::BucketId;
 use holdfast_gateway_bucket::{
-    Action, AuthContext, Result,
+    Action, AuthContext, ErrorKind, Result,
     create::{CreateError, NewBucket, Sender, create_bucket},
 };
 use holdfast_gateway_identity::User;
 use holdfast_meta_raft_machine::{
     ask::{CapsOf, UsageOf},
-    cluster_version::BUCKET_QUOTAS,
+    cluster_version::{BUCKET_QUOTAS, PERSONAL_SPACES},
     command::{Command, ConfigChange, Request},
     records::{Bucket, BucketConfig, Versioning},
 };
@@ -96,6 +96,26 @@ fn is_ordinary_space(config: &BucketConfig) -> bool {
 }
 
 impl Files {
+    /// Opens the caller's personal space, and creates it first if needed. `None` if a policy or a cap prevents either.
+    ///
+    /// # Errors
+    /// If the caller is no longer valid.
+    pub async fn open_personal_space(&self, caller: &Caller) -> Result<Option<Space>> {
+        let owned = || self.gateway().meta().buckets(Some(caller.user.as_str()));
+        let mut buckets = owned().await?;
+        if personal_among(&buckets, &caller.user).is_none() {
+            self.require_cluster_version(PERSONAL_SPACES).await?;
+            self.adopt_or_create(caller).await?;
+            buckets = owned().await?;
+        }
+        let id = personal_among(&buckets, &caller.user);
+        let Some((bucket, _)) = buckets.iter().find(|(bucket, _)| Some(bucket.id) == id) else { return Ok(None) };
+        match self.open(caller, &bucket.name).await {
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+            opened => opened.map(Some),
+        }
+    }
+
     /// Gives the caller a personal space if it has none. Returns whether its buckets may have changed.
     ///
     /// It never fails: a person whom a policy or a cap leaves without one can still use other spaces.

@@ -24,6 +24,7 @@ use holdfast_gateway_dav::Dav;
 use holdfast_gateway_files::Files;
 use holdfast_gateway_iam::Iam;
 use holdfast_gateway_pipeline::Engine;
+use holdfast_gateway_nextcloud::Nextcloud;
 use holdfast_gateway_preview::Previews;
 use holdfast_gateway_s3::{Domains, FLUSH_EVERY, Front, READ_BUFFER, method_label, refuse, slow_down};
 use holdfast_gateway_web::{Links, WebApp};
@@ -102,8 +103,8 @@ pub struct Doorway {
 pub struct Services {
     pub files: Files,
     pub previews: Previews,
-    /// Whether the web port speaks the protocol of Nextcloud's apps.
-    pub nextcloud_apps: bool,
+    /// `None` if the web port does not speak the protocol of Nextcloud's apps.
+    pub nextcloud: Option<Nextcloud>,
 }
 
 /// Serves S3, IAM and share links on `listener`, and the web app, WebDAV, share links and the sync tunnel on the listener of `web`.
@@ -119,7 +120,7 @@ pub async fn serve(
     mut stop: BoxFuture<'static, ()>,
 ) {
     let Doorway { domains, tls, proxies, idle_timeout, web_path } = doorway;
-    let Services { files, previews, nextcloud_apps } = services;
+    let Services { files, previews, nextcloud } = services;
     let gateway = files.gateway().clone();
     let (links, logged) = (Links::new(files.clone(), previews.clone()), files.clone());
     let (start_draining, draining) = watch::channel(());
@@ -131,6 +132,7 @@ pub async fn serve(
                 availability: minio.availability.clone(),
                 app,
                 dav: Dav::new(files),
+                nextcloud,
                 links: links.clone(),
                 sync,
                 draining,

@@ -22,6 +22,7 @@ pub use holdfast_gateway_common::{
     BasePath,
     proxy::{AddressRange, Proxies, ProxyHeaders},
 };
+pub use holdfast_gateway_nextcloud::Nextcloud;
 pub use holdfast_gateway_web::{AdminApi, AdminCall, Endpoints, WebApp};
 pub use idle::IDLE_TIMEOUT;
 pub use listener::listen;

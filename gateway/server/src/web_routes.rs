@@ -1,10 +1,11 @@
-//! The front ends that share the web port: the web app, WebDAV, share links and the sync tunnel.
+//! The front ends that share the web port: the web app, WebDAV, Nextcloud's apps, share links and the sync tunnel.
 
 use crate::sync_tunnel;
 use async_recursion::async_recursion as boxed;
 use holdfast_client_link::TunnelSender;
 use holdfast_gateway_common::{BasePath, LINK_PREFIX, Operation, Peer};
 use holdfast_gateway_dav::Dav;
+use holdfast_gateway_nextcloud::{self as nextcloud, Nextcloud};
 use holdfast_gateway_s3::{RequestBody, slow_down};
 use holdfast_gateway_web::{Links, Overloaded, WebApp};
 use hyper::{
@@ -48,6 +49,8 @@ pub struct WebRoutes {
     pub base: BasePath,
     pub app: WebApp,
     pub dav: Dav,
+    /// `None` if it is turned off.
+    pub nextcloud: Option<Nextcloud>,
     pub links: Links,
     /// `None` if the sync service is off.
     pub sync: Option<TunnelSender>,
@@ -82,14 +85,20 @@ impl WebRoutes {
         // Windows asks the root what it supports before it opens a path below it.
         let is_dav =
             path == "/dav" || path.starts_with("/dav/") || (method == Method::OPTIONS && path == "/");
+        // WebDAV clients ignore entries outside the URL that they asked for.
+        let base = if uses_base { self.base.clone() } else { BasePath::default() };
         let mut response = if path.starts_with(LINK_PREFIX) {
             Operation::set(request.extensions(), "Link");
             self.links.answer(request).await.unwrap_or_else(|Overloaded| slow_down())
         } else if is_dav {
             Operation::set(request.extensions(), "WebDAV");
-            // WebDAV clients ignore entries outside the URL that they asked for.
-            let base = if uses_base { self.base.clone() } else { BasePath::default() };
             self.dav.answer(peer, base, request).await
+        } else if nextcloud::is_for_apps(path) {
+            Operation::set(request.extensions(), "Nextcloud");
+            match &self.nextcloud {
+                Some(apps) => apps.answer(peer, base, request).await,
+                None => nextcloud::turned_off(),
+            }
         } else {
             Operation::set(request.extensions(), "Web");
             self.app.answer(peer, request).await

@@ -11,7 +11,7 @@ use holdfast_gateway_bucket::Gateway;
 use holdfast_gateway_files::Files;
 use holdfast_gateway_pipeline::Engine;
 use holdfast_gateway_search::Search;
-use holdfast_gateway_server::{Endpoints, MinioRoutes, Services, WebApp, serve};
+use holdfast_gateway_server::{Endpoints, MinioRoutes, Nextcloud, Services, WebApp, serve};
 use holdfast_gateway_sync::{ConnectionLimit, SyncDoor};
 use holdfast_server_admin::{http::console, minio, recorder};
 use std::net::SocketAddr;
@@ -73,13 +73,14 @@ pub(super) async fn start(
             crate::cluster::web::announce(&files, &host.config, address).await
         ));
     }
+    let nextcloud = nextcloud_apps.then(|| Nextcloud::new(files.clone(), previews.clone(), search.clone()));
     let web = web.map(|listener| {
         let app =
             WebApp::new(files.clone(), search, previews.clone(), endpoints, console, host.stopped.clone());
         (listener, app, tunnels)
     });
     let (doorway, stop) = (host.config.door.open(acme)?, Box::pin(until(host.stopped.clone())));
-    let services = Services { files, previews, nextcloud_apps };
+    let services = Services { files, previews, nextcloud };
     Ok(tokio::spawn(serve(listener, web, services, minio, doorway, host.closing.clone(), stop)))
 }
 

@@ -1,0 +1,191 @@
+//! PUT, MKCOL, DELETE, COPY and MOVE among a person's files.
+
+use crate::{
+    Session, empty,
+    error::{Answer, Failure, Result, fail},
+    item::{Item, parse_etag},
+    request::Incoming,
+    set_header,
+    tree::{Place, Tree},
+};
+use async_recursion::async_recursion as boxed;
+use holdfast_gateway_bucket::admission::Work;
+use holdfast_gateway_files::{
+    Checksum, ErrorKind, GatewayError, OnConflict, Placed, Placement, WriteOptions,
+};
+use hyper::{Response, StatusCode};
+
+const CHANGED: &str = "the file has changed on the server";
+
+/// What the headers of a PUT, or of the MOVE that ends a chunked upload, say about the file.
+pub(crate) struct FileHeaders {
+    pub placement: Placement,
+    pub mtime_ns: Option<i64>,
+    pub checksum: Option<Checksum>,
+}
+
+/// Seconds since 1970, of which a fraction is dropped.
+pub(crate) fn parse_mtime_ns(text: &str) -> Option<i64> {
+    text.trim().split('.').next()?.parse::<i64>().ok()?.checked_mul(1_000_000_000)
+}
+
+fn is_set(request: &Incoming, header: &str) -> bool {
+    request.header(header).is_some_and(|value| value == "1" || value.eq_ignore_ascii_case("true"))
+}
+
+fn forbids_overwriting(request: &Incoming) -> bool {
+    request.header("overwrite").is_some_and(|value| value.eq_ignore_ascii_case("F"))
+}
+
+impl FileHeaders {
+    /// The headers for a file at `place`, which must not be the root or a mount.
+    pub async fn of(request: &Incoming, place: &Place) -> Result<Self> {
+        if place.is_top() {
+            return fail(StatusCode::METHOD_NOT_ALLOWED, "a folder has this name: choose another");
+        }
+        // A chunked upload states its condition as `If: <URL> (["TAG"])`.
+        let in_if = request.header("if").and_then(|text| text.rsplit_once("([")?.1.split_once("])"));
+        let expected = match request.header("if-match").or(in_if.map(|(tag, _)| tag)) {
+            None => None,
+            Some(tag) => {
+                let version = match tag {
+                    "*" => place.item().await?.and_then(|item| item.version()),
+                    _ => parse_etag(tag),
+                };
+                Some(version.ok_or_else(|| Failure::new(StatusCode::PRECONDITION_FAILED, CHANGED))?)
+            }
+        };
+        let must_be_new = request.header("if-none-match") == Some("*") || forbids_overwriting(request);
+        let placement = Placement {
+            on_conflict: if must_be_new { OnConflict::Fail } else { OnConflict::Replace },
+            create_parents: is_set(request, "x-nc-webdav-auto-mkcol")
+                || is_set(request, "x-nc-webdav-automkcol"),
+            expected,
+        };
+        let mtime_ns = request.header("x-oc-mtime").and_then(parse_mtime_ns);
+        let checksum = request.header("oc-checksum").and_then(|all| all.split(' ').find_map(Checksum::parse));
+        Ok(Self { placement, mtime_ns, checksum })
+    }
+
+    /// The answer to the write, with the headers from which an app learns the file's id and tag.
+    pub fn answer(&self, place: &Place, written: std::result::Result<Placed, GatewayError>) -> Answer {
+        let placed = written.map_err(|error| {
+            let is_unmet = match error.kind() {
+                ErrorKind::Conflict => self.placement.expected.is_some(),
+                kind => kind == ErrorKind::Exists && self.placement.on_conflict == OnConflict::Fail,
+            };
+            if is_unmet {
+                Failure::new(StatusCode::PRECONDITION_FAILED, error.to_string())
+            } else {
+                error.into()
+            }
+        })?;
+        let mut response = placed_at(place, placed);
+        if self.mtime_ns.is_some() {
+            set_header(&mut response, "x-oc-mtime", "accepted");
+        }
+        Ok(response)
+    }
+}
+
+fn placed_at(place: &Place, placed: Placed) -> Response<s3s::Body> {
+    let mut response = empty(if placed.replaced { StatusCode::NO_CONTENT } else { StatusCode::CREATED });
+    let item = Item { place: place.clone(), entry: placed.entry };
+    set_header(&mut response, "oc-fileid", &item.unique_id());
+    if !item.is_folder() {
+        let etag = format!("\"{}\"", item.etag());
+        set_header(&mut response, "etag", &etag);
+        set_header(&mut response, "oc-etag", &etag);
+    }
+    response
+}
+
+#[boxed]
+pub(crate) async fn put(session: &Session, path: &str, body: s3s::Body) -> Answer {
+    let request = &session.request;
+    if request.header("content-range").is_some() || request.header("oc-chunked").is_some() {
+        return fail(StatusCode::BAD_REQUEST, "send a whole file, or its chunks to /remote.php/dav/uploads/");
+    }
+    let length = request.number_header("content-length")?.or(request.number_header("oc-total-length")?);
+    session.admit(Work::Upload(length.unwrap_or(u64::MAX))).await?;
+    let place = Tree::open(session).await?.place(path).await?;
+    let headers = FileHeaders::of(request, &place).await?;
+    let FileHeaders { placement, mtime_ns, checksum } = headers;
+    let options = WriteOptions { length, mtime_ns, placement, checksum };
+    headers.answer(&place, place.space().write_file(&place.path, options, body).await)
+}
+
+#[boxed]
+pub(crate) async fn create_folder(session: &Session, path: &str) -> Answer {
+    let place = Tree::open(session).await?.place(path).await?;
+    if place.is_top() {
+        return fail(StatusCode::METHOD_NOT_ALLOWED, "this folder already exists");
+    }
+    let entry = place.space().create_folder(&place.path, false).await?;
+    Ok(placed_at(&place, Placed { path: place.path.clone(), entry, replaced: false }))
+}
+
+/// The item that a request changes, if it meets the request's condition.
+async fn source(session: &Session, place: &Place) -> Result<Item> {
+    let item = place.existing_item().await?;
+    let is_met = |tag: &str| tag == "*" || tag.trim_matches('"') == item.etag();
+    if !session.request.header("if-match").is_none_or(|tags| tags.split(',').map(str::trim).any(is_met)) {
+        return fail(StatusCode::PRECONDITION_FAILED, CHANGED);
+    }
+    Ok(item)
+}
+
+#[boxed]
+pub(crate) async fn delete(session: &Session, path: &str) -> Answer {
+    let mut tree = Tree::open(session).await?;
+    if tree.dismiss_lost_mount(path).await? {
+        return Ok(empty(StatusCode::NO_CONTENT));
+    }
+    let place = tree.place(path).await?;
+    if place.is_top() {
+        let message = "this folder is a space or a share, and cannot be deleted in an app: \
+                       stop syncing it, or remove it in the web app";
+        return fail(StatusCode::FORBIDDEN, message);
+    }
+    source(session, &place).await?;
+    place.space().require_unambiguous(&place.path).await?;
+    place.space().delete(std::slice::from_ref(&place.path)).await?;
+    Ok(empty(StatusCode::NO_CONTENT))
+}
+
+#[boxed]
+pub(crate) async fn copy_or_move(session: &Session, path: &str) -> Answer {
+    let Some(destination) = session.destination_path()? else {
+        return fail(StatusCode::BAD_REQUEST, "the request needs a Destination header");
+    };
+    let (mut tree, is_move) = (Tree::open(session).await?, session.request.method() == "MOVE");
+    let from = tree.place(path).await?;
+    if from.is_top() {
+        let is_rename = is_move && !destination.is_empty() && !destination.contains('/');
+        let Some(mount) = from.branch.mount.as_ref().filter(|_| is_rename) else {
+            let message =
+                "this folder is a space or a share: you can rename it, or move and copy what is in it";
+            return fail(StatusCode::FORBIDDEN, message);
+        };
+        tree.rename_mount(mount, &destination).await?;
+        return Ok(empty(StatusCode::CREATED));
+    }
+    let to = tree.place(&destination).await?;
+    if to.is_top() {
+        return fail(StatusCode::FORBIDDEN, "a space or a share has this name: choose another");
+    }
+    source(session, &from).await?;
+    from.space().require_unambiguous(&from.path).await?;
+    let on_conflict =
+        if forbids_overwriting(&session.request) { OnConflict::Fail } else { OnConflict::Replace };
+    let placement = Placement { on_conflict, ..Placement::default() };
+    let placed = match is_move {
+        true => from.space().move_to(&from.path, to.space(), &to.path, placement).await,
+        false => from.space().copy_to(&from.path, to.space(), &to.path, placement).await,
+    };
+    let placed = placed.map_err(|error| match error.kind() == ErrorKind::Exists {
+        true => Failure::new(StatusCode::PRECONDITION_FAILED, error.to_string()),
+        false => error.into(),
+    })?;
+    Ok(placed_at(&to, placed))
+}
