@@ -37,6 +37,16 @@ fn forbids_overwriting(request: &Incoming) -> bool {
     request.header("overwrite").is_some_and(|value| value.eq_ignore_ascii_case("F"))
 }
 
+/// Linux can hold two files whose names differ only in their Unicode form, and the second would replace the first here.
+async fn require_same_spelling(place: &Place) -> Result<()> {
+    let name = place.path.rsplit(|byte| *byte == b'/').next().unwrap_or_default();
+    if !name.is_ascii() && place.item().await?.is_some_and(|item| item.entry.name != name) {
+        let message = "another file has this name in a different Unicode form: rename one of them";
+        return fail(StatusCode::CONFLICT, message);
+    }
+    Ok(())
+}
+
 impl FileHeaders {
     /// The headers for a file at `place`, which must not be the root or a mount.
     pub async fn of(request: &Incoming, place: &Place) -> Result<Self> {
@@ -55,6 +65,9 @@ impl FileHeaders {
                 Some(version.ok_or_else(|| Failure::new(StatusCode::PRECONDITION_FAILED, CHANGED))?)
             }
         };
+        if expected.is_none() {
+            require_same_spelling(place).await?;
+        }
         let must_be_new = request.header("if-none-match") == Some("*") || forbids_overwriting(request);
         let placement = Placement {
             on_conflict: if must_be_new { OnConflict::Fail } else { OnConflict::Replace },

@@ -178,8 +178,8 @@ impl Item {
             ("R", share),
             ("G", true),
             ("D", delete),
-            ("N", delete || is_mount),
-            ("V", delete),
+            // Without both letters the desktop app uploads a renamed folder as a new one.
+            ("NV", delete || is_mount),
             ("W", write && !self.is_folder()),
             ("CK", self.is_folder() && (write || !is_phone)),
         ];
