@@ -26,6 +26,8 @@ pub enum Format {
     Office,
     /// Documents that only LibreOffice reads.
     LegacyOffice,
+    /// Binary PowerPoint files, whose text needs no program.
+    Slides,
     Pdf,
     /// Pictures with a built-in decoder.
     Image,
@@ -36,13 +38,14 @@ pub enum Format {
 }
 
 impl Format {
-    pub const ALL: [Self; 11] = [
+    pub const ALL: [Self; 12] = [
         Self::Text,
         Self::Html,
         Self::Mail,
         Self::Outlook,
         Self::Office,
         Self::LegacyOffice,
+        Self::Slides,
         Self::Pdf,
         Self::Image,
         Self::Heif,
@@ -69,6 +72,7 @@ impl Format {
             Self::Outlook => "outlook",
             Self::Office => "office",
             Self::LegacyOffice => "legacy-office",
+            Self::Slides => "slides",
             Self::Pdf => "pdf",
             Self::Image => "image",
             Self::Heif => "heif",
@@ -95,9 +99,10 @@ impl Format {
                 "ppsm", "potx", "potm", "odt", "ott", "ods", "ots", "odp", "otp", "odg", "otg", "epub",
             ],
             Self::LegacyOffice => &[
-                "doc", "dot", "rtf", "wpd", "wps", "xls", "xlt", "xlsb", "ppt", "pps", "vsd", "vsdx", "fodt",
-                "fods", "fodp",
+                "doc", "dot", "rtf", "wpd", "wps", "xls", "xlt", "xlsb", "vsd", "vsdx", "fodt", "fods",
+                "fodp",
             ],
+            Self::Slides => &["ppt", "pps"],
             Self::Pdf => &["pdf"],
             Self::Image => &["jpg", "jpeg", "jfif", "png", "gif", "webp", "bmp", "tif", "tiff"],
             Self::Heif => &["heic", "heif", "hif", "avif"],

@@ -64,18 +64,23 @@ impl std::fmt::Debug for Output {
 impl Job {
     /// The external programs that the job needs for a format.
     pub(crate) fn programs(self, format: Format) -> Result<&'static [Program], Refusal> {
-        use Format::{Heif, Html, Image, LegacyOffice, Mail, Office, Outlook, Pdf, Svg, Text, Video};
+        use Format::{Heif, Html, Image, LegacyOffice, Mail, Office, Outlook, Pdf, Slides, Svg, Text, Video};
         Ok(match (self, format) {
             (Self::Thumbnail { side }, _) if side == 0 || side > THUMBNAIL_SIDE_MAX => {
                 return Err(Refusal::Unsupported);
             }
-            (Self::Text, Text | Html | Mail | Outlook | Office) | (Self::Thumbnail { .. }, Image) => &[],
-            (Self::Text, LegacyOffice) | (Self::Pdf, Office | LegacyOffice) => &[Program::LibreOffice],
+            (Self::Text, Text | Html | Mail | Outlook | Office | Slides)
+            | (Self::Thumbnail { .. }, Image) => &[],
+            (Self::Text, LegacyOffice) | (Self::Pdf, Office | LegacyOffice | Slides) => {
+                &[Program::LibreOffice]
+            }
             (Self::Text | Self::Thumbnail { .. }, Pdf) => &[Program::Poppler],
             (Self::Ocr, Pdf) => &[Program::Tesseract, Program::Poppler],
             (Self::Ocr, Image) => &[Program::Tesseract],
             (Self::Ocr, Heif) => &[Program::Tesseract, Program::Libheif],
-            (Self::Thumbnail { .. }, Office | LegacyOffice) => &[Program::LibreOffice, Program::Poppler],
+            (Self::Thumbnail { .. }, Office | LegacyOffice | Slides) => {
+                &[Program::LibreOffice, Program::Poppler]
+            }
             (Self::Thumbnail { .. }, Heif) => &[Program::Libheif],
             (Self::Thumbnail { .. }, Svg) => &[Program::Librsvg],
             (Self::Thumbnail { .. }, Video) => &[Program::Ffmpeg],
@@ -105,7 +110,19 @@ pub(crate) fn check_size(format: Format, bytes: u64) -> Result<(), Refusal> {
         Format::Text | Format::Video => u64::MAX,
         Format::Html | Format::Svg => MARKUP_BYTES_MAX,
         Format::Image | Format::Heif | Format::Mail | Format::Outlook => PICTURE_OR_MAIL_BYTES_MAX,
-        Format::Office | Format::LegacyOffice | Format::Pdf => DOCUMENT_BYTES_MAX,
+        Format::Office | Format::LegacyOffice | Format::Slides | Format::Pdf => DOCUMENT_BYTES_MAX,
     };
     if bytes > limit { Err(Refusal::TooLarge) } else { Ok(()) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_binary_presentation_needs_libreoffice_only_for_previews() {
+        let format = Format::of("Talk.PPT").unwrap();
+        assert!(Job::Text.programs(format).unwrap().is_empty());
+        assert_eq!(Job::Pdf.programs(format).unwrap(), [Program::LibreOffice]);
+    }
 }

@@ -86,7 +86,7 @@ fn picture_of(request: &Request, format: Format, side: u32) -> Result<(File, Rot
         Format::Svg => media::svg(tools, side)?,
         Format::Video => media::video(tools, side)?,
         Format::Pdf => pdf::first_page(tools, INPUT, side)?,
-        Format::Office | Format::LegacyOffice => {
+        Format::Office | Format::LegacyOffice | Format::Slides => {
             office::to_pdf(tools, office::Pages::First)?;
             pdf::first_page(tools, office::PDF, side)?
         }

@@ -21,7 +21,7 @@ pub(crate) fn of(name: &str) -> Option<Format> {
 }
 
 pub(crate) fn is_office(format: Format) -> bool {
-    matches!(format, Format::Office | Format::LegacyOffice)
+    matches!(format, Format::Office | Format::LegacyOffice | Format::Slides)
 }
 
 /// Whether a name is that of a picture or a video, and not of a document.

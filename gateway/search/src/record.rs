@@ -131,7 +131,7 @@ pub(crate) struct Text {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Stage {
     Quick,
-    /// Needs LibreOffice.
+    /// May need LibreOffice.
     Conversion,
     /// Needs OCR.
     Scan,
@@ -153,7 +153,7 @@ impl Stage {
             Format::Text | Format::Html | Format::Mail | Format::Outlook | Format::Office | Format::Pdf => {
                 Some(Self::Quick)
             }
-            Format::LegacyOffice => Some(Self::Conversion),
+            Format::LegacyOffice | Format::Slides => Some(Self::Conversion),
             Format::Image | Format::Heif => Some(Self::Scan),
             Format::Svg | Format::Video => None,
         }

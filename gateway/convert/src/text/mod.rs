@@ -48,7 +48,7 @@ pub fn extract(format: Format, input: &File) -> Result<String, Refusal> {
         Format::Mail => mail::extract(&read_start(input, MAIL_BYTES_MAX)?, &mut sink)?,
         Format::Outlook => outlook::extract(input, &mut sink)?,
         Format::Office => office::extract(input, &mut sink)?,
-        Format::LegacyOffice => slides::extract(input, &mut sink)?,
+        Format::LegacyOffice | Format::Slides => slides::extract(input, &mut sink)?,
         Format::Pdf | Format::Image | Format::Heif | Format::Svg | Format::Video => {
             return Err(Refusal::Unsupported);
         }

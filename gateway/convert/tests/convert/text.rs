@@ -422,7 +422,6 @@ fn expansion_and_output_are_bounded() {
     }
 }
 
-/// Overwrites a byte, inserts one, or cuts the end.
 fn ppt_records() -> Vec<u8> {
     let record = |version: u16, kind: u16, content: &[u8]| {
         [&version.to_le_bytes()[..], &kind.to_le_bytes(), &(content.len() as u32).to_le_bytes(), content]
@@ -445,11 +444,12 @@ fn ppt_records() -> Vec<u8> {
 #[test]
 fn binary_presentations_give_slides_and_footers_without_placeholders() {
     let file = compound_file(&[("PowerPoint Document", ppt_records())]);
-    assert_eq!(extract(Format::LegacyOffice, &file).as_deref(), Ok("Footer\nCafé\nMenu\n報告"));
+    assert_eq!(extract(Format::Slides, &file).as_deref(), Ok("Footer\nCafé\nMenu\n報告"));
     let other = compound_file(&[("WordDocument", ppt_records())]);
     assert_eq!(extract(Format::LegacyOffice, &other), Err(Refusal::Unsupported));
 }
 
+/// Overwrites a byte, inserts one, or cuts the end.
 fn mutate(mut bytes: Vec<u8>, edits: &[(Index, u8, u8)]) -> Vec<u8> {
     for (place, operation, byte) in edits {
         let place = place.index(bytes.len());

@@ -115,8 +115,8 @@ async fn extract(search: &Search, work: &Work) -> std::result::Result<(String, b
         return Ok((text.ok_or(Refusal::Damaged)?, false));
     }
     match convert(search, work, format).await {
-        // Older documents often have the extension of a current format.
-        Err(Problem::Refused(Refusal::Unsupported)) if format == Format::Office => {}
+        // Documents often have the extension of another Office format.
+        Err(Problem::Refused(Refusal::Unsupported)) if matches!(format, Format::Office | Format::Slides) => {}
         result => return result,
     }
     convert(search, work, Format::LegacyOffice).await
