@@ -142,7 +142,8 @@ fn cause_of_failure(tools: &Tools) -> Result<Refusal, Refusal> {
         .is_some_and(|path| COMPONENTS.iter().all(|name| path.with_file_name(name).exists()));
     let (compound, package) = (open(INPUT)?, open(INPUT)?);
     confine(Access::OpenFiles)?;
-    Ok(if is_encrypted(compound) || text::extract(Format::Office, &package) == Err(Refusal::Protected) {
+    let is_protected = |format| text::extract(format, &package) == Err(Refusal::Protected);
+    Ok(if is_encrypted(compound) || is_protected(Format::Office) || is_protected(Format::Slides) {
         Refusal::Protected
     } else if is_complete {
         Refusal::Damaged
@@ -151,16 +152,15 @@ fn cause_of_failure(tools: &Tools) -> Result<Refusal, Refusal> {
     })
 }
 
-/// Whether a binary Word, Excel or PowerPoint file is encrypted.
+/// Whether a binary Word or Excel file is encrypted.
 fn is_encrypted(file: File) -> bool {
     let Ok(mut compound) = cfb::CompoundFile::open(file) else { return false };
     let mut head = |name: &str| {
         let mut bytes = [0; 28];
         compound.open_stream(name).and_then(|mut stream| stream.read_exact(&mut bytes)).ok().map(|()| bytes)
     };
-    // [MS-DOC] `fEncrypted`; [MS-XLS] a `FilePass` record after `BOF` or `WriteProtect`; [MS-PPT] `headerToken`.
+    // [MS-DOC] `fEncrypted`; [MS-XLS] a `FilePass` record after `BOF` or `WriteProtect`.
     head("WordDocument").is_some_and(|bytes| bytes[11] & 1 == 1)
         || head("Workbook")
             .is_some_and(|bytes| matches!(bytes[20..], [0x2f, 0, ..] | [0x86, 0, 0, 0, 0x2f, 0, ..]))
-        || head("Current User").is_some_and(|bytes| bytes[12..16] == [0xdf, 0xc4, 0xd1, 0xf3])
 }

@@ -447,6 +447,9 @@ fn binary_presentations_give_slides_and_footers_without_placeholders() {
     assert_eq!(extract(Format::Slides, &file).as_deref(), Ok("Footer\nCafé\nMenu\n報告"));
     let other = compound_file(&[("WordDocument", ppt_records())]);
     assert_eq!(extract(Format::LegacyOffice, &other), Err(Refusal::Unsupported));
+    let user = [vec![0; 12], vec![0xdf, 0xc4, 0xd1, 0xf3]].concat();
+    let encrypted = compound_file(&[("PowerPoint Document", ppt_records()), ("Current User", user)]);
+    assert_eq!(extract(Format::Slides, &encrypted), Err(Refusal::Protected));
 }
 
 /// Overwrites a byte, inserts one, or cuts the end.
