@@ -8,6 +8,7 @@ mod indexer;
 mod kind;
 mod metrics;
 pub mod mode;
+mod node_states;
 mod passage;
 mod record;
 mod request;
@@ -17,6 +18,7 @@ mod terms;
 
 pub use holdfast_gateway_index::{OpenSearchSettings, remove_local_index};
 pub use kind::Kind;
+pub use node_states::node_states;
 pub use request::{PassagePart, SearchPage, SearchRequest, SearchResult, SortOrder};
 
 use holdfast_core::ids::{BucketId, HostId};

@@ -5,14 +5,11 @@ use holdfast_core::ids::NodeId;
 use holdfast_gateway_bucket::BucketView;
 use holdfast_gateway_convert::{Program, Refusal};
 use holdfast_gateway_search::{
-    mode,
+    mode, node_states,
     status::{self, IndexStatus},
 };
 use holdfast_meta_raft_machine::{
-    ask::{BucketOwners, NodeStates},
-    cluster_version::SEARCH_INDEX,
-    command::Rejection,
-    node_state::NODES_MAX,
+    ask::BucketOwners, cluster_version::SEARCH_INDEX, command::Rejection, node_state::NODES_MAX,
 };
 use holdfast_meta_raft_server::Meta;
 use holdfast_server_health::model::Said;
@@ -152,11 +149,8 @@ async fn resolve(
     files: &[(NodeId, Refusal)],
     names: FileNames,
 ) -> Result<Vec<UnreadableFileShown>, AdminError> {
-    let mut states = Vec::new();
-    while states.len() < files.len() {
-        let nodes = files.iter().skip(states.len()).map(|(node, _)| *node).collect();
-        states.extend(meta.ask(NodeStates { nodes }).await?);
-    }
+    let nodes: Vec<NodeId> = files.iter().map(|(node, _)| *node).collect();
+    let states = node_states(meta, &nodes).await?;
     let ids = states.iter().flatten().map(|state| state.bucket).collect();
     let buckets = meta.ask(BucketOwners { ids }).await?;
     let shown = states.into_iter().zip(files).filter_map(|(state, (_, refusal))| {

@@ -2,7 +2,7 @@
 
 use super::{Cursor, Finder, engine_query};
 use crate::{
-    SearchResult, SortOrder, mode, passage,
+    SearchResult, SortOrder, mode, node_states, passage,
     record::{Record, content_key, keyword},
     syntax::{Name, Word},
 };
@@ -10,10 +10,7 @@ use holdfast_core::ids::{BucketId, NodeId};
 use holdfast_gateway_bucket::Result;
 use holdfast_gateway_files::Candidate;
 use holdfast_gateway_index::{Engine, NumberField, Order, Query, WINDOW_MAX};
-use holdfast_meta_raft_machine::{
-    ask::NodeStates,
-    node_state::{NODES_MAX, NodeState},
-};
+use holdfast_meta_raft_machine::node_state::{NODES_MAX, NodeState};
 use std::{
     collections::BTreeSet,
     time::{Duration, Instant},
@@ -123,15 +120,8 @@ impl Finder {
 
     /// The visible ones among `records`, in order. `None` if the engine fails.
     async fn check_all(&mut self, engine: &dyn Engine, records: &[Record]) -> Result<Option<Vec<Visible>>> {
-        let mut states: Vec<Option<NodeState>> = Vec::new();
-        while states.len() < records.len() {
-            let nodes: Vec<NodeId> = records[states.len()..].iter().map(|record| record.node).collect();
-            let answer = self.search.files().gateway().meta().ask(NodeStates { nodes }).await?;
-            if answer.is_empty() {
-                break;
-            }
-            states.extend(answer);
-        }
+        let nodes: Vec<NodeId> = records.iter().map(|record| record.node).collect();
+        let states = node_states(self.search.files().gateway().meta(), &nodes).await?;
         let mut visible = Vec::new();
         for (record, state) in records.iter().zip(states) {
             if let Some(state) = state {

@@ -3,12 +3,13 @@
 use super::{Result, damaged, extract::Outcome, has, matching};
 use crate::{
     mode::Mode,
+    node_states,
     record::{BucketState, Record, keyword},
 };
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_common::priority::spawn_background;
 use holdfast_gateway_index::{Change, Engine, NumberField, Order, Query};
-use holdfast_meta_raft_machine::{ask::NodeStates, node_state::NODES_MAX};
+use holdfast_meta_raft_machine::node_state::NODES_MAX;
 use holdfast_meta_raft_server::Meta;
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
@@ -137,13 +138,10 @@ impl Batch {
 
     /// Brings the documents of a bucket's `nodes` up to date. Returns false if the batch filled up first. The call can then
     /// be repeated with the next batch, since documents that are up to date take no room.
-    pub async fn refresh(&mut self, meta: &Meta, bucket: &BucketState, mut nodes: &[NodeId]) -> Result<bool> {
-        while !nodes.is_empty() {
-            let asked = nodes[..nodes.len().min(NODES_MAX)].to_vec();
-            let states = meta.ask(NodeStates { nodes: asked }).await?;
-            let (answered, rest) = nodes.split_at(states.len().clamp(1, nodes.len()));
-            nodes = rest;
-            let olds = self.entries(answered).await?;
+    pub async fn refresh(&mut self, meta: &Meta, bucket: &BucketState, nodes: &[NodeId]) -> Result<bool> {
+        for part in nodes.chunks(NODES_MAX) {
+            let states = node_states(meta, part).await?;
+            let olds = self.entries(part).await?;
             let (mut records, mut keys) = (Vec::new(), BTreeSet::new());
             for (state, old) in states.into_iter().zip(&olds) {
                 // An S3 object whose key ends with a slash has no name, and is no file.
@@ -157,7 +155,7 @@ impl Batch {
             }
             // Asked before the commit, so that a rename by copy and delete still finds the text.
             let settled = settled(self.engine.as_ref(), keys).await?;
-            for ((node, record), old) in answered.iter().zip(records).zip(&olds) {
+            for ((node, record), old) in part.iter().zip(records).zip(&olds) {
                 if self.is_full() {
                     return Ok(false);
                 }

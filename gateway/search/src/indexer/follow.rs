@@ -3,6 +3,7 @@
 use super::{Result, batch::Batch, damaged, has, matching};
 use crate::{
     mode::{self, Mode},
+    node_states,
     record::{BucketState, Mark, Record, Walk, keyword},
 };
 use holdfast_core::ids::{BucketId, NodeId};
@@ -10,7 +11,7 @@ use holdfast_gateway_bucket::{Gateway, buckets::is_hidden};
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_index::{Engine, NumberField, Order};
 use holdfast_meta_raft_machine::{
-    ask::{BucketById, JournalFrom, JournalHeads, JournalPage, NamesAfter, NodeStates},
+    ask::{BucketById, JournalFrom, JournalHeads, JournalPage, NamesAfter},
     node_state::NodeState,
     records::{Change, JournalRecord},
 };
@@ -139,7 +140,7 @@ impl Turn<'_> {
     }
 
     async fn state_of(&self, node: NodeId) -> Result<Option<NodeState>> {
-        Ok(self.gateway.meta().ask(NodeStates { nodes: vec![node] }).await?.pop().flatten())
+        Ok(node_states(self.gateway.meta(), &[node]).await?.pop().flatten())
     }
 
     async fn walk(&mut self, state: &mut BucketState) -> Result<()> {
