@@ -111,12 +111,17 @@ pub fn parse(text: &str, clock: Clock) -> Result<Parsed, String> {
     Ok(parsed)
 }
 
+/// The error for a filter with a missing or bad value. Front ends capitalize it, so it does not begin with the filter.
+fn needs(filter: &str, value: &str) -> String {
+    format!("the filter \"{filter}\" needs {value}")
+}
+
 impl Parsed {
     fn add(&mut self, part: &Part<'_>, clock: Clock) -> Result<(), String> {
         let Part { is_negated, value, .. } = *part;
         match part.filter {
             Some("name") if value.is_empty() => {
-                return Err("name: needs a word, as in name:budget".to_owned());
+                return Err(needs("name", "a word, as in name:budget"));
             }
             None | Some("name") => {
                 let words = if is_negated { &mut self.excluded } else { &mut self.words };
@@ -135,35 +140,33 @@ impl Parsed {
                     if is_negated { &mut self.excluded_extensions } else { &mut self.extensions };
                 for name in value.split(',') {
                     let extension = crate::terms::extension(&format!(".{name}"));
-                    extensions
-                        .push(extension.ok_or("ext: needs an extension, as in ext:pdf or ext:jpg,png")?);
+                    let problem = || needs("ext", "an extension, as in ext:pdf or ext:jpg,png");
+                    extensions.push(extension.ok_or_else(problem)?);
                 }
             }
             Some(filter) if is_negated => {
                 return Err(format!(
-                    "{filter}: cannot have a minus before it: only words, name:, type: and ext: can, as in -type:pdf"
+                    "the filter \"{filter}\" cannot have a minus before it. Only words and the filters \"name\", \
+                     \"type\" and \"ext\" can, as in -type:pdf"
                 ));
             }
             Some("size") => {
-                let problem = "size: needs a size, as in size:>10MB, size:<500kB or size:1-5MiB";
-                intersect(&mut self.bytes, values::sizes(value).ok_or(problem)?);
+                let problem =
+                    || needs("size", "a limit or a range, as in size:>10MB, size:<500kB or size:1-5MiB");
+                intersect(&mut self.bytes, values::sizes(value).ok_or_else(problem)?);
             }
             Some("by") if value.is_empty() => {
-                return Err(
-                    "by: needs a user name, a full name in quotes or an address, as in by:me".to_owned()
-                );
+                return Err(needs("by", "a user name, a full name in quotes or an address, as in by:me"));
             }
             Some("by") => self.people.push(value.to_owned()),
             Some("in") if value.trim_matches('/').is_empty() => {
-                return Err("in: needs a space or a folder, as in in:Projects/2026".to_owned());
+                return Err(needs("in", "a space or a folder, for example in:Projects/2026"));
             }
             Some("in") => self.places.push(value.trim_matches('/').to_owned()),
             Some(filter) => {
                 let period = values::period(value, clock).ok_or_else(|| {
-                    format!(
-                        "{filter}: needs a date, as in {filter}:2026-03-14. These also work: 2026, 2026-03, \
-                         14.3.2026, today, yesterday, 7d"
-                    )
+                    let others = "2026, 2026-03, 14.3.2026, today, yesterday and 7d";
+                    needs(filter, &format!("a date, as in {filter}:2026-03-14. You can also write {others}"))
                 })?;
                 let range = match filter {
                     "after" => *period.start()..=i64::MAX,
