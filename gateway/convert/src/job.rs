@@ -96,7 +96,7 @@ impl Job {
     }
 
     /// A background job waits for the CPU on a busy server, which says nothing about its file.
-    pub(crate) fn wall_time(self, priority: Priority) -> Duration {
+    pub fn wall_time(self, priority: Priority) -> Duration {
         match (self, priority) {
             (Self::Ocr, _) => 15 * CPU_TIME,
             (_, Priority::Background) => 10 * CPU_TIME,

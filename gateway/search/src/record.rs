@@ -126,6 +126,9 @@ pub(crate) struct Text {
     pub state: TextState,
     /// The length of the stored text.
     pub bytes: usize,
+    /// Attempts that ran out of wall time.
+    #[serde(default)]
+    pub timeouts: u8,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -233,7 +236,7 @@ impl Record {
         let stage =
             Format::of(&name).and_then(Stage::first).filter(|_| has_content && mode.covers(&state.extra));
         let text = stage.and_then(|stage| {
-            Some(Text { key: content_key(state)?, stage, state: TextState::Waiting, bytes: 0 })
+            Some(Text { key: content_key(state)?, stage, state: TextState::Waiting, bytes: 0, timeouts: 0 })
         });
         Self {
             bucket: state.bucket,
@@ -421,7 +424,7 @@ pub(crate) mod tests {
             (Stage::Quick, missing(Program::Poppler), false, true),
             (Stage::Scan, missing(Program::Tesseract), false, false),
         ] {
-            let text = Text { key: "key".to_owned(), stage, state, bytes: 0 };
+            let text = Text { key: "key".to_owned(), stage, state, bytes: 0, timeouts: 0 };
             let has = |flag: &str| text.keywords().iter().any(|keyword| keyword == flag);
             assert_eq!(
                 (has(keyword::SETTLED), has(keyword::UNREADABLE)),

@@ -83,7 +83,7 @@ fn successor(mut record: Record, old: Option<&Entry>, settled: &HashMap<String, 
 /// The entry with the result of an extraction. `None` if the file has other content by now.
 fn with_outcome((mut record, mut source): Entry, outcome: &Outcome, mode: Mode) -> Option<Entry> {
     let text = record.text.as_mut().filter(|text| text.key == outcome.key && !text.is_settled())?;
-    (text.stage, text.state) = (outcome.stage, outcome.state.clone());
+    (text.stage, text.state, text.timeouts) = (outcome.stage, outcome.state.clone(), outcome.timeouts);
     if let Some(new) = &outcome.text {
         (text.bytes, source) = (new.len(), Source::New(new.clone()));
     }
@@ -243,6 +243,7 @@ fn changes_of(
 mod tests {
     use super::*;
     use crate::record::{Stage, TextState, tests::file_state};
+    use holdfast_gateway_convert::Refusal;
 
     fn waiting(node: u64, name: &str, content: u8) -> Record {
         Record::of(&file_state(node, name, content), Mode::Contents, 1)
@@ -260,6 +261,7 @@ mod tests {
             state: TextState::Done,
             text: Some("hello".into()),
             error: None,
+            timeouts: 0,
         }
     }
 
@@ -281,6 +283,20 @@ mod tests {
         let turned_off = Record::of(&file_state(20, "a.txt", 1), Mode::Names, 2);
         for record in [waiting(20, "a.txt", 2), waiting(20, "a.pdf", 1), turned_off] {
             assert_eq!(successor(record.clone(), Some(&old), &settled).0, record);
+        }
+    }
+
+    #[test]
+    fn a_file_that_times_out_is_tried_three_times() {
+        let mut record = waiting(20, "a.pdf", 1);
+        let expected =
+            [TextState::Postponed(1), TextState::Postponed(2), TextState::Refused(Refusal::TooSlow)];
+        for (round, state) in (1..).zip(expected) {
+            let timeouts = record.text.as_ref().unwrap().timeouts;
+            let mut outcome = Outcome { text: None, timeouts, ..outcome_for(&record) };
+            outcome.count_timeout(round);
+            record = with_outcome(entry(record), &outcome, Mode::Contents).unwrap().0;
+            assert_eq!(record.text.as_ref().unwrap().state, state);
         }
     }
 

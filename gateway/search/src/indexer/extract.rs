@@ -13,13 +13,16 @@ use holdfast_gateway_convert::{Converter, Format, Input, Job, Priority, Refusal,
 use holdfast_gateway_index::Engine;
 use holdfast_meta_raft_machine::ask::VersionsOf;
 use std::{collections::BTreeSet, fmt::Display, sync::Arc, time::Duration};
-use tokio::time::{error::Elapsed, timeout};
+use tokio::time::{Instant, error::Elapsed, timeout};
 
 /// Plain text files of one group that are read at once.
 const PLAIN_AT_ONCE: usize = 8;
 
 /// A read that takes longer is retried later, so that it does not hold up other files.
 const READ_TIMEOUT: Duration = Duration::from_secs(300);
+
+/// A file is refused after this many attempts ran out of wall time. A busy host can be the cause, but so can the file.
+const TIMEOUTS_MAX: u8 = 3;
 
 /// One content to extract.
 pub(super) struct Work {
@@ -42,11 +45,27 @@ pub(super) struct Outcome {
     pub text: Option<Arc<str>>,
     /// Why the extraction is postponed, if an operator should know.
     pub error: Option<String>,
+    /// Attempts that ran out of wall time, including earlier ones.
+    pub timeouts: u8,
+}
+
+impl Outcome {
+    /// Postpones the file to the next round, or refuses it after [`TIMEOUTS_MAX`] attempts.
+    pub fn count_timeout(&mut self, round: u64) {
+        self.timeouts = self.timeouts.saturating_add(1);
+        (self.state, self.error) = if self.timeouts < TIMEOUTS_MAX {
+            (TextState::Postponed(round), Some("extracting a file's text took too long".to_owned()))
+        } else {
+            (TextState::Refused(Refusal::TooSlow), None)
+        };
+    }
 }
 
 enum Problem {
     Refused(Refusal),
     Passing(String),
+    /// The child ran out of wall time, and not of CPU time.
+    TimedOut,
     /// The file or its bucket has changed, which the journal will tell.
     Outdated,
 }
@@ -134,7 +153,11 @@ async fn convert(
     converter.supports(format, job, bytes)?;
     let mut input = converter.input(format, bytes).await?;
     timeout(READ_TIMEOUT, read(search, record, format, Some(&mut input))).await.map_err(too_slow)??;
-    let output = converter.run(input, job, Priority::Background).await?;
+    let deadline = Instant::now() + job.wall_time(Priority::Background);
+    let output = match converter.run(input, job, Priority::Background).await {
+        Err(Refusal::TooSlow) if Instant::now() >= deadline => return Err(Problem::TimedOut),
+        result => result?,
+    };
     let has_scans = output.has_scans && format == Format::Pdf && work.stage != Stage::Scan;
     Ok((String::from_utf8_lossy(&output.bytes).into_owned(), has_scans))
 }
@@ -155,9 +178,10 @@ fn is_passing(refusal: &Refusal, converter: &Converter) -> bool {
 
 async fn outcome_of(search: &Search, work: Work, round: u64) -> Outcome {
     let result = extract(search, &work).await;
-    let Work { key, nodes, stage, .. } = work;
+    let Work { key, nodes, stage, record, .. } = work;
+    let timeouts = record.text.map_or(0, |text| text.timeouts);
     let mut outcome =
-        Outcome { key, nodes, stage, state: TextState::Postponed(round), text: None, error: None };
+        Outcome { key, nodes, stage, state: TextState::Postponed(round), text: None, error: None, timeouts };
     match result {
         Ok((text, has_scans)) => {
             outcome.text = (!text.trim().is_empty()).then(|| text.into());
@@ -175,6 +199,7 @@ async fn outcome_of(search: &Search, work: Work, round: u64) -> Outcome {
         Err(Problem::Refused(Refusal::Unsupported)) => outcome.state = TextState::Refused(Refusal::Damaged),
         Err(Problem::Refused(refusal)) => outcome.state = TextState::Refused(refusal),
         Err(Problem::Passing(error)) => outcome.error = Some(error),
+        Err(Problem::TimedOut) => outcome.count_timeout(round),
         Err(Problem::Outdated) => {}
     }
     outcome
@@ -193,6 +218,7 @@ async fn reuse(engine: &dyn Engine, work: &Work, other: NodeId) -> Result<Option
         state: text.state,
         text: (!stored.is_empty()).then(|| stored.into()),
         error: None,
+        timeouts: text.timeouts,
     }))
 }
 
