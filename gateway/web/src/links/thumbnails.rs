@@ -7,7 +7,10 @@ use super::{
     files::{PDF_POLICY, body_of, count},
     html::{self, Icon},
 };
-use crate::{api::content::tag, download::preview_headers};
+use crate::{
+    api::content::tag,
+    download::{attachment_headers, preview_headers},
+};
 use futures::TryStreamExt;
 use holdfast_gateway_bucket::admission::Party;
 use holdfast_gateway_files::{GatewayError, OpenFile};
@@ -62,27 +65,38 @@ impl Links {
             return Ok(html::used_up(&visit.site, StatusCode::GONE));
         }
         let (party, name) = (Party::anonymous(visit.peer), visit.name_at(&visit.address.rest));
+        // HEAD is not counted, so under a limit it must not start a conversion. Its response has no length.
+        if limit.is_some()
+            && visit.head.method == Method::HEAD
+            && self.previews.has_pdf(&name, file.version.bytes)
+        {
+            let mut response = Response::new(s3s::Body::empty());
+            *response.headers_mut() = attachment_headers(name.as_bytes(), "application/pdf");
+            return Ok(as_inline_pdf(response, &name));
+        }
         let pdf = match self.previews.pdf(&party, file, &name).await {
             Ok(pdf) => pdf,
             Err(failure) => return failed(visit, visit.site.texts.no_pdf, failure),
         };
         // Without a limit, the count is a statistic, which leaves out previews.
         if limit.is_some()
-            && visit.head.method != Method::HEAD
             && let Some(refusal) = count(visit).await?
         {
             return Ok(refusal);
         }
-        let mut response = with_content(Response::new(s3s::Body::empty()), visit, &name, pdf);
-        let headers = response.headers_mut();
-        html::protect(headers);
-        headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(PDF_POLICY));
-        let inline = format!("inline; filename*=UTF-8''{}.pdf", utf8_percent_encode(&name, NON_ALPHANUMERIC));
-        if let Ok(inline) = HeaderValue::try_from(inline) {
-            headers.insert(header::CONTENT_DISPOSITION, inline);
-        }
-        Ok(response)
+        Ok(as_inline_pdf(with_content(Response::new(s3s::Body::empty()), visit, &name, pdf), &name))
     }
+}
+
+fn as_inline_pdf(mut response: Reply, name: &str) -> Reply {
+    let headers = response.headers_mut();
+    html::protect(headers);
+    headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(PDF_POLICY));
+    let inline = format!("inline; filename*=UTF-8''{}.pdf", utf8_percent_encode(name, NON_ALPHANUMERIC));
+    if let Ok(inline) = HeaderValue::try_from(inline) {
+        headers.insert(header::CONTENT_DISPOSITION, inline);
+    }
+    response
 }
 
 fn with_content(mut response: Reply, visit: &Visit, name: &str, preview: Preview) -> Reply {

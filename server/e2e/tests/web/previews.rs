@@ -119,6 +119,13 @@ fn an_office_file_is_converted_once_and_links_bind_its_previews() {
     for rest in ["/letter.rtf?pdf", "/letter.rtf?thumbnail"] {
         assert!(get(&locked, rest).text().contains("needs a password"), "{rest}");
     }
+    // A conversion of this file fails, so the status shows that none was started.
+    alice.put("docs", "out/broken.doc", &[0, 1, 2, 3].repeat(100));
+    let head = |link: &str, rest: &str| stranger.raw("HEAD", &format!("{link}{rest}"), b"");
+    assert_eq!(head(&open, "/broken.doc?pdf").status, 400);
+    for (rest, status) in [("/broken.doc?pdf", 200), ("/letter.rtf?pdf", 200), ("/scan.tiff?pdf", 400)] {
+        assert_eq!(head(&limited, rest).status, status, "{rest}");
+    }
     for (rest, status) in [
         ("/letter.rtf?thumbnail", 403),
         ("/scan.tiff?pdf", 400),
