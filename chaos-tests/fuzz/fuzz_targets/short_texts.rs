@@ -64,7 +64,8 @@ libfuzzer_sys::fuzz_target!(|data: &[u8]| {
     for word in mentions::mentioned_words(&text) {
         assert!(text.contains(&format!("@{word}")));
         assert!(
-            mentions::login_in(&word, |name| name.len() == 3).is_none_or(|login| word.starts_with(login))
+            mentions::mentioned_login(&word, |name| name.len() == 3)
+                .is_none_or(|login| word.starts_with(&login))
         );
     }
 });
