@@ -1,6 +1,7 @@
 //! Nextcloud's client protocol. This module has the HTTP client that the tests in its submodules share.
 
 mod desktop;
+mod history;
 mod proxy;
 mod tools;
 mod uploads;
