@@ -32,7 +32,8 @@ pub const SESSION_KEY: &str = "holdfast/sessions";
 /// The key of the stored secrets of links, and of the folder tokens of upload links. No client can name it.
 pub const LINK_KEY: &str = "holdfast/links";
 
-/// The key of the ACME account's and certificates' private keys. No client can name it.
+/// The key of the ACME account's and certificates' private keys. No client can name it. Vault never wraps it: a gateway
+/// that starts while Vault is down must still serve its certificate.
 pub const ACME_KEY: &str = "holdfast/acme";
 
 /// Opened keys that are remembered.

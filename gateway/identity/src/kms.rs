@@ -4,7 +4,7 @@
 use super::change::{IdentityError, change, check_name, invalid, read, write};
 use crate::{
     Records, external_keys,
-    keyring::{KeyService, KeyringError, LocalKeys, SESSION_KEY},
+    keyring::{ACME_KEY, KeyService, KeyringError, LocalKeys, SESSION_KEY},
 };
 use async_recursion::async_recursion as boxed;
 use holdfast_meta_raft_machine::cluster_version::EXTERNAL_KEYS;
@@ -124,10 +124,15 @@ pub(crate) fn chosen_wrapper(records: &Records) -> Option<Wrapper> {
     records.get(WRAPPER_RECORD).map(|text| serde_json::from_str(text).unwrap_or(Wrapper::Vault))
 }
 
+/// Whether Vault never wraps the key, because every request would then depend on Vault.
+fn stays_local(id: &str) -> bool {
+    [SESSION_KEY, ACME_KEY].contains(&id)
+}
+
 /// Checks that a new version has the cluster's wrapper. The first version that Vault wraps makes Vault that wrapper.
 fn admit(records: &mut Records, id: &str, wrapper: Wrapper) -> Result<(), IdentityError> {
     match chosen_wrapper(records) {
-        Some(chosen) if chosen != wrapper && id != SESSION_KEY => {
+        Some(chosen) if chosen != wrapper && !stays_local(id) => {
             Err(IdentityError::Busy("the keys are being moved to another key service: try again"))
         }
         None if wrapper == Wrapper::Vault => write(records, WRAPPER_RECORD.to_owned(), &wrapper),
@@ -184,7 +189,7 @@ async fn open_sample(meta: &Meta) -> Result<(), KeyringError> {
 /// If the metadata does not answer, or the cluster uses Vault and this host cannot.
 #[boxed]
 pub async fn new_version(meta: &Meta, id: &str, created_ms: u64) -> Result<KeyVersion, KeyringError> {
-    let wrapper = if id == SESSION_KEY {
+    let wrapper = if stays_local(id) {
         Wrapper::Local
     } else {
         let by_settings = if external_keys::of(meta).is_ok() { Wrapper::Vault } else { Wrapper::Local };
@@ -217,7 +222,7 @@ pub async fn wrap_all(meta: &Meta, wrapper: Wrapper) -> Result<(), KeyringError>
     change(meta, |records| write(records, WRAPPER_RECORD.to_owned(), &wrapper)).await?;
     let mut result = Ok(());
     for key in keys(meta).await? {
-        if key.id != SESSION_KEY {
+        if !stays_local(&key.id) {
             let moved = rewrap(meta, &key, wrapper).await;
             result = result.and(moved);
         }
@@ -356,12 +361,13 @@ mod tests {
     }
 
     #[test]
-    fn after_the_first_vault_version_only_the_session_key_gets_local_ones() {
+    fn after_the_first_vault_version_only_the_session_and_acme_keys_get_local_ones() {
         let mut records = Records::default();
         admit(&mut records, "a", Wrapper::Local).unwrap();
         assert_eq!(chosen_wrapper(&records), None);
         admit(&mut records, "a", Wrapper::Vault).unwrap();
         assert!(admit(&mut records, "b", Wrapper::Local).is_err());
         admit(&mut records, SESSION_KEY, Wrapper::Local).unwrap();
+        admit(&mut records, ACME_KEY, Wrapper::Local).unwrap();
     }
 }
