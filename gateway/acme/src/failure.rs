@@ -27,6 +27,16 @@ impl Failure {
     pub fn new(cause: Cause, message: impl Into<String>) -> Self {
         Self { cause, message: message.into() }
     }
+
+    /// This failure, in an order whose earlier validations failed for `reasons`. A quick retry would repeat those, and
+    /// CAs allow few of them.
+    pub fn after(self, reasons: &[String]) -> Self {
+        if reasons.is_empty() {
+            return self;
+        }
+        let cause = if self.cause == Cause::Transient { Cause::Validation } else { self.cause };
+        Self::new(cause, format!("{}. Before that, {}", self.message, reasons.join(". ")))
+    }
 }
 
 fn type_of(problem: &Problem) -> &str {
@@ -87,5 +97,14 @@ mod tests {
         let failure = Failure::from(Error::Api(serde_json::from_str(text).unwrap()));
         assert_eq!(failure.cause, Cause::RateLimited);
         assert_eq!(failure.message, "the CA refused the request: too many; for a.test (rateLimited)");
+    }
+
+    #[test]
+    fn no_failure_is_transient_after_a_failed_validation() {
+        let timeout = || Failure::new(Cause::Transient, "timed out");
+        assert_eq!(timeout().after(&[]).cause, Cause::Transient);
+        let failure = timeout().after(&["HTTP-01: refused".to_owned()]);
+        assert_eq!(failure.cause, Cause::Validation);
+        assert_eq!(failure.message, "timed out. Before that, HTTP-01: refused");
     }
 }

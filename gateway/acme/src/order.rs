@@ -71,16 +71,19 @@ impl Attempt<'_> {
         let account = self.account(&storage_key).await?;
         let domains = &self.settings.domains;
         let identifiers: Vec<Identifier> = domains.iter().cloned().map(Identifier::Dns).collect();
-        let mut reasons = Vec::new();
+        let mut reasons: Vec<String> = Vec::new();
         for &kind in kinds {
-            let mut order = account.new_order(&NewOrder::new(&identifiers)).await?;
+            let mut order = match account.new_order(&NewOrder::new(&identifiers)).await {
+                Ok(order) => order,
+                Err(error) => return Err(Failure::from(error).after(&reasons)),
+            };
             match self.validate(&mut order, kind).await {
                 Ok(()) => {}
                 Err(Failure { cause: Cause::Validation, message }) => {
                     reasons.push(format!("{}: {message}", kind.name()));
                     continue;
                 }
-                Err(failure) => return Err(failure),
+                Err(failure) => return Err(failure.after(&reasons)),
             }
             // From here on a retry may issue a duplicate, and CAs allow few of those.
             return self.finalize(&mut order, kind, &storage_key).await.map_err(|failure| {
