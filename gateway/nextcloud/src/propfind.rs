@@ -105,7 +105,7 @@ async fn children(tree: &Tree, folder: &Place) -> Result<Vec<Item>> {
 }
 
 /// The folders of all mounts.
-async fn mount_items(tree: &mut Tree) -> Result<Vec<Item>> {
+pub(crate) async fn mount_items(tree: &mut Tree) -> Result<Vec<Item>> {
     let places: Vec<Place> = tree.mounted().await?.iter().filter_map(|top| tree.place_in(top, b"")).collect();
     let mut items = Vec::new();
     for some in places.chunks(FOLDERS_AT_ONCE) {

@@ -79,7 +79,7 @@ async fn reach_all(files: &Files, caller: &Caller, wanted: &[(NodeId, u64)]) -> 
 }
 
 /// The caller's favourites with the times when they were added, newest first.
-pub(crate) async fn favourite_ids(files: &Files, caller: &Caller) -> Result<Vec<(NodeId, u64)>> {
+pub async fn favourite_ids(files: &Files, caller: &Caller) -> Result<Vec<(NodeId, u64)>> {
     // Concurrent requests can exceed the limit by a few.
     let page = records(files, caller).page::<Favourite>(FAVOURITE_PREFIX, None, 2 * FAVOURITES_MAX).await?;
     let mut ids = Vec::new();

@@ -9,7 +9,7 @@ mod readers;
 pub use comments::{Added, Comment, SavedComment, Thread, open_thread};
 pub use details::{Access, Grant, Marks, Reason, access, marks};
 pub use home::{
-    HomeItem, HomeList, add_favourite, favourites, recent_files, recent_shares, record_opened,
+    HomeItem, HomeList, add_favourite, favourite_ids, favourites, recent_files, recent_shares, record_opened,
     remove_favourite,
 };
 pub use readers::Named;
