@@ -7,8 +7,11 @@
 mod actions;
 mod checks;
 
-use crate::client::{Web, ok};
-use actions::Front::{self, Commands, Dav, Folder, S3, WebApi};
+use crate::{
+    client::{Web, ok},
+    nextcloud::personal_space,
+};
+use actions::Front::{self, Apps, Commands, Dav, Folder, S3, WebApi};
 use checks::Tags;
 use holdfast_e2e::{
     Client,
@@ -18,6 +21,9 @@ use serde_json::{Value, json};
 use std::thread;
 
 const PLAN: &str = "work/plan.txt";
+
+/// The space `docs` in Nextcloud's protocol.
+const APP_ROOT: &str = "/remote.php/dav/files/alice/docs%20(space)";
 
 /// Rows that are prepared or checked at the same time.
 const THREADS: usize = 4;
@@ -103,18 +109,18 @@ fn table() -> Vec<Row> {
         let row = |&front: &Front| Row { is_locked, actions: vec![Action { front, steps, expected }] };
         rows.extend(fronts.iter().map(row));
     };
-    add(false, &[WebApi, Dav, Folder, Commands, S3], SAVE, SAVED);
+    add(false, &[WebApi, Dav, Apps, Folder, Commands, S3], SAVE, SAVED);
     for steps in SAVES_BY_RENAME {
         add(false, &[WebApi, Dav, Folder], steps, SAVED);
     }
     for (steps, expected) in
         [(RENAME, RENAMED), ("mv work/plan.txt done/plan.txt", MOVED), ("mv work done/old", FOLDER_MOVED)]
     {
-        add(false, &[WebApi, Dav, Folder, Commands], steps, expected);
+        add(false, &[WebApi, Dav, Apps, Folder, Commands], steps, expected);
     }
     add(false, &[WebApi, Commands, S3], "revert work/plan.txt", REVERTED);
     for (steps, in_folder) in [(SAVE, CONFLICTED), (RENAME, UNDONE), (DELETE, UNDONE)] {
-        add(true, &[WebApi, Dav, Commands], steps, REFUSED);
+        add(true, &[WebApi, Dav, Apps, Commands], steps, REFUSED);
         add(true, &[Folder], steps, in_folder);
     }
     // S3 ignores locks.
@@ -123,7 +129,7 @@ fn table() -> Vec<Row> {
     // The first front end deletes, and the second one restores.
     let file = (DELETE, DELETED, "restore work/plan.txt");
     let folder = ("rm work", FOLDER_DELETED, "restore work");
-    let pairs = [(WebApi, Commands), (Dav, WebApi), (Folder, Commands), (Commands, WebApi)];
+    let pairs = [(WebApi, Commands), (Dav, WebApi), (Apps, WebApi), (Folder, Commands), (Commands, WebApi)];
     let cases = pairs.into_iter().flat_map(|pair| [(pair, file), (pair, folder)]);
     for ((front, restorer), (steps, expected, restore)) in
         cases.chain([((S3, WebApi), file), ((WebApi, S3), file)])
@@ -243,6 +249,7 @@ impl Clients {
 #[test]
 fn every_action_has_the_same_result_through_every_front_end() {
     let world = World::new();
+    personal_space(&Web::sign_in(world.web(), "alice"));
     let web = Web::alice(&world);
     let mut clients = Clients {
         dav: web.program("alice"),

@@ -1,9 +1,14 @@
 //! Nextcloud's client protocol. This module has the HTTP client that the tests in its submodules share.
 
+mod android;
 mod desktop;
 mod history;
+mod ios;
 mod proxy;
+mod search;
+mod sharing;
 mod tools;
+mod tree;
 mod uploads;
 
 use crate::client::{Web, each, ok};

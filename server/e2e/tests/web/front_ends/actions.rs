@@ -1,6 +1,6 @@
 //! The steps of an action, as each front end does them.
 
-use super::{Case, Clients, content, text};
+use super::{APP_ROOT, Case, Clients, content, text};
 use crate::client::url;
 use holdfast_e2e::client::Response;
 use serde_json::json;
@@ -13,6 +13,8 @@ const LOCK: &[u8] =
 pub enum Front {
     WebApi,
     Dav,
+    /// Nextcloud's protocol.
+    Apps,
     /// The folder that the daemon syncs.
     Folder,
     /// `hf cp`, `hf mv` and so on.
@@ -42,7 +44,8 @@ impl Clients {
             let to = case.path(words.next().unwrap_or_default());
             match front {
                 Front::WebApi => accepted(self.by_web(verb, &path, &to)),
-                Front::Dav => accepted(self.by_dav(verb, &path, &to)),
+                Front::Dav => accepted(self.by_dav("/dav/docs", verb, &path, &to)),
+                Front::Apps => accepted(self.by_dav(APP_ROOT, verb, &path, &to)),
                 Front::Folder => self.in_folder(verb, &path, &to),
                 Front::Commands => self.by_command(verb, &path, &to),
                 Front::S3 => accepted(self.by_s3(verb, &path)),
@@ -96,12 +99,12 @@ impl Clients {
         }
     }
 
-    fn by_dav(&self, verb: &str, path: &str, to: &str) -> Response {
-        let target = format!("/dav/docs/{path}");
+    fn by_dav(&self, root: &str, verb: &str, path: &str, to: &str) -> Response {
+        let target = format!("{root}/{path}");
         match verb {
             "put" => self.dav.raw("PUT", &target, content(4).as_bytes()),
             "mv" => {
-                let destination = format!("http://{}/dav/docs/{to}", self.dav.address);
+                let destination = format!("http://{}{root}/{to}", self.dav.address);
                 self.dav.with("destination", &destination).with("overwrite", "T").raw("MOVE", &target, b"")
             }
             "rm" => self.dav.raw("DELETE", &target, b""),

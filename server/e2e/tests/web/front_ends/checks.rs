@@ -1,6 +1,6 @@
 //! What each front end shows of a row. A difference is reported, and does not end the test.
 
-use super::{Case, Clients, Expected, actions::Outcome, content, text};
+use super::{APP_ROOT, Case, Clients, Expected, actions::Outcome, content, text};
 use crate::client::{Web, ok};
 use holdfast_e2e::client::Response;
 use serde_json::{Value, json};
@@ -172,6 +172,10 @@ impl Clients {
                 &self.dav_property(path, PROPERTIES, "fileid"),
                 &id,
             );
+            let by_app =
+                body(self.dav.with("depth", "0").raw("PROPFIND", &format!("{APP_ROOT}/{path}"), b""));
+            let by_app = by_app.map(|xml| property(&xml, "fileid").unwrap_or(xml));
+            problems.compare(&format!("{what} id in Nextcloud's protocol"), &by_app, &id);
             problems.compare(&format!("{what} share"), &read_by_id(guest, &original.id, inside), &read);
             let link = format!("{}/{}", original.link, inside.unwrap_or(name));
             problems.compare(&format!("{what} link"), &body(self.visitor.raw("GET", &link, b"")), &read);

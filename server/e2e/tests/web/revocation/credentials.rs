@@ -153,7 +153,14 @@ impl<'a> Credentials<'a> {
             Credential::Session => read(&self.session, space),
             Credential::EventStream => return self.streams_a_change(gateway),
             Credential::AppPassword => {
-                site.at(gateway, &self.app_password).raw("GET", &format!("/dav{file}"), b"")
+                let get = |target: &str| site.at(gateway, &self.app_password).raw("GET", target, b"");
+                let mount = if space == person.name { String::new() } else { format!("{space}%20(team)/") };
+                let by_app = get(&format!("/remote.php/webdav/{mount}files/small"));
+                let by_dav = get(&format!("/dav{file}"));
+                if accepted(&by_app)? != accepted(&by_dav)? {
+                    return Err(format!("{} for an app, but {} by WebDAV", by_app.status, by_dav.status));
+                }
+                by_dav
             }
             Credential::Device => return self.device.can_list(site, gateway, space),
             Credential::PairingCode => {
