@@ -42,19 +42,7 @@ const LAYERS: [(&str, &[&str]); 26] = [
     ),
     (
         "server",
-        &[
-            "common",
-            "pipeline",
-            "acme",
-            "bucket",
-            "files",
-            "preview",
-            "dav",
-            "nextcloud",
-            "iam",
-            "s3",
-            "web",
-        ],
+        &["common", "pipeline", "acme", "bucket", "files", "preview", "dav", "nextcloud", "iam", "s3", "web"],
     ),
 ];
 

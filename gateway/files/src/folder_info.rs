@@ -3,7 +3,11 @@
 //! Totals need no permission check of their own: a user who can open a space may list everything below its root, and
 //! folders above that root are never read.
 
-use crate::{Entry, Space, file_share::file_name, paths::{Node, with_slash}};
+use crate::{
+    Entry, Space,
+    file_share::file_name,
+    paths::{Node, with_slash},
+};
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_bucket::{Result, policy};
 use holdfast_meta_raft_machine::{
@@ -89,7 +93,8 @@ impl Space {
 
     /// Changes with the caller's role in the space, the shares that give it, and the bucket's policy.
     pub fn access_tag(&self) -> u64 {
-        let mut grants = self.bucket.config.documents.get(policy::DOCUMENT).cloned().unwrap_or_default().into_bytes();
+        let mut grants =
+            self.bucket.config.documents.get(policy::DOCUMENT).cloned().unwrap_or_default().into_bytes();
         for share in &self.shares {
             grants.extend([share.path.as_slice(), &[0, u8::from(share.writes)]].concat());
         }

@@ -4,7 +4,7 @@
 //! bucket, so a space that is handed over becomes an ordinary one, and its former owner gets a new personal space.
 
 use crate::{
-    Caller, Files, NewSpace, OWNERSHIP, Space,
+    Caller, Files, NewSpace, OWNERSHIP, Space, fail,
     space_label::{bucket_stem, grants_access},
 };
 use holdfast_core::ids::BucketId;
@@ -96,10 +96,10 @@ fn is_ordinary_space(config: &BucketConfig) -> bool {
 }
 
 impl Files {
-    /// Opens the caller's personal space, and creates it first if needed. `None` if a policy or a cap prevents either.
+    /// Opens the caller's personal space, and creates it first if needed. `None` if a policy or a cap prevents that.
     ///
     /// # Errors
-    /// If the caller is no longer valid.
+    /// If the caller is no longer valid, or may not list the space.
     pub async fn open_personal_space(&self, caller: &Caller) -> Result<Option<Space>> {
         let owned = || self.gateway().meta().buckets(Some(caller.user.as_str()));
         let mut buckets = owned().await?;
@@ -109,9 +109,13 @@ impl Files {
             buckets = owned().await?;
         }
         let id = personal_among(&buckets, &caller.user);
-        let Some((bucket, _)) = buckets.iter().find(|(bucket, _)| Some(bucket.id) == id) else { return Ok(None) };
+        let Some((bucket, _)) = buckets.iter().find(|(bucket, _)| Some(bucket.id) == id) else {
+            return Ok(None);
+        };
         match self.open(caller, &bucket.name).await {
-            Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+            Err(error) if error.kind() == ErrorKind::NotFound => {
+                fail(ErrorKind::Denied, "a policy denies you your personal space: ask an administrator")
+            }
             opened => opened.map(Some),
         }
     }

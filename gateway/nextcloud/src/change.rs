@@ -83,10 +83,8 @@ impl FileHeaders {
     /// The answer to the write, with the headers from which an app learns the file's id and tag.
     pub fn answer(&self, place: &Place, written: std::result::Result<Placed, GatewayError>) -> Answer {
         let placed = written.map_err(|error| {
-            let is_unmet = match error.kind() {
-                ErrorKind::Conflict => self.placement.expected.is_some(),
-                kind => kind == ErrorKind::Exists && self.placement.on_conflict == OnConflict::Fail,
-            };
+            let is_unmet = error.kind() == ErrorKind::Conflict && self.placement.expected.is_some()
+                || error.kind() == ErrorKind::Exists && self.placement.on_conflict == OnConflict::Fail;
             if is_unmet {
                 Failure::new(StatusCode::PRECONDITION_FAILED, error.to_string())
             } else {
@@ -181,7 +179,9 @@ pub(crate) async fn copy_or_move(session: &Session, path: &str) -> Answer {
             return fail(StatusCode::FORBIDDEN, message);
         };
         tree.rename_mount(mount, &destination).await?;
-        return Ok(empty(StatusCode::CREATED));
+        let mut response = empty(StatusCode::CREATED);
+        set_header(&mut response, "oc-fileid", &from.branch.unique_id(mount.file_id()));
+        return Ok(response);
     }
     let to = tree.place(&destination).await?;
     if to.is_top() {

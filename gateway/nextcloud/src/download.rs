@@ -2,7 +2,7 @@
 
 use crate::{
     Session, empty,
-    error::{Answer, fail},
+    error::{Answer, fail, not_found},
     item::{Item, file_etag, media_type, parse_etag},
     multistatus::http_date,
     set_header,
@@ -19,9 +19,13 @@ use s3s::dto::Range;
 #[boxed]
 pub(crate) async fn answer(session: &Session, path: &str) -> Answer {
     let mut tree = Tree::open(session).await?;
-    let item = match path {
-        "" => None,
-        _ => Some(tree.place(path).await?.existing_item().await?),
+    let item = match tree.place(path).await {
+        _ if path.is_empty() => None,
+        // The Android app takes 403 for a file that exists, and would skip its upload.
+        Err(failure) if failure.status == StatusCode::FORBIDDEN && session.request.method() == "HEAD" => {
+            return not_found();
+        }
+        place => Some(place?.existing_item().await?),
     };
     let Some(Item { place, entry }) = item.filter(|item| !item.is_folder()) else {
         // The Android app checks with HEAD that a folder exists.

@@ -57,13 +57,18 @@ const SAFETY_HEADERS: [(&str, &str); 4] = [
 
 /// Whether a path of the web port belongs to this front end.
 pub fn is_for_apps(path: &str) -> bool {
-    path == "/status.php" || ["/remote.php/", "/ocs/", "/index.php/"].iter().any(|start| path.starts_with(start))
+    path == "/status.php"
+        || ["/remote.php/", "/ocs/", "/index.php/"].iter().any(|start| path.starts_with(start))
 }
 
-/// The answer to every request while the protocol is turned off.
-pub fn turned_off() -> Response<s3s::Body> {
-    let message = "this server does not accept Nextcloud apps: an administrator can set nextcloud_apps = true";
-    Failure::new(StatusCode::NOT_FOUND, message).into_response()
+/// The answer to every request while the protocol is turned off. After a 404 for a folder, the Android app would delete its
+/// copy.
+pub fn turned_off(path: &str) -> Response<s3s::Body> {
+    let is_for_files = path.starts_with("/remote.php/");
+    let status = if is_for_files { StatusCode::SERVICE_UNAVAILABLE } else { StatusCode::NOT_FOUND };
+    let message =
+        "this server does not accept Nextcloud apps: an administrator can set nextcloud_apps = true";
+    Failure::new(status, message).into_response()
 }
 
 /// The front end. Cheap to clone.
@@ -100,7 +105,12 @@ impl Nextcloud {
     }
 
     /// `base` comes before the path in the client's URLs. The request's URI does not have it.
-    pub async fn answer(&self, peer: Peer, base: BasePath, request: Request<s3s::Body>) -> Response<s3s::Body> {
+    pub async fn answer(
+        &self,
+        peer: Peer,
+        base: BasePath,
+        request: Request<s3s::Body>,
+    ) -> Response<s3s::Body> {
         let (head, body) = request.into_parts();
         let request = Incoming { head, peer, base, body: Bytes::new() };
         let dialect = ocs::Dialect::of(&request);
@@ -160,7 +170,8 @@ impl Nextcloud {
 
     async fn authenticate(&self, request: &Incoming) -> Result<Caller> {
         let Some((user, password)) = basic_credentials(&request.head.headers) else {
-            let message = "sign in through the app, or with an app password from the Account page of the web app";
+            let message =
+                "sign in through the app, or with an app password from the Account page of the web app";
             return fail(StatusCode::UNAUTHORIZED, message);
         };
         Ok(self.files.accounts().authenticate_app_password(&user, &password, request.peer).await?)
@@ -173,7 +184,11 @@ fn empty(status: StatusCode) -> Response<s3s::Body> {
     response
 }
 
-fn with_body(status: StatusCode, media_type: &'static str, body: impl Into<s3s::Body>) -> Response<s3s::Body> {
+fn with_body(
+    status: StatusCode,
+    media_type: &'static str,
+    body: impl Into<s3s::Body>,
+) -> Response<s3s::Body> {
     let mut response = Response::new(body.into());
     *response.status_mut() = status;
     response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static(media_type));

@@ -70,6 +70,11 @@ fn kind_of(space: &SpaceOverview) -> MountKind {
 }
 
 impl Mount {
+    /// Whether it is a folder or a file inside a bucket, which its owner can move.
+    pub fn can_move(&self) -> bool {
+        self.space.contains('@')
+    }
+
     /// The mount with the `number`th choice of a name, from 1: `Photos (ada)`, then `Photos (ada, 2)`.
     pub fn candidate(space: &SpaceOverview, number: usize) -> Self {
         let kind = kind_of(space);

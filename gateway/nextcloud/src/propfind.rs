@@ -5,13 +5,13 @@
 
 use crate::{
     Session,
-    error::{Answer, Result, not_found},
+    error::{Answer, Result},
     item::{FOLDER_TYPE, Item, hash, unique_id, web_app_path},
     listing::list_whole_folder,
     mounts::{Mount, MountKind},
     multistatus::{Wanted, escape, http_date, multistatus, seconds, wants_children},
     request::encode_path,
-    tree::{Branch, Place, Tree},
+    tree::{Branch, Place, Tree, try_again},
 };
 use async_recursion::async_recursion as boxed;
 use futures::future::try_join_all;
@@ -21,6 +21,7 @@ use holdfast_gateway_files::check_path;
 use holdfast_gateway_identity::{groups, shown};
 use holdfast_gateway_preview::Previews;
 use holdfast_gateway_teamwork::favourite_ids;
+use hyper::StatusCode;
 use std::{
     collections::{BTreeSet, HashMap},
     sync::Arc,
@@ -64,10 +65,15 @@ pub(crate) async fn answer(session: &Session, path: &str) -> Answer {
     }
     let place = tree.place(path).await?;
     // The tag is read before the entries, so a change in between makes the app list the folder again.
-    let Some(entry) = place.space().stat_preferring_folder(&place.path).await? else { return not_found() };
+    let Some(entry) = place.space().stat_preferring_folder(&place.path).await? else {
+        return place.missing().await;
+    };
     let mut items = vec![Item { place: place.clone(), entry }];
     if is_listing && items[0].is_folder() {
-        items.extend(children(&tree, &place).await?);
+        match children(&tree, &place).await {
+            Err(failure) if failure.status == StatusCode::NOT_FOUND => return try_again(),
+            children => items.extend(children?),
+        }
     }
     let mut description = Description::new(session, wanted, &items).await?;
     description.add_quota(&place.branch).await?;
@@ -110,8 +116,10 @@ pub(crate) async fn mount_items(tree: &mut Tree) -> Result<Vec<Item>> {
     let mut items = Vec::new();
     for some in places.chunks(FOLDERS_AT_ONCE) {
         let reads: Vec<_> = some.iter().map(Place::item).collect();
-        // A mount without its folder was deleted just now, or is a shared file in the trash.
-        items.extend(try_join_all(reads).await?.into_iter().flatten());
+        for item in try_join_all(reads).await? {
+            // A mount without its folder was moved or deleted just now.
+            items.push(item.map_or_else(try_again, Ok)?);
+        }
     }
     Ok(items)
 }

@@ -17,7 +17,7 @@ use holdfast_gateway_identity::attached::Attached;
 use hyper::StatusCode;
 use std::{collections::HashMap, sync::Arc};
 
-/// Attempts at changing the mounts while other requests change them too.
+/// Attempts at reading or changing the mounts while other requests change them.
 const ATTEMPTS: usize = 8;
 
 const SPACES_AT_ONCE: usize = 16;
@@ -51,6 +51,19 @@ impl Place {
         self.path.is_empty()
     }
 
+    /// The error for a place that has nothing. Apps delete their copy after a 404, so it must not come from a shared folder
+    /// or file that was moved after it was opened.
+    pub async fn missing<T>(&self) -> Result<T> {
+        let can_move = self.branch.mount.as_ref().is_some_and(Mount::can_move);
+        if can_move {
+            let is_in_place = self.space().stat_with_totals(b"").await?.is_some();
+            if !is_in_place || self.space().stat_with_totals(&self.path).await?.is_some() {
+                return try_again();
+            }
+        }
+        not_found()
+    }
+
     /// What is there now. A folder has its totals.
     #[boxed]
     pub async fn item(&self) -> Result<Option<Item>> {
@@ -59,7 +72,10 @@ impl Place {
     }
 
     pub async fn existing_item(&self) -> Result<Item> {
-        self.item().await?.map_or_else(not_found, Ok)
+        match self.item().await? {
+            Some(item) => Ok(item),
+            None => self.missing().await,
+        }
     }
 }
 
@@ -231,7 +247,9 @@ impl Tree {
         }
         let name = composed(name);
         let mut renamed = self.mounts.clone();
-        renamed.0.retain(|other| other.gone_ms.is_none() || other.name.to_lowercase() != name.to_lowercase());
+        let is_shown =
+            |other: &Mount| other.gone_ms.is_none() || self.mounts.lately_gone().any(|lost| lost == other);
+        renamed.0.retain(|other| is_shown(other) || other.name.to_lowercase() != name.to_lowercase());
         if renamed.is_reserved(&name, &mount.space) || self.has_personal(&name).await? {
             return fail(StatusCode::PRECONDITION_FAILED, "a file or folder has this name: choose another");
         }
@@ -262,15 +280,18 @@ impl Tree {
         if self.is_personal(&mount.space) {
             return Ok(None);
         }
-        let space = match self.opened.get(&mount.space) {
-            Some(known) => Some(known.space.clone()),
-            // Opening takes several reads, and a shared folder that moves between them looks missing once.
-            None => match if_found(self.files.open(&self.caller, &mount.space).await)? {
-                None => if_found(self.files.open(&self.caller, &mount.space).await)?,
-                found => found,
-            },
-        };
-        Ok(space.map(|space| branch(space, Some(mount.clone()))))
+        if let Some(known) = self.opened.get(&mount.space) {
+            return Ok(Some(branch(known.space.clone(), Some(mount.clone()))));
+        }
+        // Opening takes several reads, and a shared folder or file that moves between them looks missing.
+        for _ in 0..if mount.can_move() { ATTEMPTS } else { 1 } {
+            if let Some(space) = if_found(self.files.open(&self.caller, &mount.space).await)?
+                && (!mount.can_move() || space.stat_with_totals(b"").await?.is_some())
+            {
+                return Ok(Some(branch(space, Some(mount.clone()))));
+            }
+        }
+        Ok(None)
     }
 
     /// Names new spaces, marks lost ones as gone, and opens all. A mount is gone only if it cannot be opened: the list of
@@ -331,6 +352,6 @@ fn branch(space: Space, mount: Option<Mount>) -> Arc<Branch> {
     Arc::new(Branch { access_tag: space.access_tag(), space, mount })
 }
 
-fn try_again<T>() -> Result<T> {
+pub(crate) fn try_again<T>() -> Result<T> {
     fail(StatusCode::SERVICE_UNAVAILABLE, "your spaces and shares are changing: try again")
 }

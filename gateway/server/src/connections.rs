@@ -23,8 +23,8 @@ use holdfast_gateway_common::{
 use holdfast_gateway_dav::Dav;
 use holdfast_gateway_files::Files;
 use holdfast_gateway_iam::Iam;
-use holdfast_gateway_pipeline::Engine;
 use holdfast_gateway_nextcloud::Nextcloud;
+use holdfast_gateway_pipeline::Engine;
 use holdfast_gateway_preview::Previews;
 use holdfast_gateway_s3::{Domains, FLUSH_EVERY, Front, READ_BUFFER, method_label, refuse, slow_down};
 use holdfast_gateway_web::{Links, WebApp};

@@ -97,7 +97,7 @@ impl WebRoutes {
             Operation::set(request.extensions(), "Nextcloud");
             match &self.nextcloud {
                 Some(apps) => apps.answer(peer, base, request).await,
-                None => nextcloud::turned_off(),
+                None => nextcloud::turned_off(path),
             }
         } else {
             Operation::set(request.extensions(), "Web");

@@ -167,6 +167,7 @@ fn the_protocol_can_be_turned_off() {
     let alice = Web::sign_in(world.web(), "alice");
     assert_eq!(ok(alice.get("/account", &[]))["nextcloud_apps"], false);
     assert_eq!(Web::stranger(world.web()).raw("POST", "/index.php/login/v2", b"").status, 404);
+    assert_eq!(Web::stranger(world.web()).raw("PROPFIND", "/remote.php/webdav/", b"").status, 503);
     refused(alice.get("/account/app-login", &[("flow", "0-any")]), 403);
     let approval = alice.json("POST", "/account/app-login", json!({ "flow": "0-any" }));
     assert!(refused(approval, 403).contains("does not accept"));

@@ -245,14 +245,14 @@ fn no_app_is_told_to_delete_unsynced_work_in_a_read_only_or_lost_share() {
     let (folder, file, new) = ("plans (alice)/2030", "plans (alice)/2030/a.txt", "plans (alice)/2030/new");
     let letters = |app: &App, path: &str| app.stat(path).text("oc:permissions");
     for app in phones.iter().chain([desktop]) {
-        assert_eq!([PLANS, folder, file].map(|path| letters(app, path)), ["SGNCK", "SGDNVCK", "SGDNVW"]);
+        assert_eq!([PLANS, folder, file].map(|path| letters(app, path)), ["SGNVCK", "SGDNVCK", "SGDNVW"]);
     }
 
     setup.share("plans", "viewer");
-    assert_eq!([PLANS, folder, file].map(|path| letters(desktop, path)), ["SGNCK", "SGCK", "SG"]);
+    assert_eq!([PLANS, folder, file].map(|path| letters(desktop, path)), ["SGNVCK", "SGCK", "SG"]);
     assert_eq!(desktop.list(PLANS)[0].text("oc:permissions"), "SGCK");
     for phone in &phones {
-        assert_eq!([PLANS, folder, file].map(|path| letters(phone, path)), ["SGN", "SG", "SG"]);
+        assert_eq!([PLANS, folder, file].map(|path| letters(phone, path)), ["SGNV", "SG", "SG"]);
     }
     for app in phones.iter().chain([desktop]) {
         let (upload, destination) = (app.target("uploads", "1"), app.target("files", new));
@@ -326,19 +326,19 @@ fn a_share_never_looks_deleted_while_its_owner_renames_it() {
     let setup = Setup::new();
     let app = &setup.app;
     assert_eq!(app.names(""), [PLANS]);
-    let rename = |from: &str, to: &str| setup.rename_as_alice(from, to);
-    while_renaming(["plans", "ideas"], rename, 50, || {
-        for (path, name) in [("", PLANS), (PLANS, "2030"), ("plans (alice)/2030", "a.txt")] {
-            let response = app.file("PROPFIND", path, &[("depth", "1")], b"");
-            if response.status != 503 {
-                assert!(
-                    entries(&response)[1..].iter().any(|entry| entry.name() == name),
-                    "{}",
-                    response.text()
-                );
-            }
+    let listings = [("", PLANS), (PLANS, "2030"), ("plans (alice)/2030", "a.txt")];
+    for round in 0..60 {
+        let (path, name) = listings[round % 3];
+        let names = if round % 2 == 0 { ["plans", "ideas"] } else { ["ideas", "plans"] };
+        let response = thread::scope(|scope| {
+            let listing = scope.spawn(|| app.file("PROPFIND", path, &[("depth", "1")], b""));
+            setup.rename_as_alice(names[0], names[1]);
+            listing.join().unwrap()
+        });
+        if response.status != 503 {
+            assert!(entries(&response)[1..].iter().any(|entry| entry.name() == name), "{}", response.text());
         }
-    });
+    }
     assert_eq!(app.names(PLANS), ["2030"]);
 }
 
