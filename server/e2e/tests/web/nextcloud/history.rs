@@ -25,7 +25,7 @@ fn person(world: &World, user: &str) -> (Web, App, String) {
 }
 
 fn png() -> Vec<u8> {
-    BASE64_STANDARD.decode(PNG).unwrap()
+    BASE64_STANDARD.decode(PNG).expect("Base64")
 }
 
 fn send(app: &App, method: &str, target: &str) -> Response {
@@ -75,8 +75,8 @@ fn versions(app: &App, id: &str) -> Vec<Entry> {
 
 /// The name that the Android app gives a version.
 fn listed_time(version: &Entry) -> u64 {
-    let time = httpdate::parse_http_date(&version.text("d:getlastmodified")).unwrap();
-    time.duration_since(UNIX_EPOCH).unwrap().as_secs()
+    let time = httpdate::parse_http_date(&version.text("d:getlastmodified")).expect("an HTTP date");
+    time.duration_since(UNIX_EPOCH).expect("a time after 1970").as_secs()
 }
 
 #[test]

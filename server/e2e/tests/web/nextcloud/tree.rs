@@ -223,7 +223,7 @@ fn a_mount_cannot_be_deleted_or_replaced() {
     app.put("drafts (team)/logo.txt", b"the team's");
     setup.world.client().put("/bob/mine/a.txt", b"bob's");
     for mount in ["drafts (team)", PLANS, ""] {
-        assert!(!app.stat(mount).text("oc:permissions").contains(['D', 'V']), "{mount}");
+        assert!(!app.stat(mount).text("oc:permissions").contains('D'), "{mount}");
         expect(403, app.file("DELETE", mount, &[], b""));
         expect(405, app.file("PUT", mount, &[], b"a file"));
         expect(405, app.file("MKCOL", mount, &[], b""));

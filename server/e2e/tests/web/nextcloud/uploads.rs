@@ -1,9 +1,8 @@
 //! Chunked uploads, as each app sends them.
 
 use super::{App, expect, personal_space};
-use crate::client::{Web, ok};
+use crate::client::Web;
 use holdfast_e2e::{client::Response, devices::World, noise};
-use serde_json::json;
 
 const SHA1: &str = "SHA1:2aae6c35c94fcfb415dbe95f408b9ce91ee846ed";
 
@@ -62,7 +61,9 @@ fn every_dialect_of_chunk_names_is_listed_and_assembled() {
         expect(404, send(&app, "PROPFIND", id, &[("depth", "0")], b""));
         expect(201, send(&app, "MKCOL", id, &headers, b""));
         put_chunk(&app, id, second, b" world");
-        expect(409, finish(&app, id, id, &[]));
+        // A chunk with the number 1 can be the first, so only the total length shows that one is missing.
+        let total = Vec::from_iter((second.parse() == Ok(1)).then_some(("oc-total-length", "11")));
+        expect(409, finish(&app, id, id, &total));
         put_chunk(&app, id, first, b"hello");
         expect(405, send(&app, "MKCOL", id, &headers, b""));
         assert_eq!(chunks(&app, id), [format!("{first} 5"), format!("{second} 6")]);
@@ -88,7 +89,7 @@ fn every_dialect_of_chunk_names_is_listed_and_assembled() {
 #[test]
 fn the_desktop_app_resumes_after_a_restart_and_cannot_overwrite_a_newer_version() {
     let mut world = World::new();
-    let ((browser, app), bytes) = (bob(&world), noise(1, 3 << 20));
+    let ((_, app), bytes) = (bob(&world), noise(1, 3 << 20));
     let (first, second) = bytes.split_at(2 << 20);
     app.put("big", b"old");
     let condition =
@@ -97,7 +98,9 @@ fn the_desktop_app_resumes_after_a_restart_and_cannot_overwrite_a_newer_version(
     expect(201, send(&app, "MKCOL", "7", &[], b""));
     put_chunk(&app, "7", "00001", first);
     put_chunk(&app, "7", "00003", b"stale");
-    assert_eq!(ok(browser.get("/account", &[]))["used_bytes"], json!(first.len() + 8));
+    world.operate(&["quota", "bucket", "bob", "--size", "2500kB"]);
+    expect(507, send(&app, "PUT", "7/00002", &[], second));
+    world.operate(&["quota", "bucket", "bob", "--size", "none"]);
 
     world.server.take().expect("it runs").kill();
     world.start();
