@@ -138,6 +138,30 @@ impl Files {
         if space.is_allowed(Operation::List, None) { Ok(space) } else { Err(missing()) }
     }
 
+    /// Whether the caller is the owner, a member or a guest of a space that [`open`](Self::open) may refuse for now, for a
+    /// policy or a disabled account. Returns the bucket's id if so.
+    ///
+    /// # Errors
+    /// If the metadata service does not answer.
+    pub async fn belongs_to(&self, caller: &Caller, name: &str) -> Result<Option<BucketId>> {
+        let (bucket, directory) = name.split_once('/').unwrap_or((name, ""));
+        let file = file_share::parse_space_name(name);
+        let bucket = file.map_or(bucket, |(bucket, _)| bucket);
+        let (Some(view), _) = self.gateway().lookup(bucket, None).await? else { return Ok(None) };
+        let (id, subjects) =
+            (view.bucket.id, self.gateway().identities.directory.now().subjects_of(&caller.user));
+        if let Some((_, number)) = file {
+            return Ok(self.file_share((id, bucket), number, &caller.user).await?.map(|_| id));
+        }
+        let mut belongs = subjects.contains(&view.config.owner);
+        for subject in subjects {
+            let shares = self.shares_for(id, subject).await?.0;
+            belongs |= directory.is_empty() && shares.iter().any(|share| share.path.is_empty())
+                || self.pinned_share(id, directory, &shares).await?.is_some();
+        }
+        Ok(belongs.then_some(id))
+    }
+
     /// The key of the directory that a path or `@NODE` names. A directory that is really called `@NODE` comes first.
     async fn directory_key(&self, bucket: BucketId, directory: &str) -> Result<Vec<u8>> {
         let literal = format!("{}/", directory.trim_end_matches('/')).into_bytes();

@@ -58,6 +58,8 @@ pub(crate) fn for_anybody() -> Value {
 pub(crate) async fn for_user(session: &Session) -> Result<Value> {
     let mut all = for_anybody();
     let capabilities = &mut all["capabilities"];
+    // Otherwise a conflicted copy exists only on one computer, which deletes it with a share that has ended.
+    capabilities["uploadConflictFiles"] = true.into();
     capabilities["dav"] = json!({ "chunking": "1.0" });
     capabilities["checksums"] =
         json!({ "supportedTypes": ["SHA1", "SHA256", "MD5"], "preferredUploadType": "SHA1" });

@@ -3,12 +3,13 @@
 use crate::{
     Session, empty,
     error::{Answer, Failure, Result, fail},
-    item::{Item, parse_etag},
+    item::Item,
     request::Incoming,
     set_header,
     tree::{Place, Tree},
 };
 use async_recursion::async_recursion as boxed;
+use holdfast_core::ids::NodeId;
 use holdfast_gateway_bucket::admission::Work;
 use holdfast_gateway_files::{
     Checksum, ErrorKind, GatewayError, OnConflict, Placed, Placement, WriteOptions,
@@ -37,11 +38,13 @@ fn forbids_overwriting(request: &Incoming) -> bool {
     request.header("overwrite").is_some_and(|value| value.eq_ignore_ascii_case("F"))
 }
 
-/// Linux can hold two files whose names differ only in their Unicode form, and the second would replace the first here.
-async fn require_same_spelling(place: &Place) -> Result<()> {
+/// Linux can hold two names that differ only in their Unicode form, and the second would replace the first here. `renamed`
+/// is the node that is being given the name.
+async fn require_same_spelling(place: &Place, renamed: Option<NodeId>) -> Result<()> {
     let name = place.path.rsplit(|byte| *byte == b'/').next().unwrap_or_default();
-    if !name.is_ascii() && place.item().await?.is_some_and(|item| item.entry.name != name) {
-        let message = "another file has this name in a different Unicode form: rename one of them";
+    let is_twin = |item: Item| item.entry.name != name && Some(item.entry.node) != renamed;
+    if !name.is_ascii() && place.item().await?.is_some_and(is_twin) {
+        let message = "another file or folder has this name in a different Unicode form: rename one of them";
         return fail(StatusCode::CONFLICT, message);
     }
     Ok(())
@@ -58,15 +61,13 @@ impl FileHeaders {
         let expected = match request.header("if-match").or(in_if.map(|(tag, _)| tag)) {
             None => None,
             Some(tag) => {
-                let version = match tag {
-                    "*" => place.item().await?.and_then(|item| item.version()),
-                    _ => parse_etag(tag),
-                };
+                let is_met = |item: &Item| tag == "*" || item.has_etag(tag);
+                let version = place.item().await?.filter(is_met).and_then(|item| item.version());
                 Some(version.ok_or_else(|| Failure::new(StatusCode::PRECONDITION_FAILED, CHANGED))?)
             }
         };
         if expected.is_none() {
-            require_same_spelling(place).await?;
+            require_same_spelling(place, None).await?;
         }
         let must_be_new = request.header("if-none-match") == Some("*") || forbids_overwriting(request);
         let placement = Placement {
@@ -132,6 +133,10 @@ pub(crate) async fn create_folder(session: &Session, path: &str) -> Answer {
     if place.is_top() {
         return fail(StatusCode::METHOD_NOT_ALLOWED, "this folder already exists");
     }
+    // Other clients create every parent before an upload, and mean the folder that exists.
+    if session.request.is_desktop() {
+        require_same_spelling(&place, None).await?;
+    }
     let entry = place.space().create_folder(&place.path, false).await?;
     Ok(placed_at(&place, Placed { path: place.path.clone(), entry, replaced: false }))
 }
@@ -139,7 +144,7 @@ pub(crate) async fn create_folder(session: &Session, path: &str) -> Answer {
 /// The item that a request changes, if it meets the request's condition.
 async fn source(session: &Session, place: &Place) -> Result<Item> {
     let item = place.existing_item().await?;
-    let is_met = |tag: &str| tag == "*" || tag.trim_matches('"') == item.etag();
+    let is_met = |tag: &str| tag == "*" || item.has_etag(tag);
     if !session.request.header("if-match").is_none_or(|tags| tags.split(',').map(str::trim).any(is_met)) {
         return fail(StatusCode::PRECONDITION_FAILED, CHANGED);
     }
@@ -149,7 +154,7 @@ async fn source(session: &Session, place: &Place) -> Result<Item> {
 #[boxed]
 pub(crate) async fn delete(session: &Session, path: &str) -> Answer {
     let mut tree = Tree::open(session).await?;
-    if tree.dismiss_lost_mount(path).await? {
+    if tree.dismiss_closed_mount(path).await? {
         return Ok(empty(StatusCode::NO_CONTENT));
     }
     let place = tree.place(path).await?;
@@ -187,10 +192,14 @@ pub(crate) async fn copy_or_move(session: &Session, path: &str) -> Answer {
     if to.is_top() {
         return fail(StatusCode::FORBIDDEN, "a space or a share has this name: choose another");
     }
-    source(session, &from).await?;
+    let item = source(session, &from).await?;
     from.space().require_unambiguous(&from.path).await?;
-    let on_conflict =
-        if forbids_overwriting(&session.request) { OnConflict::Fail } else { OnConflict::Replace };
+    require_same_spelling(&to, is_move.then_some(item.entry.node)).await?;
+    // The desktop app sends no header, and does not mean to replace a folder that a colleague has just made.
+    let keeps_existing = forbids_overwriting(&session.request)
+        || session.request.header("overwrite").is_none()
+            && to.item().await?.is_some_and(|old| old.is_folder());
+    let on_conflict = if keeps_existing { OnConflict::Fail } else { OnConflict::Replace };
     let placement = Placement { on_conflict, ..Placement::default() };
     let placed = match is_move {
         true => from.space().move_to(&from.path, to.space(), &to.path, placement).await,

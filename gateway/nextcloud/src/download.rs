@@ -3,7 +3,7 @@
 use crate::{
     Session, empty,
     error::{Answer, fail, not_found},
-    item::{Item, file_etag, media_type, parse_etag},
+    item::{Item, content_mark, file_etag, media_type, parse_etag},
     multistatus::http_date,
     set_header,
     tree::Tree,
@@ -18,8 +18,8 @@ use s3s::dto::Range;
 
 #[boxed]
 pub(crate) async fn answer(session: &Session, path: &str) -> Answer {
-    let mut tree = Tree::open(session).await?;
-    let item = match tree.place(path).await {
+    let place = async { Tree::open(session).await?.place(path).await };
+    let item = match place.await {
         _ if path.is_empty() => None,
         // The Android app takes 403 for a file that exists, and would skip its upload.
         Err(failure) if failure.status == StatusCode::FORBIDDEN && session.request.method() == "HEAD" => {
@@ -53,15 +53,16 @@ pub(crate) async fn send(session: &Session, file: &OpenFile, name: &str) -> Answ
     let (request, size) = (&session.request, file.version.bytes);
     let version = (file.version.node, file.version.id);
     let matches = |header: &str| {
-        request
-            .header(header)
-            .map(|tags| tags.split(',').any(|tag| tag == "*" || parse_etag(tag) == Some(version)))
+        request.header(header).map(|tags| {
+            tags.split(',')
+                .any(|tag| tag == "*" || parse_etag(tag).is_some_and(|(named, _)| named == version))
+        })
     };
     if matches("if-match") == Some(false) {
         return fail(StatusCode::PRECONDITION_FAILED, "the file has changed on the server");
     }
     let mut response = empty(StatusCode::OK);
-    let etag = format!("\"{}\"", file_etag(version));
+    let etag = format!("\"{}{}\"", file_etag(version), content_mark(size, &file.properties));
     set_header(&mut response, "etag", &etag);
     set_header(&mut response, "oc-etag", &etag);
     set_header(&mut response, "last-modified", &http_date(file.modified_ms()));

@@ -10,7 +10,7 @@ use crate::{
 };
 use holdfast_core::ids::{NodeId, VersionId};
 use holdfast_gateway_common::clock::unix_ms;
-use holdfast_gateway_files::{Entry, Operation, VersionRef};
+use holdfast_gateway_files::{Entry, Operation, Properties, VersionRef};
 use hyper::StatusCode;
 
 /// Marks the `oc:fileid` of the root and of a mount's folder. Nodes stay below 2^53, and Android reads a signed number.
@@ -47,11 +47,22 @@ pub(crate) fn file_etag((node, version): VersionRef) -> String {
     format!("{:x}-{:x}", node.0, version.0)
 }
 
-/// The inverse of [`file_etag`], with or without quotes. Compressing proxies add `W/` or `-gzip`.
-pub(crate) fn parse_etag(text: &str) -> Option<VersionRef> {
+/// The end of the entity tag of a file that has a time of its own. It lasts through a move into another space, which gives
+/// the file another id.
+pub(crate) fn content_mark(bytes: u64, properties: &Properties) -> String {
+    let checksum = properties.checksum.map(|checksum| checksum.to_string()).unwrap_or_default();
+    let mark =
+        |ns: i64| format!("-{:x}", hash(&[&bytes.to_le_bytes(), &ns.to_le_bytes(), checksum.as_bytes()]));
+    properties.mtime_ns.map(mark).unwrap_or_default()
+}
+
+/// The version and the [`content_mark`] of an entity tag, with or without quotes. Compressing proxies add `W/` or `-gzip`.
+pub(crate) fn parse_etag(text: &str) -> Option<(VersionRef, &str)> {
     let text = text.trim().trim_start_matches("W/").trim_matches('"').trim_end_matches("-gzip");
-    let (node, version) = text.split_once('-')?;
-    Some((NodeId(u64::from_str_radix(node, 16).ok()?), VersionId(u64::from_str_radix(version, 16).ok()?)))
+    let (node, rest) = text.split_once('-')?;
+    let (version, mark) = rest.split_at(rest.find('-').unwrap_or(rest.len()));
+    let number = |hex| u64::from_str_radix(hex, 16).ok();
+    Some(((NodeId(number(node)?), VersionId(number(version)?)), mark))
 }
 
 pub(crate) fn media_type(name: &str) -> &'static str {
@@ -89,7 +100,7 @@ impl Branch {
 
 impl Mount {
     pub fn file_id(&self) -> u64 {
-        MOUNT_IDS | (hash(&[self.space.as_bytes()]) >> 2)
+        MOUNT_IDS | (hash(&[self.space.as_bytes(), &self.bucket.to_le_bytes()]) >> 2)
     }
 }
 
@@ -124,11 +135,23 @@ impl Item {
 
     /// Without quotes. A folder's changes with everything below it, and with the caller's permissions.
     pub fn etag(&self) -> String {
-        self.version().map(file_etag).unwrap_or_else(|| {
-            // A folder that is not indexed yet counts as just changed.
-            let tag = self.entry.folder.map_or_else(unix_ms, |folder| folder.tag);
-            format!("{:016x}", tag ^ self.place.branch.access_tag)
-        })
+        if let Some((version, file)) = self.version().zip(self.entry.file.as_ref()) {
+            return file_etag(version) + &content_mark(file.bytes, &file.properties);
+        }
+        // A folder that is not indexed yet counts as just changed.
+        let tag = self.entry.folder.map_or_else(unix_ms, |folder| folder.tag);
+        format!("{:016x}", tag ^ self.place.branch.access_tag)
+    }
+
+    /// Whether an entity tag names this version, or the file that was moved here from another space.
+    pub fn has_etag(&self, tag: &str) -> bool {
+        let Some((((node, version), mark), file)) = parse_etag(tag).zip(self.entry.file.as_ref()) else {
+            return tag.trim().trim_matches('"') == self.etag();
+        };
+        match node == self.entry.node {
+            true => version == file.version,
+            false => !mark.is_empty() && mark == content_mark(file.bytes, &file.properties),
+        }
     }
 
     pub fn bytes(&self) -> u64 {
@@ -203,7 +226,10 @@ mod tests {
     fn an_entity_tag_names_its_version() {
         let version = (NodeId(26), VersionId(1 << 52));
         for form in ["{}", "\"{}\"", "W/\"{}\"", "\"{}-gzip\""] {
-            assert_eq!(parse_etag(&form.replace("{}", &file_etag(version))), Some(version), "{form}");
+            for mark in ["", "-1f"] {
+                let tag = form.replace("{}", &(file_etag(version) + mark));
+                assert_eq!(parse_etag(&tag), Some((version, mark)), "{tag}");
+            }
         }
         assert_eq!(parse_etag("\"00000000000000ff\""), None);
     }

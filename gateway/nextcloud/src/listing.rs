@@ -1,7 +1,12 @@
 //! Reads a whole folder, so that no entry is missed that was there the whole time.
 
-use crate::error::{Result, fail};
+use crate::{
+    Session,
+    error::{Result, fail},
+    tree::Place,
+};
 use holdfast_core::ids::NodeId;
+use holdfast_gateway_bucket::admission::Work;
 use holdfast_gateway_files::{Entry, EntryChange, Listing, Space};
 use hyper::StatusCode;
 use std::collections::HashMap;
@@ -11,14 +16,23 @@ const PAGE: u32 = 1000;
 /// Entries of one folder. They are held in memory until the response is sent.
 const ENTRIES_MAX: usize = 250_000;
 
+/// The memory of an entry, besides the two copies of its folder's path.
+const ENTRY_BYTES: u64 = 400;
+
 /// Pages of changes that are read before the space counts as too busy.
 const CHANGE_PAGES_MAX: usize = 200;
 
 /// The entries of a folder, by name. If a file and a folder have the same name, which S3 allows, it has only the folder.
-pub(crate) async fn list_whole_folder(space: &Space, path: &[u8]) -> Result<Vec<Entry>> {
+pub(crate) async fn list_whole_folder(session: &Session, folder: &Place) -> Result<Vec<Entry>> {
+    let (space, path) = (folder.space(), folder.path.as_slice());
     let Listing { mut entries, mut after, cursor, directory } =
         space.list_directory(path, Vec::new(), PAGE).await?;
     let is_one_read = after.is_none();
+    if !is_one_read {
+        let totals = folder.space().stat_preferring_folder(path).await?.and_then(|entry| entry.folder);
+        let count = totals.map_or(u64::MAX, |totals| totals.files + totals.folders).min(ENTRIES_MAX as u64);
+        session.admit(Work::Memory(count * (ENTRY_BYTES + 2 * folder.shown.len() as u64))).await?;
+    }
     while let Some(start) = after {
         let page = space.list_directory(path, start, PAGE).await?;
         if page.directory != directory {

@@ -44,6 +44,8 @@ pub(crate) struct Mount {
     pub name: String,
     /// What `Files::open` takes.
     pub space: String,
+    /// A deleted bucket's name can be taken by anyone, and that bucket is another mount.
+    pub bucket: u64,
     pub kind: MountKind,
     /// When the person was found to have lost the space. 0 after the person has deleted its empty folder on a phone.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -70,13 +72,13 @@ fn kind_of(space: &SpaceOverview) -> MountKind {
 }
 
 impl Mount {
-    /// Whether it is a folder or a file inside a bucket, which its owner can move.
-    pub fn can_move(&self) -> bool {
-        self.space.contains('@')
+    /// Whether a space is a folder or a file inside a bucket, which its owner can move.
+    pub fn is_movable(space: &str) -> bool {
+        space.contains('@')
     }
 
     /// The mount with the `number`th choice of a name, from 1: `Photos (ada)`, then `Photos (ada, 2)`.
-    pub fn candidate(space: &SpaceOverview, number: usize) -> Self {
+    pub fn candidate(space: &SpaceOverview, bucket: u64, number: usize) -> Self {
         let kind = kind_of(space);
         let origin = match kind {
             MountKind::Own => "space".to_owned(),
@@ -86,7 +88,7 @@ impl Mount {
         let title = Some(portable(&space.label.display_name)).filter(|title| !title.is_empty());
         let suffix = if number > 1 { format!(", {number}") } else { String::new() };
         let name = format!("{} ({origin}{suffix})", title.as_deref().unwrap_or("Folder"));
-        Self { name, space: space.id.clone(), kind, gone_ms: None }
+        Self { name, space: space.id.clone(), bucket, kind, gone_ms: None }
     }
 }
 
@@ -156,10 +158,11 @@ impl Mounts {
         }
     }
 
-    pub fn mark_gone(&mut self, space: &str) {
+    /// Marks the mount of a space as gone, unless it is already.
+    pub fn mark_gone(&mut self, space: &str, gone_ms: u64) {
         if let Some(index) = self.0.iter().position(|mount| mount.space == space && mount.gone_ms.is_none()) {
             let mount = self.0.remove(index);
-            self.0.push(Mount { gone_ms: Some(unix_ms()), ..mount });
+            self.0.push(Mount { gone_ms: Some(gone_ms), ..mount });
         }
         if self.0.len() - self.active().count() > GONE_MAX
             && let Some(oldest) = self.0.iter().position(|mount| mount.gone_ms.is_some())
@@ -168,18 +171,33 @@ impl Mounts {
         }
     }
 
-    fn is_shadowed(&self, name: &str) -> bool {
-        self.named(name.trim_end_matches(PERSONAL)).is_some()
+    /// Marks the mount of a space as gone, and detaches it from the space. Its name then stays reserved for no space.
+    pub fn retire(&mut self, space: &str, gone_ms: u64) {
+        self.mark_gone(space, gone_ms);
+        for mount in self.0.iter_mut().filter(|mount| mount.space == space) {
+            mount.space = format!("#{:x}", rand::random::<u64>());
+        }
+    }
+
+    /// The lost space that a phone still sees under this name.
+    pub fn lost(&self, name: &str) -> Option<&Mount> {
+        let name = composed(name);
+        self.lately_gone().find(|mount| mount.name == name)
+    }
+
+    fn is_shadowed(&self, name: &str, is_phone: bool) -> bool {
+        let name = name.trim_end_matches(PERSONAL);
+        self.named(name).is_some() || is_phone && self.lost(name).is_some()
     }
 
     /// The name to show for an entry at the top of the personal space. S3 clients can give it any name, also a mount's.
-    pub fn shown_name(&self, stored: &str) -> String {
-        if self.is_shadowed(stored) { format!("{stored}{PERSONAL}") } else { stored.to_owned() }
+    pub fn shown_name(&self, stored: &str, is_phone: bool) -> String {
+        if self.is_shadowed(stored, is_phone) { format!("{stored}{PERSONAL}") } else { stored.to_owned() }
     }
 
     /// The inverse of [`shown_name`](Self::shown_name).
-    pub fn stored_name<'a>(&self, shown: &'a str) -> &'a str {
-        shown.strip_suffix(PERSONAL).filter(|name| self.is_shadowed(name)).unwrap_or(shown)
+    pub fn stored_name<'a>(&self, shown: &'a str, is_phone: bool) -> &'a str {
+        shown.strip_suffix(PERSONAL).filter(|name| self.is_shadowed(name, is_phone)).unwrap_or(shown)
     }
 }
 
@@ -188,7 +206,13 @@ mod tests {
     use super::*;
 
     fn mount(name: &str, space: &str) -> Mount {
-        Mount { name: name.to_owned(), space: space.to_owned(), kind: MountKind::Team, gone_ms: None }
+        Mount {
+            name: name.to_owned(),
+            space: space.to_owned(),
+            bucket: 1,
+            kind: MountKind::Team,
+            gone_ms: None,
+        }
     }
 
     #[test]
@@ -197,17 +221,17 @@ mod tests {
         let stored =
             ["Café (team)", "Cafe\u{301} (team)", "Café (team) [personal]", "Other", "Other [personal]"];
         for name in stored {
-            let shown = mounts.shown_name(name);
+            let shown = mounts.shown_name(name, false);
             assert!(mounts.named(&shown).is_none(), "{shown}");
-            assert_eq!(mounts.stored_name(&shown), name);
+            assert_eq!(mounts.stored_name(&shown, false), name);
         }
-        assert_eq!(mounts.shown_name("Other"), "Other");
+        assert_eq!(mounts.shown_name("Other", false), "Other");
     }
 
     #[test]
     fn the_newest_former_names_stay_reserved() {
         let mut mounts = Mounts((0..=GONE_MAX).map(|n| mount(&format!("A{n}"), &n.to_string())).collect());
-        (0..=GONE_MAX).for_each(|n| mounts.mark_gone(&n.to_string()));
+        (0..=GONE_MAX).for_each(|n| mounts.mark_gone(&n.to_string(), 1));
         assert!(!mounts.is_reserved("a0", "new") && mounts.is_reserved("a1", "new"));
         assert!(!mounts.is_reserved("A1", "1") && mounts.named("A1").is_none());
     }

@@ -55,7 +55,8 @@ pub(crate) const LINK: u8 = 3;
 #[boxed]
 pub(crate) async fn answer(session: &Session, path: &str) -> Answer {
     let is_listing = wants_children(&session.request)?;
-    if is_listing {
+    // The root's tag is made from all spaces.
+    if is_listing || path.is_empty() {
         session.admit(Work::Listing).await?;
     }
     let wanted = Wanted::of(&session.request, DEFAULT_PROPERTIES)?;
@@ -70,7 +71,7 @@ pub(crate) async fn answer(session: &Session, path: &str) -> Answer {
     };
     let mut items = vec![Item { place: place.clone(), entry }];
     if is_listing && items[0].is_folder() {
-        match children(&tree, &place).await {
+        match children(session, &tree, &place).await {
             Err(failure) if failure.status == StatusCode::NOT_FOUND => return try_again(),
             children => items.extend(children?),
         }
@@ -91,9 +92,9 @@ async fn fingerprint(session: &Session, branch: Option<&Arc<Branch>>) -> Result<
 }
 
 /// The entries of a folder, without those whose names only S3 can express.
-async fn children(tree: &Tree, folder: &Place) -> Result<Vec<Item>> {
+async fn children(session: &Session, tree: &Tree, folder: &Place) -> Result<Vec<Item>> {
     let mut items = Vec::new();
-    for entry in list_whole_folder(folder.space(), &folder.path).await? {
+    for entry in list_whole_folder(session, folder).await? {
         let Ok(name) = str::from_utf8(&entry.name) else { continue };
         if name.is_empty() || check_path(&entry.name).is_err() {
             continue;
@@ -128,7 +129,7 @@ pub(crate) async fn mount_items(tree: &mut Tree) -> Result<Vec<Item>> {
 async fn root(session: &Session, mut tree: Tree, wanted: Wanted, is_listing: bool) -> Answer {
     let fingerprint = fingerprint(session, tree.personal()).await?;
     let mounts = mount_items(&mut tree).await?;
-    let mut lost = tree.lost_mounts().await?;
+    let mut closed = tree.closed_mounts();
     let personal = match tree.personal() {
         Some(_) => Some(tree.place("").await?.existing_item().await?),
         None => None,
@@ -136,18 +137,18 @@ async fn root(session: &Session, mut tree: Tree, wanted: Wanted, is_listing: boo
     let tops = || personal.iter().chain(&mounts);
     let mut state: Vec<String> =
         tops().map(|top| format!("{}/{}/{}", top.place.shown, top.file_id(), top.etag())).collect();
-    state.extend(lost.iter().map(|mount| mount.name.clone()));
+    state.extend(closed.iter().map(|mount| mount.name.clone()));
     let etag = format!("&quot;{:016x}&quot;", hash(&[fingerprint.as_bytes(), state.join("/").as_bytes()]));
     let modified = http_date(tops().map(Item::modified_ms).max().unwrap_or(0));
 
     let mut items = Vec::new();
     if is_listing {
         if let Some(personal) = &personal {
-            items = children(&tree, &personal.place).await?;
+            items = children(session, &tree, &personal.place).await?;
         }
         items.extend(mounts);
     } else {
-        lost.clear();
+        closed.clear();
     }
     let mut description = Description::new(session, wanted, &items).await?;
     if let Some(personal) = &personal {
@@ -163,9 +164,9 @@ async fn root(session: &Session, mut tree: Tree, wanted: Wanted, is_listing: boo
         ("oc:permissions", None) => Some(if description.is_phone { "G" } else { "GCK" }.to_owned()),
         (_, None) => None,
     });
-    let lost: Vec<String> = lost.iter().map(|mount| description.lost_response(mount)).collect();
+    let closed: Vec<String> = closed.iter().map(|mount| description.closed_response(mount)).collect();
     let rest = items.into_iter().map(move |item| description.response(&item));
-    Ok(multistatus([first].into_iter().chain(rest).chain(lost)))
+    Ok(multistatus([first].into_iter().chain(rest).chain(closed)))
 }
 
 /// A 207 response with these properties of the items.
@@ -244,7 +245,7 @@ impl Description {
         self.wanted.response(&href, |name| self.value(item, name))
     }
 
-    fn lost_response(&self, mount: &Mount) -> String {
+    fn closed_response(&self, mount: &Mount) -> String {
         let (id, gone_ms) = (mount.file_id(), mount.gone_ms.unwrap_or_default());
         self.wanted.response(&format!("{}{}/", self.href, encode_path(&mount.name)), |name| {
             Some(match name {
@@ -254,7 +255,7 @@ impl Description {
                 "oc:id" => unique_id(id, id),
                 "oc:fileid" => id.to_string(),
                 "oc:size" => "0".to_owned(),
-                "oc:permissions" => "GD".to_owned(),
+                "oc:permissions" => if self.is_phone { "GD" } else { "GDCK" }.to_owned(),
                 _ => return None,
             })
         })

@@ -10,6 +10,8 @@ use crate::{
     tree::Tree,
 };
 use async_recursion::async_recursion as boxed;
+use holdfast_gateway_bucket::admission::Work;
+use holdfast_gateway_common::webdav::XML_EXPANSION;
 use holdfast_gateway_files::Change;
 use holdfast_gateway_teamwork::{add_favourite, remove_favourite};
 use hyper::StatusCode;
@@ -38,6 +40,7 @@ fn patch_of(item: &Item, element: &Element, is_removal: bool) -> Option<Patch> {
 
 #[boxed]
 pub(crate) async fn answer(session: &Session, path: &str) -> Answer {
+    session.admit(Work::Memory(session.request.body.len() as u64 * XML_EXPANSION)).await?;
     let Some(update) = session.request.xml()? else {
         return fail(StatusCode::BAD_REQUEST, "a PROPPATCH needs a propertyupdate element");
     };

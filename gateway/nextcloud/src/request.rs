@@ -112,6 +112,10 @@ impl Incoming {
         format!("{scheme}://{}{}", authority.map_or("localhost", |authority| authority.as_str()), self.base)
     }
 
+    pub fn is_desktop(&self) -> bool {
+        self.header("user-agent").is_some_and(|agent| agent.contains("mirall/"))
+    }
+
     /// Whether the client is the Android or the iOS app.
     pub fn is_phone(&self) -> bool {
         let agent = self.header("user-agent").unwrap_or_default();

@@ -38,6 +38,8 @@ pub(crate) async fn basic(session: &Session) -> Answer {
     };
     let query = Query::parse(&search).map_err(|message| Failure::new(StatusCode::BAD_REQUEST, message))?;
     let wanted = selected(search.take_child("select"));
+    // The parsed XML is large, and the request may have to wait.
+    drop(search);
     let path = scope_path(&query.href, &session.caller.user)?;
     let lookup = query.condition.lookup();
     match &lookup {
@@ -59,7 +61,7 @@ pub(crate) async fn basic(session: &Session) -> Answer {
                 results.offer(item);
             }
         }
-        None => walk::search(&mut tree, &scope, &mut results).await?,
+        None => walk::search(session, &mut tree, &scope, &mut results).await?,
     }
     describe(session, wanted, results.finish()?).await
 }
@@ -75,6 +77,7 @@ pub(crate) async fn report(session: &Session, path: &str) -> Answer {
             && children(rules).all(|rule| rule.name == "favorite" && is_yes(&text_of(rule)))
     });
     let wanted = Wanted::within(Some(&filter), DEFAULT_PROPERTIES);
+    drop(filter);
     session.admit(Work::Listing).await?;
     let mut tree = Tree::open(session).await?;
     let scope = Scope::open(&mut tree, path, Depth::Infinity).await?;

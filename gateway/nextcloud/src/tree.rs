@@ -2,25 +2,21 @@
 //!
 //! A path here has no slash at either end, and is empty for the root.
 
+mod mounting;
+
 use crate::{
     Session,
     error::{Result, fail, if_found, not_found},
     item::{Item, MOUNT_IDS},
-    mounts::{MOUNTS_MAX, Mount, Mounts, NAME_BYTES_MAX, is_allowed_name},
+    mounts::{Mount, Mounts},
 };
 use async_recursion::async_recursion as boxed;
-use futures::future::try_join_all;
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_bucket::rates::Payer;
-use holdfast_gateway_files::{Caller, Files, Located, Space, SpaceOverview, composed};
+use holdfast_gateway_files::{Caller, Files, Located, Space};
 use holdfast_gateway_identity::attached::Attached;
 use hyper::StatusCode;
 use std::{collections::HashMap, sync::Arc};
-
-/// Attempts at reading or changing the mounts while other requests change them.
-const ATTEMPTS: usize = 8;
-
-const SPACES_AT_ONCE: usize = 16;
 
 /// An open space, and where it is in the tree.
 pub(crate) struct Branch {
@@ -54,7 +50,7 @@ impl Place {
     /// The error for a place that has nothing. Apps delete their copy after a 404, so it must not come from a shared folder
     /// or file that was moved after it was opened.
     pub async fn missing<T>(&self) -> Result<T> {
-        let can_move = self.branch.mount.as_ref().is_some_and(Mount::can_move);
+        let can_move = self.branch.mount.as_ref().is_some_and(|mount| Mount::is_movable(&mount.space));
         if can_move {
             let is_in_place = self.space().stat_with_totals(b"").await?.is_some();
             if !is_in_place || self.space().stat_with_totals(&self.path).await?.is_some() {
@@ -92,6 +88,8 @@ pub(crate) struct Tree {
     mounts: Mounts,
     /// By the name of the space.
     opened: HashMap<String, Arc<Branch>>,
+    /// The mounts that the person still has, but may not open now. Known after a refresh.
+    withheld: Vec<Mount>,
     is_refreshed: bool,
     is_phone: bool,
 }
@@ -105,7 +103,16 @@ impl Tree {
         let (personal, mounts) = futures::try_join!(personal, Mounts::load(&records))?;
         let personal = personal.map(|space| branch(space, None));
         let is_phone = session.request.is_phone();
-        Ok(Self { files, caller, personal, mounts, opened: HashMap::new(), is_refreshed: false, is_phone })
+        Ok(Self {
+            files,
+            caller,
+            personal,
+            mounts,
+            opened: HashMap::new(),
+            withheld: Vec::new(),
+            is_refreshed: false,
+            is_phone,
+        })
     }
 
     pub fn personal(&self) -> Option<&Arc<Branch>> {
@@ -122,22 +129,27 @@ impl Tree {
 
     async fn resolve(&mut self, shown: &str) -> Result<Place> {
         let (first, rest) = shown.split_once('/').unwrap_or((shown, ""));
-        // A script may name a new share before any app has listed the root.
-        if first.ends_with(')') && self.mounts.named(first).is_none() && !self.has_personal(first).await? {
+        // A script may name a new or returning share before any app has listed the root.
+        let may_be_mount = first.ends_with(')') || self.mounts.is_reserved(first, "");
+        if self.mounts.named(first).is_none() && may_be_mount && !self.has_personal(first).await? {
             self.refresh().await?;
         }
         if let Some(mount) = self.mounts.named(first).cloned() {
             if let Some(branch) = self.open_mount(&mount).await? {
-                self.opened.insert(mount.space, branch.clone());
                 return Ok(Place { branch, path: rest.into(), shown: shown.to_owned() });
             }
-            // The name now belongs to the personal space, where the desktop app saves the files that it had not synced.
             self.refresh().await?;
+            if self.withheld.iter().any(|withheld| withheld.space == mount.space) {
+                let message = "a policy or a disabled account keeps you from this folder for now: ask its owner or \
+                               an administrator";
+                return fail(StatusCode::FORBIDDEN, message);
+            }
+            // Otherwise the name now belongs to the personal space, where the desktop app saves its unsynced files.
             if self.mounts.named(first).is_some() {
                 return try_again();
             }
         }
-        if self.lost_mount(first).await?.is_some() {
+        if self.is_phone && self.mounts.lost(first).is_some() {
             let message = "you no longer have access to this folder: save the files that you changed elsewhere, \
                            then delete the folder";
             return fail(StatusCode::FORBIDDEN, message);
@@ -148,7 +160,11 @@ impl Tree {
                 "you have no personal space: use a folder of a team or a share",
             );
         };
-        Ok(Place { branch, path: join(self.mounts.stored_name(first), rest).into(), shown: shown.to_owned() })
+        Ok(Place {
+            branch,
+            path: join(self.mounts.stored_name(first, self.is_phone), rest).into(),
+            shown: shown.to_owned(),
+        })
     }
 
     /// The place of a path in a branch. `None` if the path is not UTF-8.
@@ -158,7 +174,7 @@ impl Tree {
             Some(mount) => join(&mount.name, text),
             None => {
                 let (first, rest) = text.split_once('/').unwrap_or((text, ""));
-                join(&self.mounts.shown_name(first), rest)
+                join(&self.mounts.shown_name(first, self.is_phone), rest)
             }
         };
         Some(Place { branch: branch.clone(), path: path.to_vec(), shown })
@@ -173,10 +189,10 @@ impl Tree {
         if !self.mounts.active().any(|mount| mount.space == space) {
             self.refresh().await?;
         }
-        let Some(mount) = self.mounts.active().find(|mount| mount.space == space) else { return Ok(None) };
-        let branch = self.open_mount(mount).await?;
-        self.opened.extend(branch.clone().map(|branch| (space.to_owned(), branch)));
-        Ok(branch)
+        let Some(mount) = self.mounts.active().find(|mount| mount.space == space).cloned() else {
+            return Ok(None);
+        };
+        self.open_mount(&mount).await
     }
 
     /// The item for a result of a search or another lookup. `None` if the tree cannot show it.
@@ -205,63 +221,6 @@ impl Tree {
         }
     }
 
-    /// Every mount that the person has now.
-    #[boxed]
-    pub async fn mounted(&mut self) -> Result<Vec<Arc<Branch>>> {
-        self.refresh().await?;
-        let branch = |mount: &Mount| self.opened.get(&mount.space).cloned().map_or_else(try_again, Ok);
-        self.mounts.active().map(branch).collect()
-    }
-
-    /// The lost spaces that this client still sees. See [`Mounts::lately_gone`].
-    pub async fn lost_mounts(&self) -> Result<Vec<Mount>> {
-        let mut lost = Vec::new();
-        for mount in self.mounts.lately_gone() {
-            lost.extend(self.lost_mount(&mount.name).await?.cloned());
-        }
-        Ok(lost)
-    }
-
-    async fn lost_mount(&self, name: &str) -> Result<Option<&Mount>> {
-        let name = composed(name);
-        let lost = self.mounts.lately_gone().find(|mount| self.is_phone && mount.name == name);
-        Ok(if lost.is_some() && !self.has_personal(&name).await? { lost } else { None })
-    }
-
-    /// Stops showing the lost space with this name. Returns false if there is none.
-    pub async fn dismiss_lost_mount(&self, name: &str) -> Result<bool> {
-        let Some(lost) = self.lost_mount(name).await? else { return Ok(false) };
-        let mut mounts = self.mounts.clone();
-        mounts.insert(Mount { gone_ms: Some(0), ..lost.clone() });
-        if mounts.store(&self.records(), &self.mounts).await? { Ok(true) } else { try_again() }
-    }
-
-    /// Gives a mount another name. Only this person sees it.
-    #[boxed]
-    pub async fn rename_mount(&mut self, mount: &Mount, name: &str) -> Result<()> {
-        if !is_allowed_name(name) {
-            let message = format!(
-                "this folder's name must be one line of at most {NAME_BYTES_MAX} bytes that does not end with [personal]"
-            );
-            return fail(StatusCode::BAD_REQUEST, message);
-        }
-        let name = composed(name);
-        let mut renamed = self.mounts.clone();
-        let is_shown =
-            |other: &Mount| other.gone_ms.is_none() || self.mounts.lately_gone().any(|lost| lost == other);
-        renamed.0.retain(|other| is_shown(other) || other.name.to_lowercase() != name.to_lowercase());
-        if renamed.is_reserved(&name, &mount.space) || self.has_personal(&name).await? {
-            return fail(StatusCode::PRECONDITION_FAILED, "a file or folder has this name: choose another");
-        }
-        renamed.insert(Mount { name, ..mount.clone() });
-        if !renamed.store(&self.records(), &self.mounts).await? {
-            return try_again();
-        }
-        self.mounts = renamed;
-        self.opened.remove(&mount.space);
-        Ok(())
-    }
-
     fn records(&self) -> Attached {
         Attached::of_user(self.files.gateway().meta(), &self.caller.user)
     }
@@ -273,78 +232,6 @@ impl Tree {
     async fn has_personal(&self, name: &str) -> Result<bool> {
         let Some(personal) = &self.personal else { return Ok(false) };
         Ok(personal.space.stat(name.as_bytes()).await?.is_some())
-    }
-
-    /// `None` if the person has lost the space.
-    async fn open_mount(&self, mount: &Mount) -> Result<Option<Arc<Branch>>> {
-        if self.is_personal(&mount.space) {
-            return Ok(None);
-        }
-        if let Some(known) = self.opened.get(&mount.space) {
-            return Ok(Some(branch(known.space.clone(), Some(mount.clone()))));
-        }
-        // Opening takes several reads, and a shared folder or file that moves between them looks missing.
-        for _ in 0..if mount.can_move() { ATTEMPTS } else { 1 } {
-            if let Some(space) = if_found(self.files.open(&self.caller, &mount.space).await)?
-                && (!mount.can_move() || space.stat_with_totals(b"").await?.is_some())
-            {
-                return Ok(Some(branch(space, Some(mount.clone()))));
-            }
-        }
-        Ok(None)
-    }
-
-    /// Names new spaces, marks lost ones as gone, and opens all. A mount is gone only if it cannot be opened: the list of
-    /// spaces is cut at a limit, and can miss a folder that is being moved.
-    #[boxed]
-    async fn refresh(&mut self) -> Result<()> {
-        if self.is_refreshed {
-            return Ok(());
-        }
-        let spaces = self.files.space_overview(&self.caller).await?;
-        for _ in 0..ATTEMPTS {
-            let mut mounts = self.mounts.clone();
-            for space in spaces.iter().filter(|space| !self.is_personal(&space.id)) {
-                if mounts.0.len() < MOUNTS_MAX && !mounts.active().any(|mount| mount.space == space.id) {
-                    mounts.insert(self.free_mount(&mounts, space).await?);
-                }
-            }
-            let active: Vec<Mount> = mounts.active().cloned().collect();
-            for some in active.chunks(SPACES_AT_ONCE) {
-                let opening: Vec<_> = some.iter().map(|mount| self.open_mount(mount)).collect();
-                for (mount, branch) in some.iter().zip(try_join_all(opening).await?) {
-                    match branch {
-                        Some(branch) => drop(self.opened.insert(mount.space.clone(), branch)),
-                        None if self.mounts.0.contains(mount) => mounts.mark_gone(&mount.space),
-                        // It is listed but denied, and has not been shown since the last refresh.
-                        None => match self.mounts.0.iter().find(|old| old.space == mount.space) {
-                            Some(old) => mounts.insert(old.clone()),
-                            None => mounts.0.retain(|new| new != mount),
-                        },
-                    }
-                }
-            }
-            if mounts == self.mounts || mounts.store(&self.records(), &self.mounts).await? {
-                (self.mounts, self.is_refreshed) = (mounts, true);
-                return Ok(());
-            }
-            self.mounts = Mounts::load(&self.records()).await?;
-        }
-        try_again()
-    }
-
-    /// A mount for a new or returning space. A returning one gets its former name if that is still free.
-    async fn free_mount(&self, mounts: &Mounts, space: &SpaceOverview) -> Result<Mount> {
-        let former = mounts.0.iter().find(|mount| mount.space == space.id);
-        let former = former.map(|former| Mount { name: former.name.clone(), ..Mount::candidate(space, 1) });
-        for mount in former.into_iter().chain((1..=MOUNTS_MAX).map(|number| Mount::candidate(space, number)))
-        {
-            if !mounts.is_reserved(&mount.name, &space.id) && !self.has_personal(&mount.name).await? {
-                return Ok(mount);
-            }
-        }
-        // The personal entry is then shown under another name.
-        Ok(Mount::candidate(space, rand::random::<u32>() as usize))
     }
 }
 

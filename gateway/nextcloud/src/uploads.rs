@@ -20,6 +20,9 @@ use std::iter::once;
 const PROPERTIES: [&str; 4] =
     ["d:resourcetype", "d:getcontentlength", "d:getcontenttype", "d:getlastmodified"];
 
+/// A longer name is refused later, and is not worth a thousand hashes.
+const NAME_BYTES_MAX: usize = 255;
+
 /// `names` follow `/remote.php/dav/uploads/USER/`.
 #[boxed]
 pub(crate) async fn answer(session: &Session, names: &[&str], body: s3s::Body) -> Answer {
@@ -134,7 +137,8 @@ fn is_android_id(id: &str, name: &str, mtime_ms: i64, length: u64) -> bool {
             sum.finish() == id.digest()
         })
     };
-    is_match(name) || without_copy_number(name).is_some_and(|name| is_match(&name))
+    name.len() <= NAME_BYTES_MAX
+        && (is_match(name) || without_copy_number(name).is_some_and(|name| is_match(&name)))
 }
 
 /// `clip.mp4` for `clip (2).mp4`, which the app chooses if the name is taken on the server.

@@ -2,6 +2,7 @@
 
 use super::{Scope, is_listed, query::Depth, results::Results};
 use crate::{
+    Session,
     error::{Result, fail, if_found},
     item::Item,
     listing::list_whole_folder,
@@ -28,7 +29,11 @@ const PLAIN_ENTRIES_MAX: u64 = 50_000;
 const CHANGE_PAGES_MAX: usize = 50;
 const CHANGED_RESULTS_MAX: usize = 200;
 
+/// Patterns can be slow to match, so other requests get a turn after so many entries.
+const ENTRIES_PER_TURN: u64 = 16;
+
 struct Walk<'a> {
+    session: &'a Session,
     tree: &'a mut Tree,
     scope: &'a Scope,
     results: &'a mut Results,
@@ -38,7 +43,12 @@ struct Walk<'a> {
 
 /// Offers everything in the scope to `results`. A folder is not found in itself, unless the depth is 0.
 #[boxed]
-pub(super) async fn search(tree: &mut Tree, scope: &Scope, results: &mut Results) -> Result<()> {
+pub(super) async fn search(
+    session: &Session,
+    tree: &mut Tree,
+    scope: &Scope,
+    results: &mut Results,
+) -> Result<()> {
     let mut folders = match &scope.start {
         Some(start) => vec![start.clone()],
         None => tops(tree).await?,
@@ -60,7 +70,7 @@ pub(super) async fn search(tree: &mut Tree, scope: &Scope, results: &mut Results
         }
         check_entries(folders.iter().map(entries_in).sum())?;
     }
-    let mut walk = Walk { tree, scope, results, entries: 0, started: Instant::now() };
+    let mut walk = Walk { session, tree, scope, results, entries: 0, started: Instant::now() };
     for folder in &folders {
         if walk.results.is_settled() {
             break;
@@ -123,8 +133,11 @@ fn prefix_of(folder: &Item) -> Vec<u8> {
 }
 
 impl Walk<'_> {
-    fn count(&mut self, entries: usize) -> Result<()> {
+    async fn count(&mut self, entries: usize) -> Result<()> {
         self.entries += entries as u64;
+        if self.entries.is_multiple_of(ENTRIES_PER_TURN) {
+            tokio::task::yield_now().await;
+        }
         if self.started.elapsed() > TIME_MAX {
             let message = format!(
                 "the search took more than {} seconds: search in a smaller folder, or in the web app",
@@ -148,10 +161,9 @@ impl Walk<'_> {
 
     #[boxed]
     async fn read_children(&mut self, folder: &Item) -> Result<()> {
-        let (prefix, entries) =
-            (prefix_of(folder), list_whole_folder(folder.place.space(), &folder.place.path).await?);
+        let (prefix, entries) = (prefix_of(folder), list_whole_folder(self.session, &folder.place).await?);
         for entry in entries {
-            self.count(1)?;
+            self.count(1).await?;
             self.offer(folder, &[prefix.as_slice(), &entry.name].concat(), entry);
         }
         Ok(())
@@ -179,7 +191,7 @@ impl Walk<'_> {
                     after = None;
                     break;
                 };
-                self.count(1)?;
+                self.count(1).await?;
                 open.truncate(depth + 1);
                 let path = [open[depth].1.as_slice(), &entry.name].concat();
                 if entry.file.is_none() {
@@ -208,7 +220,7 @@ impl Walk<'_> {
             if page.lost {
                 break;
             }
-            self.count(page.changes.len())?;
+            self.count(page.changes.len()).await?;
             for change in page.changes {
                 let entry = match change {
                     EntryChange::Updated(entry) => entry,

@@ -50,6 +50,9 @@ export function ConnectApp({ user }: { user: string }) {
         <li>{t('If a browser opens, sign in there and approve the app.')}</li>
       </ol>
       <CopyField label={t('Address for the app')} value={appAddress()} />
+      {appAddress().startsWith('http:') && (
+        <Notice tone="warning">{t('Phones need an HTTPS address. Ask your administrator for one.')}</Notice>
+      )}
       {name !== undefined && (
         <FormDialog
           title={t('Create a QR code')}

@@ -297,6 +297,68 @@ fn no_app_is_told_to_delete_unsynced_work_in_a_read_only_or_lost_share() {
 }
 
 #[test]
+fn a_phone_keeps_a_lost_share_beside_the_folder_that_the_desktop_has_rescued() {
+    let setup = Setup::new();
+    let (desktop, [phone, _]) = (&setup.app, setup.phones());
+    assert_eq!(phone.names(""), [PLANS]);
+    setup.unshare("plans");
+    expect(201, desktop.file("MKCOL", PLANS, &[], b""));
+    desktop.put("plans (alice)/unsynced.txt", b"unsynced");
+    assert_eq!(phone.names(""), [PLANS, "plans (alice) [personal]"]);
+    expect(403, phone.file("PROPFIND", PLANS, &[("depth", "1")], b""));
+    assert_eq!(phone.names("plans (alice) [personal]"), ["unsynced.txt"]);
+}
+
+#[test]
+fn a_share_stays_listed_and_closed_while_its_owner_is_disabled() {
+    let setup = Setup::new();
+    let app = &setup.app;
+    expect(201, transfer(app, "MOVE", PLANS, "Work"));
+    let id = app.stat("Work").text("oc:id");
+    setup.world.operate(&["user", "disable", "alice"]);
+    let closed = app.list("").remove(0);
+    assert_eq!([closed.text("oc:id"), closed.text("oc:permissions")], [id, "GDCK".to_owned()]);
+    for (method, path) in
+        [("PROPFIND", "Work"), ("GET", "Work/2030/a.txt"), ("MKCOL", "Work"), ("PUT", "Work/b")]
+    {
+        expect(403, app.file(method, path, &[], b""));
+    }
+    expect(204, app.file("DELETE", "Work", &[], b""));
+    assert!(app.names("").is_empty());
+    setup.world.operate(&["user", "enable", "alice"]);
+    assert_eq!(app.read("Work/2030/a.txt"), b"alice's");
+}
+
+#[test]
+fn a_new_bucket_with_a_deleted_ones_name_is_another_folder() {
+    let setup = Setup::new();
+    ok(setup.bob.json("POST", "/spaces", json!({ "name": "photos" })));
+    assert_eq!(setup.app.names(""), ["photos (space)", PLANS]);
+    ok(setup.bob.send("DELETE", &url("/spaces", &[("space", "photos")]), b""));
+    ok(setup.alice.json("POST", "/spaces", json!({ "name": "photos" })));
+    ok(setup.alice.json(
+        "PUT",
+        "/shares",
+        json!({ "space": "photos", "path": "", "user": "bob", "role": "editor" }),
+    ));
+    expect(409, setup.app.file("PUT", "photos (space)/private.jpg", &[], b"bob's"));
+    assert_eq!(setup.app.names(""), ["photos (alice)", PLANS]);
+}
+
+#[test]
+fn a_move_replaces_neither_a_folder_unasked_nor_another_spelling() {
+    let setup = Setup::new();
+    let (app, s3) = (&setup.app, setup.world.client());
+    for key in ["/bob/draft/a", "/bob/final/b", "/bob/caf\u{e9}", "/bob/other"] {
+        s3.put(key, b"bob's");
+    }
+    expect(412, transfer(app, "MOVE", "draft", "final"));
+    expect(409, transfer(app, "MOVE", "other", "cafe\u{301}"));
+    expect(201, transfer(app, "MOVE", "caf\u{e9}", "cafe\u{301}"));
+    assert_eq!(s3.list("bob", ""), ["cafe\u{301}", "draft/a", "final/b", "other"]);
+}
+
+#[test]
 fn a_listing_of_several_pages_has_a_file_that_is_being_renamed_once() {
     const WRITERS: usize = 16;
     const FILES_PER_WRITER: usize = 64;

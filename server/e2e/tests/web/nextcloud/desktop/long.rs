@@ -241,6 +241,7 @@ fn files_newer_than_a_restored_backup_are_uploaded_again() {
         }
         desktop.proxy.redirect(restored.web.as_ref().expect("it serves the web app"));
         desktop.sync();
+        desktop.sync();
         desktop.assert_idle_run_is_cheap();
 
         for path in newer {
@@ -249,6 +250,8 @@ fn files_newer_than_a_restored_backup_are_uploaded_again() {
         }
         assert_eq!(desktop.disk.read("notes/kept"), "unchanged");
         assert_eq!(desktop.disk.read("other/9"), "other");
-        desktop.file_with("after the restore point");
+        let copy = desktop.file_with("after the restore point");
+        let copy = copy.strip_prefix(&desktop.disk.root).expect("a synced file").display().to_string();
+        assert_eq!(read(&copy), b"after the restore point");
     }
 }

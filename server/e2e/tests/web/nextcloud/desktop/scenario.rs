@@ -170,12 +170,12 @@ impl Scenario {
         self.desktop.sync();
         assert_eq!(disk.read(path), "the laptop's side");
 
-        // The client uploads its conflict copy only after the user renames it.
+        self.desktop.sync();
         let copy = self.desktop.file_with("the desktop's side of the conflict");
-        fs::rename(copy, disk.root.join("mine.txt")).expect("a rename");
+        let copy = copy.strip_prefix(&disk.root).expect("a synced file").display().to_string();
         self.converge();
         assert_eq!(self.laptop.read(path), "the laptop's side");
-        assert_eq!(self.laptop.read("mine.txt"), "the desktop's side of the conflict");
+        assert_eq!(self.laptop.read(&copy), "the desktop's side of the conflict");
     }
 
     fn a_large_file_goes_in_chunks(&self) {
@@ -213,6 +213,15 @@ impl Scenario {
         self.desktop.sync();
         assert_intact();
         assert_eq!(self.app.read("my drafts/three.txt"), b"written after the rename");
+
+        disk.write("draft/four.txt", "first");
+        self.desktop.sync();
+        disk.write("draft/four.txt", "edited before the move");
+        rename(disk, "draft", "my drafts/draft");
+        self.desktop.sync();
+        self.desktop.sync();
+        assert_eq!(content(&self.browser, "drafts", "draft/four.txt"), "edited before the move");
+        assert_eq!(self.browser.names("drafts", "draft"), ["four.txt"]);
     }
 
     fn unsynced_work_survives_changes_to_a_share(&self) {
@@ -255,7 +264,10 @@ impl Scenario {
         assert_eq!(paths.map(|path| content(&bob, &space, path)), accepted);
         desktop.assert_idle_run_is_cheap();
 
-        let refused = work("b");
+        // This edit becomes a conflicted copy, in a folder that has nothing else to upload.
+        let mut refused = work("b").to_vec();
+        refused.push("alice's edit in a subfolder".to_owned());
+        disk.write("plans (bob)/a.folder/new", &refused[3]);
         share("viewer");
         assert_survives(&refused);
         assert!(disk.has("plans (bob)/untouched"));
@@ -263,7 +275,7 @@ impl Scenario {
         let orphaned = work("c");
         let query = [("space", space.as_str()), ("path", "plans"), ("user", "alice")];
         ok(bob.send("DELETE", &url("/shares", &query), b""));
-        assert_survives(&[refused, orphaned].concat());
+        assert_survives(&[refused, orphaned.to_vec()].concat());
         assert!(!disk.has("plans (bob)/untouched"), "{:#?}", desktop.tree());
     }
 
@@ -277,5 +289,13 @@ impl Scenario {
         self.desktop.try_sync();
         assert_eq!(TWINS.map(|name| self.desktop.disk.read(&format!("notes/{name}"))), contents);
         assert_eq!(self.get_object(&format!("notes/{}", TWINS[0])), contents[0].as_bytes());
+
+        let paths = TWINS.map(|name| format!("{name}/same.txt"));
+        for (path, text) in paths.iter().zip(contents) {
+            self.desktop.disk.write(path, text);
+            self.desktop.try_sync();
+        }
+        self.desktop.try_sync();
+        assert_eq!(paths.map(|path| self.desktop.disk.read(&path)), contents);
     }
 }
