@@ -44,9 +44,6 @@ run)
     ;;
 test-all)
     wish tesseract-ocr tesseract
-    wish nextcloud-desktop nextcloud
-    wish xdotool
-    wish xvfb Xvfb
     ;;
 test)
     want awscli "command -v aws"
