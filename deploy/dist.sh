@@ -119,7 +119,7 @@ make_deb() {
  Holdfast deduplicates, compresses and erasure-codes data over several disks.
  It serves S3, WebDAV, a web app and sync clients, on one host or as a cluster." "$converters"
     pack_deb holdfast-hf hf ca-certificates "file sync client for Holdfast
- hf syncs, copies, restores and shares files on a Holdfast server."
+ hf syncs, copies, restores and shares files on a Holdfast server." fuse3
 }
 
 # The image has no base. Its libraries and BusyBox are those of this machine.

@@ -8,7 +8,7 @@ use crate::{
     spaces, times,
 };
 use holdfast_client_api::{Api, Secret, fingerprint_of};
-use holdfast_client_daemon::{control, home::Home};
+use holdfast_client_daemon::{control, home::Home, mounts};
 use holdfast_client_desktop::{
     browser,
     login::{self, Endpoint, LoggedIn, Proxy},
@@ -140,6 +140,7 @@ pub async fn logout(home: &Home, offline: bool) -> Result<()> {
         }
     }
     home.keep(&account.clone().without_secret())?;
+    let unmounted = mounts::remove_all(home, None).await;
     if autostart::is_enabled(&home.program()?) {
         autostart::disable().map_err(at("cannot disable autostart"))?;
     }
@@ -155,7 +156,7 @@ pub async fn logout(home: &Home, offline: bool) -> Result<()> {
             account.name
         );
     }
-    Ok(())
+    unmounted
 }
 
 pub async fn whoami(home: &Home, json: bool) -> Result<()> {

@@ -2,11 +2,13 @@
 
 mod computer;
 mod examples;
+mod mount;
 mod search;
 mod sync;
 
 use clap::{Parser, Subcommand, ValueEnum};
 pub use computer::{AutostartCommand, DaemonCommand, LoginOptions, SetupOptions, TrayOptions};
+pub use mount::MountCommand;
 pub use search::SearchOptions;
 use std::path::PathBuf;
 pub use sync::SyncCommand;
@@ -47,7 +49,7 @@ pub enum Command {
     /// Log in, choose a folder, and sync it now and whenever you log in to this computer
     #[command(after_help = examples::SETUP)]
     Setup(SetupOptions),
-    /// Show the account, the daemon and each synced folder
+    /// Show the account, the daemon, and each synced folder and mount
     #[command(after_help = examples::STATUS)]
     Status {
         /// Print JSON
@@ -72,7 +74,7 @@ pub enum Command {
         #[command(flatten)]
         login: LoginOptions,
     },
-    /// Stop syncing and revoke this device; the files stay
+    /// Stop syncing and revoke this device; synced files stay, and mounts are removed
     Logout {
         /// Forget the device's key without contacting the server
         #[arg(long)]
@@ -99,6 +101,8 @@ pub enum Command {
     /// Manage synced folders
     #[command(subcommand, after_help = examples::SYNC)]
     Sync(SyncCommand),
+    #[command(flatten)]
+    Mounts(MountCommand),
     /// Sync all folders until stopped; or start or stop that in the background
     Daemon {
         #[command(subcommand)]

@@ -10,6 +10,7 @@ mod files;
 mod history;
 mod links;
 mod listing;
+mod mount;
 mod place;
 mod progress;
 mod saying;
@@ -108,6 +109,7 @@ async fn run(home: &Home, command: Command) -> Result<ExitCode> {
         Command::Log { count, json } => status::log(home, count, json),
         Command::Spaces { command, json } => spaces::run(&remote()?.api, command, json).await,
         Command::Sync(command) => syncing::run(home, command).await,
+        Command::Mounts(command) => mount::run(home, command).await,
         Command::Daemon { command } => background::daemon(home, command).await,
         Command::Autostart { command } => background::autostart(home, command),
         Command::Tray(options) => background::tray(home, options).await,

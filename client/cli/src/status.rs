@@ -2,7 +2,7 @@
 
 use crate::{
     listing::Listing,
-    progress,
+    mount, progress,
     saying::{confirm, count, say},
     times,
 };
@@ -27,7 +27,7 @@ const CONFLICTS_TIMEOUT: Duration = Duration::from_secs(2);
 
 const NO_FOLDERS: &str = "No folder is synced. Add one with \"hf sync add SPACE LOCAL_FOLDER\"";
 
-/// The account, the daemon and all folders.
+/// The account, the daemon, and all folders and mounts.
 pub async fn overview(home: &Home, json: bool) -> Result<ExitCode> {
     let account = home.last_account()?.filter(|account| account.has_secret());
     let Status { is_running, mut folders } = control::status(home).await?;
@@ -40,12 +40,14 @@ pub async fn overview(home: &Home, json: bool) -> Result<ExitCode> {
     let at_login = autostart::is_enabled(&home.program()?);
     let is_working = |folder: &Shown| ["synced", "syncing"].contains(&folder.state.as_str()) && !folder.asks;
     let is_ok = account.is_some() && !folders.is_empty() && folders.iter().all(is_working);
+    let mounts = mount::rows(home)?;
     if json {
+        let mounts: Vec<_> = mounts.into_iter().map(|row| row.json).collect();
         let account = account
             .map(|account| json!({ "user": account.user, "device": account.name, "server": account.server }));
         say!(
             "{:#}",
-            json!({ "ok": is_ok, "account": account, "daemon": is_running, "autostart": at_login, "folders": folders })
+            json!({ "ok": is_ok, "account": account, "daemon": is_running, "autostart": at_login, "folders": folders, "mounts": mounts })
         );
     } else if let Some(account) = account {
         say!(
@@ -69,6 +71,7 @@ pub async fn overview(home: &Home, json: bool) -> Result<ExitCode> {
         if folders.is_empty() {
             say!("{NO_FOLDERS}");
         }
+        mounts.iter().for_each(|row| say!("{}", in_one_line(&row.text)));
     } else {
         say!("Not syncing: {NOT_LOGGED_IN}");
     }

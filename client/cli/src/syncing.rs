@@ -18,7 +18,7 @@ use holdfast_client_daemon::{
     database::Database,
     folders::{self, NewFolder},
     home::Home,
-    order,
+    mounts, order,
 };
 use holdfast_client_engine::{
     error::{Result, plain},
@@ -111,6 +111,8 @@ async fn answer(home: &Home, directory: Option<&Path>, undo: bool) -> Result<()>
 
 async fn add(home: &Home, new: &NewFolder) -> Result<()> {
     let (api, space) = (Api::new(home.account()?), &new.space);
+    // First, so that the user is not asked about uploading the files of a mount.
+    mounts::refuse_syncing(home, &folders::resolve(&new.directory)?)?;
     crate::setup::confirm_upload(&api, new, true).await?;
     let directory = folders::add(home, &api, new).await?;
     let is_running = control::reload(home).await?;

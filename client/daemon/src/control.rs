@@ -5,7 +5,7 @@ use holdfast_client_engine::error::{Result, at, plain};
 use holdfast_client_platform::{autostart, process};
 use std::{
     fs::{self, File},
-    path::PathBuf,
+    path::{Path, PathBuf},
     process::{Child, Command, Stdio},
     time::Duration,
 };
@@ -23,16 +23,23 @@ fn log_path(home: &Home, command: &str) -> PathBuf {
     home.path().join(format!("{command}.log"))
 }
 
+/// Opens the log of a background process for appending.
+///
+/// # Errors
+/// If it cannot be opened.
+pub fn open_log(path: &Path) -> Result<File> {
+    if fs::metadata(path).is_ok_and(|log| log.len() > LOG_BYTES_MAX) {
+        let _may_be_in_use = fs::rename(path, path.with_extension("log.old"));
+    }
+    File::options().create(true).append(true).open(path).map_err(at(path))
+}
+
 /// Runs an `hf` command in the background. Its messages go to `COMMAND.log` in the state directory.
 ///
 /// # Errors
 /// If it cannot be started.
 pub fn spawn(home: &Home, command: &str, options: &[&str]) -> Result<Child> {
-    let (program, path) = (home.program()?, log_path(home, command));
-    if fs::metadata(&path).is_ok_and(|log| log.len() > LOG_BYTES_MAX) {
-        let _may_be_in_use = fs::rename(&path, path.with_extension("log.old"));
-    }
-    let log = File::options().create(true).append(true).open(&path).map_err(at(&path))?;
+    let (program, log) = (home.program()?, open_log(&log_path(home, command))?);
     let mut child = Command::new(&program.executable);
     child.arg("--home").arg(home.path()).arg(command).args(options).current_dir(home.path());
     child.stdin(Stdio::null()).stdout(Stdio::null()).stderr(log);

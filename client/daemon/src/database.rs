@@ -1,6 +1,6 @@
 //! Which directories are synced, how fast, and what the server has given for uploads that are not committed yet.
 
-use crate::home::Home;
+use crate::{home::Home, mounts};
 use holdfast_client_api::{
     ReceiptStore,
     limits::{Rate, Rates},
@@ -52,6 +52,7 @@ impl Root {
 pub struct Database {
     connection: Box<dyn sql::Database>,
     trees: PathBuf,
+    home: Home,
 }
 
 impl Database {
@@ -62,7 +63,7 @@ impl Database {
         connection
             .batch("PRAGMA busy_timeout = 10000; PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL")?;
         connection.batch(SCHEMA)?;
-        Ok(Self { connection, trees: home.trees()? })
+        Ok(Self { connection, trees: home.trees()?, home: home.clone() })
     }
 
     /// Has all databases of this process keep their temporary files beside them, and not in `/var/tmp`, which may be full or not
@@ -110,7 +111,7 @@ impl Database {
                 }
             }
         }
-        Ok(())
+        mounts::refuse_syncing(&self.home, directory)
     }
 
     /// Records the new path of a synced folder.

@@ -30,6 +30,7 @@ pub mod database;
 pub mod folders;
 pub mod home;
 mod hub;
+pub mod mounts;
 mod moved;
 mod orders;
 mod paused;
@@ -85,6 +86,7 @@ pub async fn run(home: &Home) -> Result<()> {
     let mut stop = pin!(process::stop_signal().map_err(at("cannot handle signals"))?);
     let mut listener = Listener::bind(home.path()).map_err(at(home.path()))?;
     let _none_ends = daemon.reload()?;
+    mounts::restore(home);
     // Nobody may listen.
     let _unheard = writeln!(std::io::stdout(), "ready");
     let (mut ticks, mut move_checks) = (interval(PAUSE_MAX), interval(MOVE_CHECK));

@@ -3,7 +3,7 @@
 //! A folder is recognized by its mark and by the birth time and the device of its `.holdfast`, so a copy or a backup is never taken for it.
 //! Hidden directories are not searched, which leaves out the desktop's trash.
 
-use crate::{Daemon, Worker, database::Root};
+use crate::{Daemon, Worker, database::Root, mounts};
 use holdfast_client_engine::{disk::Disk, error::Result, store::Store};
 use holdfast_client_platform::{Folder, paths, sqlite};
 use std::{
@@ -54,15 +54,17 @@ impl Daemon {
                     let _ends_by_itself = self.reload()?;
                 }
             } else if is_due && missing.search.is_none() {
-                missing.search = Some(spawn_blocking(move || search(&root)));
+                let mounts = mounts::list(&self.home)?.into_iter().map(|mount| mount.directory).collect();
+                missing.search = Some(spawn_blocking(move || search(&root, mounts)));
             }
         }
         Ok(())
     }
 }
 
-/// If the folder is missing, searches near its old place, and in the home directory.
-fn search(root: &Root) -> Option<PathBuf> {
+/// If the folder is missing, searches near its old place, and in the home directory. It does not enter `mounts`, where
+/// each listing is a call to the server.
+fn search(root: &Root, mounts: HashSet<PathBuf>) -> Option<PathBuf> {
     root.directory.symlink_metadata().err().filter(|error| error.kind() == ErrorKind::NotFound)?;
     let origin =
         sqlite::open(&root.trees).and_then(Store::folder_origin).ok().filter(|(born_ns, _)| *born_ns != 0)?;
@@ -76,7 +78,7 @@ fn search(root: &Root) -> Option<PathBuf> {
     };
     let near = root.directory.ancestors().skip(1).filter(|above| above.is_dir()).take(1).map(Path::to_owned);
     let mut queue: VecDeque<(PathBuf, u32)> = near.chain(paths::home()).map(|start| (start, 0)).collect();
-    let (mut seen, mut entries) = (HashSet::new(), 0);
+    let (mut seen, mut entries) = (mounts, 0);
     while let Some((directory, depth)) = queue.pop_front() {
         if is_it(&directory) {
             return paths::canonical(&directory).ok();

@@ -2,7 +2,7 @@
 
 use crate::request_error;
 use holdfast_client_api::{Account, Secret, pair};
-use holdfast_client_daemon::{control, database::Database, home::Home};
+use holdfast_client_daemon::{control, database::Database, home::Home, mounts};
 use holdfast_client_engine::error::{Result, plain};
 use holdfast_client_link::{Fingerprint, Route, describe_proxy_refusal};
 use serde::Deserialize;
@@ -192,6 +192,7 @@ pub async fn log_in(
     if is_paused {
         Database::open(home)?.pause(true)?;
     }
+    mounts::remove_all(home, Some(&account)).await?;
     home.keep(&account)?;
     let _none_runs = control::reload(home).await;
     Ok(LoggedIn { account, is_paused, earlier: last.filter(|last| last.has_secret() && last.user == user) })

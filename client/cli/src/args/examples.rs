@@ -178,3 +178,27 @@ Examples:
   hf devices
   hf devices code            # then, on the new device: hf login ... --code-stdin
   hf devices revoke laptop";
+
+pub const MOUNT: &str = "\
+Examples:
+  hf mount ~/Cloud                             # all spaces and shares
+  hf mount ~/Films docs/films --cache-size 50GiB
+  hf mount                                     # list the mounts
+
+A mount is read-only. It is remembered until \"hf unmount\", and comes back when the daemon starts.";
+
+pub const PIN: &str = "\
+Examples:
+  hf pin ~/Cloud/docs/report.odt ~/Cloud/docs/travel
+
+The download runs in the background: \"hf status\" shows what is left.
+Pinned files count towards the cache size.";
+
+pub const STATE: &str = "\
+Examples:
+  hf state ~/Cloud/docs/*
+
+States:
+  online  Reading it needs the server
+  cached  It is on this computer until the cache needs the space
+  pinned  It is kept on this computer for offline use";

@@ -5,6 +5,7 @@ mod connection_limit;
 mod desktop;
 mod ignore_files;
 mod links;
+mod mount;
 mod ordinary_programs;
 mod restricted_networks;
 mod self_repair;
