@@ -66,7 +66,6 @@ impl Mount {
 
 /// The directory with the settings, the log and the cache of the mount at `directory`.
 pub fn state_directory(home: &Home, directory: &Path) -> PathBuf {
-    // The name is short because the path of a socket is limited to 108 bytes.
     let name: String = ChunkId::of(paths::to_bytes(directory)).to_string().chars().take(16).collect();
     home.path().join(MOUNTS).join(name)
 }

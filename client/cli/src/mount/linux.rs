@@ -171,15 +171,6 @@ async fn serve(home: &Home, account: &Account, mount: &Mount, was_remembered: bo
 
 async fn run(home: &Home, account: &Account, mount: &Mount, was_ready: &AtomicBool) -> Result<()> {
     let directory = &mount.directory;
-    // A killed process leaves a dead mount point.
-    fuse::unmount(directory, true)?;
-    fs::create_dir_all(directory).map_err(at(directory))?;
-    if fs::read_dir(directory).map_err(at(directory))?.next().is_some() {
-        return plain(format!(
-            "cannot mount at {}: it is not empty, and the mount would hide its files. Choose an empty folder",
-            directory.display()
-        ));
-    }
     // Saved before any file appears, so that "hf sync add" already refuses the folder.
     mount.save(home)?;
     let signal = process::stop_signal().map_err(at("cannot handle signals"))?;
