@@ -1,0 +1,168 @@
+//! How commands talk to a running mount: extended attributes, and one JSON message each way on a socket in its
+//! state directory. A read-only mount cannot take `setxattr`.
+
+use crate::{pins, tree::Tree};
+use futures::{StreamExt, stream::FuturesUnordered};
+use holdfast_client_engine::error::{Error, Result, at, plain};
+use rustix::io::Errno;
+use serde::{Deserialize, Serialize};
+use std::{
+    ffi::OsString,
+    fmt,
+    fs::{self, File},
+    io::{self, ErrorKind, Write},
+    net::Shutdown,
+    os::{
+        fd::AsRawFd,
+        unix::{ffi::OsStringExt, fs::MetadataExt},
+    },
+    path::{Path, PathBuf},
+    time::Duration,
+};
+use tokio::{
+    io::{AsyncReadExt, AsyncWriteExt},
+    net::{UnixListener, UnixStream},
+};
+
+pub const STATE_ATTRIBUTE: &str = "user.holdfast.state";
+
+/// Holds the path of the mount's state directory.
+pub const DIRECTORY_ATTRIBUTE: &str = "user.holdfast.control";
+
+const SOCKET: &str = "control.sock";
+
+const TIMEOUT: Duration = Duration::from_secs(10);
+
+const REQUEST_BYTES_MAX: u64 = 1024;
+
+/// The state of a running mount.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Status {
+    pub online: bool,
+    pub cached_bytes: u64,
+    pub pinned_bytes: u64,
+    pub cache_limit: u64,
+    /// Pinned files and folders that are not downloaded yet.
+    pub pending_pins: u64,
+    pub problem: Option<String>,
+}
+
+/// Where a file's content is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum FileState {
+    /// At least a part is only on the server.
+    Online,
+    /// All of it is on disk, and may be evicted.
+    Cached,
+    /// All of it is on disk, and stays. A folder has this state as soon as it is pinned.
+    Pinned,
+}
+
+impl fmt::Display for FileState {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.pad(match self {
+            Self::Online => "online",
+            Self::Cached => "cached",
+            Self::Pinned => "pinned",
+        })
+    }
+}
+
+#[derive(Serialize, Deserialize)]
+enum Request {
+    Status,
+    SetPinned { inode: u64, pinned: bool },
+}
+
+type Response = Result<Status, String>;
+
+/// The status of the mount with this state directory, or `None` if it is not running.
+pub fn status(state: &Path) -> Result<Option<Status>> {
+    match call(state, &Request::Status) {
+        Err(error) if is_stopped(&error) => Ok(None),
+        response => response.map_err(at(state))?.map(Some).map_err(Error::Plain),
+    }
+}
+
+/// The state of a file or folder in a mount.
+pub fn state_of(path: &Path) -> Result<FileState> {
+    let value = attribute(path, STATE_ATTRIBUTE)?;
+    let states = [FileState::Online, FileState::Cached, FileState::Pinned];
+    states.into_iter().find(|state| state.to_string().as_bytes() == value).map_or_else(|| outside(path), Ok)
+}
+
+/// Pins or unpins a file or folder in a mount. The download runs in the background.
+pub fn set_pinned(path: &Path, pinned: bool) -> Result<()> {
+    let state = PathBuf::from(OsString::from_vec(attribute(path, DIRECTORY_ATTRIBUTE)?));
+    let inode = fs::metadata(path).map_err(at(path))?.ino();
+    let response = call(&state, &Request::SetPinned { inode, pinned }).map_err(at(&state))?;
+    response.map(drop).or_else(|why| plain(format!("{}: {why}", path.display())))
+}
+
+fn is_stopped(error: &io::Error) -> bool {
+    use ErrorKind::{BrokenPipe, ConnectionRefused, ConnectionReset, NotFound, UnexpectedEof};
+    [NotFound, ConnectionRefused, ConnectionReset, BrokenPipe, UnexpectedEof].contains(&error.kind())
+}
+
+fn attribute(path: &Path, name: &str) -> Result<Vec<u8>> {
+    let mut value = [0_u8; 4096];
+    match rustix::fs::getxattr(path, name, &mut value[..]) {
+        Ok(length) => Ok(value[..length].to_vec()),
+        Err(Errno::NODATA | Errno::NOTSUP) => outside(path),
+        Err(error) => Err(at(path)(error.into())),
+    }
+}
+
+fn outside<T>(path: &Path) -> Result<T> {
+    plain(format!("{} is not in a Holdfast mount: see \"hf mount --help\"", path.display()))
+}
+
+/// A socket's address has 108 bytes at most, so it is reached through the open directory.
+fn socket_in(directory: &File) -> String {
+    format!("/proc/self/fd/{}/{SOCKET}", directory.as_raw_fd())
+}
+
+fn call(state: &Path, request: &Request) -> io::Result<Response> {
+    let directory = File::open(state)?;
+    let mut stream = std::os::unix::net::UnixStream::connect(socket_in(&directory))?;
+    stream.set_read_timeout(Some(TIMEOUT))?;
+    stream.write_all(&serde_json::to_vec(request)?)?;
+    stream.shutdown(Shutdown::Write)?;
+    Ok(serde_json::from_reader(io::BufReader::new(stream))?)
+}
+
+/// The caller must hold the state directory's lock.
+pub fn listen(state: &Path) -> Result<UnixListener> {
+    let directory = File::open(state).map_err(at(state))?;
+    fs::remove_file(state.join(SOCKET)).ok();
+    UnixListener::bind(socket_in(&directory)).map_err(at(state.join(SOCKET)))
+}
+
+/// Never returns.
+pub async fn serve(tree: &Tree, listener: UnixListener) {
+    let mut answers = FuturesUnordered::new();
+    loop {
+        tokio::select! {
+            accepted = listener.accept() => match accepted {
+                Ok((stream, _)) => answers.push(tokio::time::timeout(TIMEOUT, answer(tree, stream))),
+                Err(error) => {
+                    tracing::warn!(%error, "cannot accept a command");
+                    tokio::time::sleep(TIMEOUT / 10).await;
+                }
+            },
+            Some(_) = answers.next() => {}
+        }
+    }
+}
+
+async fn answer(tree: &Tree, mut stream: UnixStream) -> io::Result<()> {
+    let mut request = Vec::new();
+    (&mut stream).take(REQUEST_BYTES_MAX).read_to_end(&mut request).await?;
+    let done = match serde_json::from_slice::<Request>(&request)? {
+        Request::Status => Ok(()),
+        Request::SetPinned { inode, pinned } => pins::set_pinned(tree, inode, pinned),
+    };
+    let response: Response = done.map(|()| tree.status()).map_err(|error| error.to_string());
+    stream.write_all(&serde_json::to_vec(&response)?).await
+}
