@@ -43,7 +43,6 @@ const DOTS: u64 = 2;
 
 type Answer<T> = Result<T, Errno>;
 
-#[derive(Clone)]
 pub struct Adapter(Arc<Inner>);
 
 struct Inner {

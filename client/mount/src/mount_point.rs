@@ -83,6 +83,8 @@ pub fn prepare(directory: &Path) -> Result<PathBuf> {
 }
 
 /// Mounts for this user only. It blocks until the kernel has greeted the file system.
+///
+/// A killed process leaves a dead mount point: fuser offers `auto_unmount` only together with `allow_other`.
 pub fn mount(adapter: Adapter, directory: &Path) -> Result<Session<Adapter>> {
     let mut config = Config::default();
     config.n_threads = Some(THREADS);
@@ -93,15 +95,8 @@ pub fn mount(adapter: Adapter, directory: &Path) -> Result<Session<Adapter>> {
         MountOption::NoSuid,
         MountOption::NoDev,
         MountOption::DefaultPermissions,
-        MountOption::AutoUnmount,
     ];
-    Session::new(adapter.clone(), directory, &config)
-        .or_else(|error| {
-            // Older versions of the helper allow this option only together with `allow_other`.
-            tracing::debug!(%error, "mounting without auto_unmount");
-            config.mount_options.pop();
-            Session::new(adapter, directory, &config)
-        })
+    Session::new(adapter, directory, &config)
         .or_else(|error| plain(format!("cannot mount {}: {error}", directory.display())))
 }
 
