@@ -68,7 +68,12 @@ pub async fn run(
         let directory = mount_point::prepare(&directory)?;
         let (state, lock) = lock_state(&state)?;
         let store = Store::open(&state.join("names.db"))?;
-        let cache = ChunkCache::open(&state.join("cache"), cache_bytes)?;
+        let cache = state.join("cache");
+        // Without the database, nothing would notice that this content was revoked or that the server was restored.
+        if store.spaces()?.is_empty() && cache.exists() {
+            fs::remove_dir_all(&cache).map_err(at(&cache))?;
+        }
+        let cache = ChunkCache::open(&cache, cache_bytes)?;
         Ok((directory, state, lock, Arc::new(Tree::new(api, store, cache, invalidate))))
     })
     .await?;

@@ -85,10 +85,11 @@ async fn check(tree: &Tree, selection: Option<&str>) -> Result<()> {
 }
 
 fn record(tree: &Tree, result: Result<()>) {
+    let is_revoked = result.as_ref().is_err_and(|error| error.code() == Some(Code::NotSignedIn));
     let (online, problem) = match result {
         Ok(()) => (true, None),
         Err(error) if error.is_broken_link() => (false, None),
-        Err(error) if error.code() == Some(Code::NotSignedIn) => {
+        Err(_) if is_revoked => {
             let text = "this device was revoked or its user was disabled: run \"hf login\", then mount again";
             (false, Some(text.to_owned()))
         }
@@ -97,6 +98,17 @@ fn record(tree: &Tree, result: Result<()>) {
     };
     *lock(&tree.problem) = problem;
     tree.set_online(online);
+    if is_revoked && let Err(error) = remove_content(tree) {
+        tracing::warn!(%error, "cannot remove the cached files of a revoked device");
+    }
+}
+
+/// Empties the cache. Names and pins stay, so that a new login downloads the pinned files again.
+fn remove_content(tree: &Tree) -> Result<()> {
+    if tree.cache.usage().bytes == 0 {
+        return Ok(());
+    }
+    tree.read(Store::spaces)?.iter().try_for_each(|space| tree.reset_space(space.id))
 }
 
 async fn refresh(tree: &Tree, selection: Option<&str>) -> Result<()> {

@@ -171,7 +171,7 @@ impl Tree {
         Ok(())
     }
 
-    /// Distrusts all that is known of a space, because the server was restored. Pins stay.
+    /// Distrusts all that is known of a space, after a restore of the server or a revocation. Pins stay.
     pub fn reset_space(&self, id: u64) -> Result<()> {
         block(|| self.contents.forget_space(id))?;
         self.write(|store| {
