@@ -18,6 +18,12 @@ use tokio::task::spawn_blocking;
 const MOUNTS: &str = "mounts";
 const SETTINGS: &str = "mount.json";
 
+/// The file in a state directory that the mount's process keeps locked.
+pub const PROCESS_LOCK: &str = "process.lock";
+
+/// The hexadecimal digits in the name of a state directory.
+const NAME_DIGITS: usize = 16;
+
 /// The settings of a mount, stored until `hf unmount`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Mount {
@@ -66,7 +72,7 @@ impl Mount {
 
 /// The directory with the settings, the log and the cache of the mount at `directory`.
 pub fn state_directory(home: &Home, directory: &Path) -> PathBuf {
-    let name: String = ChunkId::of(paths::to_bytes(directory)).to_string().chars().take(16).collect();
+    let name = hex::encode(&ChunkId::of(paths::to_bytes(directory)).0[..NAME_DIGITS / 2]);
     home.path().join(MOUNTS).join(name)
 }
 
@@ -156,7 +162,29 @@ pub async fn remove_all(home: &Home, keep: Option<&Account>) -> Result<()> {
         let removed = spawn_blocking(move || run(command)).await;
         result = result.and(removed.unwrap_or_else(|error| plain(error.to_string())));
     }
+    for entry in fs::read_dir(home.path().join(MOUNTS)).into_iter().flatten().flatten() {
+        result = result.and(remove_leftover(&entry.path()));
+    }
     result
+}
+
+/// Removes a state directory that has no valid settings and no process, as after an interrupted `hf unmount`.
+///
+/// # Errors
+/// If it cannot be removed.
+pub fn remove_leftover(state: &Path) -> Result<()> {
+    // `HF_HOME` can be any directory, so the name and the lock file must show that this one is ours.
+    let name = state.file_name().and_then(|name| name.to_str()).unwrap_or_default();
+    if name.len() != NAME_DIGITS || !name.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+        return Ok(());
+    }
+    let Ok(lock) = fs::File::options().write(true).open(state.join(PROCESS_LOCK)) else { return Ok(()) };
+    let is_leftover = lock.try_lock().is_ok()
+        && match fs::read(state.join(SETTINGS)) {
+            Ok(text) => serde_json::from_slice::<Mount>(&text).is_err(),
+            Err(error) => error.kind() == ErrorKind::NotFound,
+        };
+    if is_leftover { fs::remove_dir_all(state).map_err(at(state)) } else { Ok(()) }
 }
 
 fn hf(home: &Home) -> Result<Command> {

@@ -79,6 +79,9 @@ pub async fn mount(
         return plain(format!(
             "{shown} is mounted with another HF_HOME: unmount it there, or choose another folder"
         ));
+    } else {
+        // It may hold the cached files of another account.
+        mounts::remove_leftover(&state)?;
     }
     private::create_private_directory(&state).map_err(at(&state))?;
     if foreground {
@@ -208,7 +211,9 @@ async fn until_outdated(home: &Home, account: &Account, directory: &Path) {
 
 /// Unmounts, waits for the mount's process to end, and removes the state directory.
 pub async fn unmount(home: &Home, directory: &Path, force: bool) -> Result<()> {
-    let directory = folders::resolve(directory)?;
+    // A remembered path may lead elsewhere by now, if a folder above it was replaced by a link.
+    let is_remembered = mounts::state_directory(home, directory).exists();
+    let directory = if is_remembered { directory.to_owned() } else { folders::resolve(directory)? };
     let state = mounts::state_directory(home, &directory);
     if !state.exists() {
         return plain(format!("{} is not a mount: \"hf mount\" lists them", directory.display()));
@@ -237,7 +242,7 @@ pub async fn unmount(home: &Home, directory: &Path, force: bool) -> Result<()> {
 
 /// Takes the lock that a mount's process holds. `None` if it is not released within `limit`.
 async fn lock(state: &Path, limit: Duration) -> Result<Option<File>> {
-    let (path, deadline) = (state.join("process.lock"), Instant::now() + limit);
+    let (path, deadline) = (state.join(mounts::PROCESS_LOCK), Instant::now() + limit);
     let file = File::options().create(true).truncate(false).write(true).open(&path).map_err(at(&path))?;
     loop {
         match file.try_lock() {
