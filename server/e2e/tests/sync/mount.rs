@@ -189,12 +189,10 @@ fn a_mount_shows_spaces_and_shares_and_follows_their_changes() {
     let bob = world.device_of("bob", "bobs");
     let guest = Mount::at(&bob, "guest");
     guest.start(&[]);
-    let shares = guest.names("");
-    assert_eq!(shares.len(), 1, "{shares:?}");
-    let shared = format!("{}/plan", shares[0]);
-    assert_eq!(guest.text(&shared).as_deref(), Some("from a device"));
+    assert_eq!(guest.names(""), ["bob", "team"]);
+    assert_eq!(guest.text("team/plan").as_deref(), Some("from a device"));
     laptop.run(&["unshare", "docs/team", "bob"]);
-    eventually("the share disappears", || guest.names("").is_empty() && guest.text(&shared).is_none());
+    eventually("the share disappears", || guest.names("") == ["bob"] && guest.text("team/plan").is_none());
 
     bob.run(&["logout"]);
     guest.assert_removed();
