@@ -63,7 +63,8 @@ fn local_paths_stand_for_paths_on_the_server() {
 fn a_deleted_folder_is_restored_without_a_time_and_times_are_local() {
     let world = World::new();
     let [a] = world.devices(["laptop"]);
-    for path in ["trip/one", "trip/day/two", "trips"] {
+    // One file stays, because the daemon would ask before it empties the folder.
+    for path in ["trip/one", "trip/day/two", "trips", "visa"] {
         a.write(path, "text");
     }
     a.age("trips");
@@ -74,7 +75,7 @@ fn a_deleted_folder_is_restored_without_a_time_and_times_are_local() {
     assert_eq!(column(&a.json(&["trash", "docs"]), "path"), ["trip/day/two", "trip/one", "trips"]);
     assert!(in_folder(&a, &["restore", "trip"]).contains("Restored 2 files of docs/trip"));
     a.wait();
-    assert_eq!(a.tree(), ["trip/", "trip/day/", "trip/day/two=text", "trip/one=text"]);
+    assert_eq!(a.tree(), ["trip/", "trip/day/", "trip/day/two=text", "trip/one=text", "visa=text"]);
     assert!(in_folder(&a, &["restore", "docs", "--at", "0s"]).contains("+09:00"));
     assert!(a.refused(&["restore", "docs/never"]).contains("docs/never was not found"));
 }
