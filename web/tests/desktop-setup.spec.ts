@@ -1,11 +1,18 @@
-import { execFileSync, spawn } from 'node:child_process';
+import { execFileSync, spawn, spawnSync, type ChildProcessWithoutNullStreams } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
-import { readdir } from 'node:fs/promises';
+import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { button, checkScreen, expect, field, signIn, test } from './fixtures.ts';
+import { button, checkScreen, expect, field, PASSWORD, signIn, test } from './fixtures.ts';
 import { BIN_DIR } from './support/server.ts';
+
+async function printedAddress(setup: ChildProcessWithoutNullStreams) {
+  for await (const line of createInterface(setup.stdout)) {
+    if (line.trim().startsWith('http')) return line.trim();
+  }
+  throw new Error('hf setup printed no address');
+}
 
 test('the set-up page of hf leads to a synced folder @desktop', async ({ user, server, otherPage }) => {
   for (const path of ['plans/summer.txt', 'films/long.txt']) await user.api.put(user.space, path, 'text');
@@ -16,11 +23,7 @@ test('the set-up page of hf leads to a synced folder @desktop', async ({ user, s
   const setup = spawn(join(BIN_DIR, 'hf'), ['setup'], { env });
   const exited = once(setup, 'exit');
   try {
-    let url = '';
-    for await (const line of createInterface(setup.stdout)) {
-      url = line.trim();
-      if (url.startsWith('http')) break;
-    }
+    const url = await printedAddress(setup);
     const page = await otherPage();
     await page.goto(url);
     for (const address of [url, new URL('/start', url).href, new URL('/?state=&code=1', url).href]) {
@@ -54,5 +57,46 @@ test('the set-up page of hf leads to a synced folder @desktop', async ({ user, s
   } finally {
     setup.kill();
     hf('daemon', 'stop');
+  }
+});
+
+test('the set-up page of hf mounts and unmounts @desktop', async ({ user, server, otherPage }) => {
+  const hasFuse = spawnSync('sh', ['-c', 'test -w /dev/fuse && fusermount3 -V']).status === 0;
+  test.skip(!hasFuse && process.env.CI === undefined, 'mounting needs /dev/fuse and fusermount3');
+  await user.api.put(user.space, 'plan.txt', 'text');
+  const home = join(server.directory, `computer-of-${user.name}`);
+  const cloud = join(home, 'Cloud');
+  const env = { PATH: process.env.PATH, HOME: home, XDG_RUNTIME_DIR: home, BROWSER: 'true' };
+  const program = join(BIN_DIR, 'hf');
+  const hf = (args: string[], input = '') => execFileSync(program, args, { env, input, stdio: 'pipe' });
+  hf(['login', server.url, '--user', user.name, '--password-stdin'], `${PASSWORD}\n`);
+  let setup = spawn(program, ['setup', '--no-autostart'], { env });
+  try {
+    const page = await otherPage();
+    await page.goto(await printedAddress(setup));
+    for (const box of await page.getByRole('checkbox').all()) await box.uncheck();
+    await page.getByRole('checkbox', { name: 'Files on demand' }).check();
+    await field(page, 'Empty or new folder on this computer').fill('~/Cloud');
+    await button(page, 'Start syncing').click();
+    await expect(page.getByText('Files on demand: all spaces')).toBeVisible();
+    hf(['status']);
+    const space = (await readdir(cloud)).find((name) => existsSync(join(cloud, name, 'plan.txt'))) ?? '';
+    expect(await readFile(join(cloud, space, 'plan.txt'), 'utf8')).toBe('text');
+
+    setup.kill();
+    setup = spawn(program, ['setup', '--no-autostart'], { env });
+    await page.goto(await printedAddress(setup));
+    await checkScreen(page, 'hf-mounts');
+    const body = new URLSearchParams({ directory: cloud });
+    expect((await fetch(new URL('/unmount', page.url()), { method: 'POST', body })).status).toBe(403);
+    await writeFile(join(cloud, space, 'plan.txt'), 'changed');
+    await button(page, 'Unmount').click();
+    await expect(page.getByRole('status')).toContainText('Unmounted');
+    expect(await readdir(cloud)).toEqual([]);
+    expect(hf(['cat', `${user.space}/plan.txt`]).toString()).toBe('changed');
+  } finally {
+    setup.kill();
+    spawnSync(program, ['unmount', '--force', cloud], { env });
+    hf(['daemon', 'stop']);
   }
 });

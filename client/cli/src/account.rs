@@ -60,8 +60,9 @@ pub async fn login(home: &Home, server: &str, options: LoginOptions) -> Result<(
         }
     };
     endpoint.fingerprint = options.fingerprint.or(endpoint.fingerprint);
-    let LoggedIn { account, is_paused, earlier } =
+    let LoggedIn { account, is_paused, earlier, notices } =
         login::log_in(home, &endpoint, &user, secret, &device).await?;
+    notices.iter().for_each(|notice| confirm!("{notice}"));
     if is_paused {
         say!(
             "Syncing is paused because the server or the user changed. \"hf sync resume\" merges each synced \
@@ -128,19 +129,21 @@ async fn read_secret(
 
 pub async fn logout(home: &Home, offline: bool) -> Result<()> {
     let account = home.account()?;
-    if !offline {
-        match Api::new(account.clone()).revoke(&account.device).await {
-            // The device may have been revoked before.
-            Err(error) if error.code() != Some(Code::NotSignedIn) => {
-                return plain(format!(
-                    "{error}. Try again later, or run \"hf logout --offline\" and revoke this device in the web app"
-                ));
-            }
-            Ok(()) | Err(_) => {}
+    let api = (!offline).then(|| Api::new(account.clone()));
+    if mounts::list(home).is_ok_and(|known| !known.is_empty()) {
+        // The mounts go before the revocation, so that they can upload. They must stay if the logout is going to fail.
+        if let Some(api) = &api {
+            check_logout(api.devices().await.map(drop))?;
         }
+        confirm!("Uploading the last changes of the mounts, and removing them");
+    }
+    let mut notices = Vec::new();
+    let unmounted = mounts::remove_all(home, None, &mut notices).await;
+    notices.iter().for_each(|notice| confirm!("{notice}"));
+    if let Some(api) = &api {
+        check_logout(api.revoke(&account.device).await)?;
     }
     home.keep(&account.clone().without_secret())?;
-    let unmounted = mounts::remove_all(home, None).await;
     if autostart::is_enabled(&home.program()?) {
         autostart::disable().map_err(at("cannot disable autostart"))?;
     }
@@ -157,6 +160,16 @@ pub async fn logout(home: &Home, offline: bool) -> Result<()> {
         );
     }
     unmounted
+}
+
+fn check_logout(response: Result<()>) -> Result<()> {
+    match response {
+        // The device may have been revoked before.
+        Err(error) if error.code() != Some(Code::NotSignedIn) => plain(format!(
+            "{error}. Try again later, or run \"hf logout --offline\" and revoke this device in the web app"
+        )),
+        Ok(()) | Err(_) => Ok(()),
+    }
 }
 
 pub async fn whoami(home: &Home, json: bool) -> Result<()> {

@@ -8,7 +8,7 @@ mod sync;
 
 use clap::{Parser, Subcommand, ValueEnum};
 pub use computer::{AutostartCommand, DaemonCommand, LoginOptions, SetupOptions, TrayOptions};
-pub use mount::MountCommand;
+pub use mount::{MountCommand, MountOptions};
 pub use search::SearchOptions;
 use std::path::PathBuf;
 pub use sync::SyncCommand;
@@ -74,7 +74,7 @@ pub enum Command {
         #[command(flatten)]
         login: LoginOptions,
     },
-    /// Stop syncing and revoke this device; synced files stay, and mounts are removed
+    /// Stop syncing and revoke this device; synced files stay, and mounts upload their changes and are removed
     Logout {
         /// Forget the device's key without contacting the server
         #[arg(long)]

@@ -9,35 +9,46 @@ use crate::{
     args::MountCommand,
     listing::Listing,
     place::whole,
-    saying::{confirm, count, size},
+    saying::{confirm, count, say, size},
 };
 use holdfast_client_daemon::{
     home::Home,
-    mounts::{self, Mount},
+    mounts::{self, Mount, Removal},
 };
 use holdfast_client_engine::error::{Result, plain};
+use holdfast_core::text::in_one_line;
 #[cfg(target_os = "linux")]
 use linux as os;
 use serde_json::{Value, json};
+use std::{fs, time::Duration};
 #[cfg(not(target_os = "linux"))]
 use unsupported as os;
 
 const NEEDS_LINUX: &str = "mounts need Linux. On this system, use \"hf sync add\" with --without, or WebDAV";
 
+/// How long a listing waits for the lock of a stopped mount, which another listing may hold.
+const LISTING_LOCK_TIMEOUT: Duration = Duration::from_millis(500);
+
 /// What the process of a mount reports.
-#[derive(Default)]
 struct Running {
     online: bool,
     cached_bytes: u64,
     pinned_bytes: u64,
     pending_pins: u64,
+    pending_changes: u64,
+    pending_bytes: u64,
+    refused_changes: u64,
+    /// The first changes: the path, and the reason if the server refused it.
+    pending: Vec<(String, Option<String>)>,
     problem: Option<String>,
 }
 
 /// One mount in a listing.
 pub struct Row {
-    pub text: String,
+    /// The mount, and then its refused changes.
+    pub lines: Vec<String>,
     pub json: Value,
+    pub needs_attention: bool,
 }
 
 pub async fn run(home: &Home, command: MountCommand) -> Result<()> {
@@ -47,15 +58,35 @@ pub async fn run(home: &Home, command: MountCommand) -> Result<()> {
     match command {
         MountCommand::Mount { directory: None, json, .. } => {
             let mut listing = Listing::new(json, "");
-            rows(home)?.into_iter().for_each(|row| listing.row(&row.text, row.json));
+            for row in rows(home).await? {
+                if json {
+                    listing.row("", row.json);
+                } else {
+                    row.lines.iter().for_each(|line| listing.row(line, Value::Null));
+                }
+            }
             listing.finish("Nothing is mounted. Mount your files with \"hf mount LOCAL_FOLDER\"");
+            if !json {
+                show_unsent(home);
+            }
         }
-        MountCommand::Mount { directory: Some(directory), space, cache_size, foreground, .. } => {
-            os::mount(home, &directory, space.as_deref().map(whole), cache_size, foreground).await?;
+        MountCommand::Mount { directory: Some(directory), space, options, .. } => {
+            os::mount(home, &directory, space.as_deref().map(whole), &options).await?;
         }
-        MountCommand::Unmount { directory, force } => {
-            os::unmount(home, &directory, force).await?;
-            confirm!("Unmounted {} and removed its cache. The files stay on the server", directory.display());
+        MountCommand::Unmount { directory, force, leftover, json } => {
+            let removal = match leftover {
+                true => os::remove_leftover(home, &directory).await?,
+                false => os::unmount(home, &directory, force).await?,
+            };
+            if json {
+                say!("{:#}", json!(removal));
+            } else {
+                confirm!(
+                    "Unmounted {} and removed its cache. The files stay on the server",
+                    directory.display()
+                );
+                report(&removal);
+            }
         }
         MountCommand::Pin { paths } => {
             for path in paths {
@@ -71,10 +102,10 @@ pub async fn run(home: &Home, command: MountCommand) -> Result<()> {
         }
         MountCommand::State { paths, json } => {
             let states = paths.iter().map(|path| os::state_of(path)).collect::<Result<Vec<_>>>()?;
-            let mut listing = Listing::new(json, "STATE   PATH");
+            let mut listing = Listing::new(json, "STATE      PATH");
             for (path, state) in paths.iter().zip(states) {
                 let path = path.display().to_string();
-                listing.row(&format!("{state:<6}  {path}"), json!({ "path": path, "state": state }));
+                listing.row(&format!("{state:<9}  {path}"), json!({ "path": path, "state": state }));
             }
             listing.finish("No path was given");
         }
@@ -82,43 +113,115 @@ pub async fn run(home: &Home, command: MountCommand) -> Result<()> {
     Ok(())
 }
 
-/// The remembered mounts with their states. It needs no daemon.
-pub fn rows(home: &Home) -> Result<Vec<Row>> {
-    Ok(mounts::list(home)?.iter().map(|mount| row(home, mount)).collect())
+fn report(removal: &Removal) {
+    if let Some(notice) = removal.notice() {
+        confirm!("{notice}");
+    }
 }
 
-fn row(home: &Home, mount: &Mount) -> Row {
-    let directory = mount.directory.display().to_string();
-    let (state, running) = match os::status(&mounts::state_directory(home, &mount.directory)) {
-        Ok(Some(running)) => (if running.online { "online" } else { "offline" }, running),
-        Ok(None) => ("stopped", Running::default()),
-        Err(error) => ("stopped", Running { problem: Some(error.to_string()), ..Running::default() }),
-    };
-    let mut text = format!("{directory} -> {} mount {state}", contents(mount));
-    let is_running = state != "stopped";
-    if is_running {
-        let [cached, limit, pinned] =
-            [running.cached_bytes, mount.cache_bytes, running.pinned_bytes].map(size);
-        text += &format!(", read-only, {cached} of {limit} cached, {pinned} pinned");
-    } else {
-        let space = mount.space.as_ref().map(|space| format!(" {space}")).unwrap_or_default();
-        text += &format!(" (\"hf mount {directory}{space}\")");
+/// The folder with files that could not be uploaded, while it is not empty.
+pub fn unsent(home: &Home) -> Option<String> {
+    let directory = mounts::unsent_directory(home);
+    fs::read_dir(&directory).ok()?.next().map(|_| directory.display().to_string())
+}
+
+pub fn show_unsent(home: &Home) {
+    if let Some(directory) = unsent(home) {
+        say!(
+            "Files that a mount could not upload are in {}. Copy what you need, and delete the rest",
+            in_one_line(&directory)
+        );
     }
+}
+
+/// The remembered mounts with their states. It needs no daemon.
+pub async fn rows(home: &Home) -> Result<Vec<Row>> {
+    let mut rows = Vec::new();
+    for mount in mounts::list(home)? {
+        let state = mounts::state_directory(home, &mount.directory);
+        rows.push(match os::status(&state) {
+            Ok(Some(running)) => running_row(&mount, &running),
+            Ok(None) => stopped_row(&mount, os::stopped_changes(&state, LISTING_LOCK_TIMEOUT).await),
+            Err(error) => stopped_row(&mount, Err(error)),
+        });
+    }
+    Ok(rows)
+}
+
+fn running_row(mount: &Mount, running: &Running) -> Row {
+    let state = if running.online { "online" } else { "offline" };
+    let mut text = heading(mount, state);
+    let [cached, limit, pinned] = [running.cached_bytes, mount.cache_bytes, running.pinned_bytes].map(size);
+    text += &format!(", {cached} of {limit} cached, {pinned} pinned");
     if running.pending_pins > 0 {
         text += &format!(", {} to download", count(running.pending_pins, "pinned item"));
+    }
+    if running.pending_changes > 0 {
+        let (changes, bytes) = (count(running.pending_changes, "change"), size(running.pending_bytes));
+        text += &format!(", {changes} not uploaded yet ({bytes})");
     }
     if let Some(problem) = &running.problem {
         text += &format!(": {problem}");
     }
-    let json = json!({
-        "directory": directory, "space": mount.space, "state": state, "read_only": true,
-        "cache_limit": mount.cache_bytes, "cached_bytes": is_running.then_some(running.cached_bytes),
-        "pinned_bytes": is_running.then_some(running.pinned_bytes),
-        "pending_pins": is_running.then_some(running.pending_pins), "problem": running.problem,
-    });
-    Row { text, json }
+    let refused =
+        running.pending.iter().filter_map(|(path, error)| Some(format!("    {path}: {}", error.as_ref()?)));
+    let mut lines: Vec<String> = [text].into_iter().chain(refused).collect();
+    if let more @ 1.. = running.refused_changes.saturating_sub(lines.len() as u64 - 1) {
+        lines.push(format!("    and {}", count(more, "more refused change")));
+    }
+    Row {
+        lines,
+        json: to_json(mount, state, Some(running), Some(running.pending_changes), running.problem.as_deref()),
+        // Offline with a problem means that the server answers but rejects the device.
+        needs_attention: running.refused_changes > 0 || !running.online && running.problem.is_some(),
+    }
 }
 
-fn contents(mount: &Mount) -> &str {
-    mount.space.as_deref().unwrap_or("all spaces")
+fn stopped_row(mount: &Mount, changes: Result<Option<u64>>) -> Row {
+    let (changes, problem) = match changes {
+        Ok(changes) => (changes, None),
+        Err(error) => (None, Some(error.to_string())),
+    };
+    let mut text = heading(mount, "stopped");
+    if let Some(changes @ 1..) = changes {
+        text += &format!(", {} not uploaded yet", count(changes, "change"));
+    }
+    let space = mount.space.as_ref().map(|space| format!(" {space}")).unwrap_or_default();
+    text += &format!(" (\"hf mount {}{space}\")", mount.directory.display());
+    if let Some(problem) = &problem {
+        text += &format!(": {problem}");
+    }
+    let json = to_json(mount, "stopped", None, changes, problem.as_deref());
+    Row { lines: vec![text], json, needs_attention: true }
+}
+
+fn heading(mount: &Mount, state: &str) -> String {
+    let options = [
+        (mount.read_only, ", read-only"),
+        (mount.allow_other, ", open to other users"),
+        (mount.fsync_to_server, ", fsync to the server"),
+    ];
+    let options: String = options.into_iter().filter_map(|(is_set, text)| is_set.then_some(text)).collect();
+    format!("{} -> {} mount {state}{options}", mount.directory.display(), mount.contents())
+}
+
+fn to_json(
+    mount: &Mount,
+    state: &str,
+    running: Option<&Running>,
+    pending_changes: Option<u64>,
+    problem: Option<&str>,
+) -> Value {
+    let pending = running.into_iter().flat_map(|running| &running.pending);
+    let pending: Vec<Value> = pending.map(|(path, error)| json!({ "path": path, "error": error })).collect();
+    json!({
+        "directory": mount.directory.display().to_string(), "space": mount.space, "state": state,
+        "read_only": mount.read_only, "allow_other": mount.allow_other, "fsync": mount.fsync(),
+        "cache_limit": mount.cache_bytes, "cached_bytes": running.map(|running| running.cached_bytes),
+        "pinned_bytes": running.map(|running| running.pinned_bytes),
+        "pending_pins": running.map(|running| running.pending_pins), "pending_changes": pending_changes,
+        "pending_bytes": running.map(|running| running.pending_bytes),
+        "refused_changes": running.map(|running| running.refused_changes), "pending": pending,
+        "problem": problem,
+    })
 }

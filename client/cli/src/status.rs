@@ -39,15 +39,19 @@ pub async fn overview(home: &Home, json: bool) -> Result<ExitCode> {
     }
     let at_login = autostart::is_enabled(&home.program()?);
     let is_working = |folder: &Shown| ["synced", "syncing"].contains(&folder.state.as_str()) && !folder.asks;
-    let is_ok = account.is_some() && !folders.is_empty() && folders.iter().all(is_working);
-    let mounts = mount::rows(home)?;
+    let mounts = mount::rows(home).await?;
+    let is_set_up = !folders.is_empty() || !mounts.is_empty();
+    let is_ok = account.is_some()
+        && is_set_up
+        && folders.iter().all(is_working)
+        && !mounts.iter().any(|row| row.needs_attention);
     if json {
         let mounts: Vec<_> = mounts.into_iter().map(|row| row.json).collect();
         let account = account
             .map(|account| json!({ "user": account.user, "device": account.name, "server": account.server }));
         say!(
             "{:#}",
-            json!({ "ok": is_ok, "account": account, "daemon": is_running, "autostart": at_login, "folders": folders, "mounts": mounts })
+            json!({ "ok": is_ok, "account": account, "daemon": is_running, "autostart": at_login, "folders": folders, "mounts": mounts, "unsent": mount::unsent(home) })
         );
     } else if let Some(account) = account {
         say!(
@@ -68,14 +72,20 @@ pub async fn overview(home: &Home, json: bool) -> Result<ExitCode> {
         };
         say!("{daemon}, and {login}");
         folders.iter().for_each(show_folder);
-        if folders.is_empty() {
+        if !is_set_up {
             say!("{NO_FOLDERS}");
         }
-        mounts.iter().for_each(|row| say!("{}", in_one_line(&row.text)));
+        show_mounts(home, &mounts);
     } else {
         say!("Not syncing: {NOT_LOGGED_IN}");
+        show_mounts(home, &mounts);
     }
     Ok(if is_ok { ExitCode::SUCCESS } else { NEEDS_ATTENTION.into() })
+}
+
+fn show_mounts(home: &Home, mounts: &[mount::Row]) {
+    mounts.iter().flat_map(|row| &row.lines).for_each(|line| say!("{}", in_one_line(line)));
+    mount::show_unsent(home);
 }
 
 pub async fn folders(home: &Home, json: bool) -> Result<()> {

@@ -3,6 +3,7 @@
 use holdfast_client_api::Account;
 use holdfast_client_engine::error::{Error, Result, at, plain};
 use holdfast_client_platform::{autostart::Program, fs as private, paths};
+use serde::Serialize;
 use std::{
     fs,
     io::{ErrorKind::NotFound, Write},
@@ -106,13 +107,19 @@ impl Home {
     /// # Errors
     /// If it cannot be written.
     pub fn keep(&self, account: &Account) -> Result<()> {
-        let (path, part) = (self.0.join(ACCOUNT), self.0.join("account.json.part"));
-        let text = serde_json::to_vec_pretty(account).map_err(|error| Error::Plain(error.to_string()))?;
-        let mut file = private::create_private_file(&part).map_err(at(&part))?;
-        file.write_all(&text).and_then(|()| file.sync_all()).map_err(at(&part))?;
-        drop(file);
-        fs::rename(&part, &path).and_then(|()| private::sync_directory(&self.0)).map_err(at(&path))
+        write_json(&self.0.join(ACCOUNT), account)
     }
+}
+
+/// Replaces a JSON file atomically and durably. Only this user can read it.
+pub(crate) fn write_json(path: &Path, value: &impl Serialize) -> Result<()> {
+    let part = path.with_extension("json.part");
+    let text = serde_json::to_vec_pretty(value).map_err(|error| Error::Plain(error.to_string()))?;
+    let mut file = private::create_private_file(&part).map_err(at(&part))?;
+    file.write_all(&text).and_then(|()| file.sync_all()).map_err(at(&part))?;
+    drop(file);
+    fs::rename(&part, path).map_err(at(path))?;
+    path.parent().map_or(Ok(()), private::sync_directory).map_err(at(path))
 }
 
 pub const NOT_LOGGED_IN: &str =

@@ -1,15 +1,15 @@
 //! The remembered mounts. Each is served by an `hf mount` process of its own, so this module only keeps their settings and
-//! runs `hf` to start or remove them.
+//! runs `hf` to start or remove them. It never deletes a state directory, because only `hf` can save the unsent files in it.
 
-use crate::home::Home;
+use crate::home::{Home, write_json};
 use holdfast_client_api::Account;
-use holdfast_client_engine::error::{Error, Result, at, plain};
+use holdfast_client_engine::error::{Result, at, plain};
 use holdfast_client_platform::{fs as private, paths};
 use holdfast_core::ids::ChunkId;
 use serde::{Deserialize, Serialize};
 use std::{
     fs,
-    io::{ErrorKind, Write},
+    io::ErrorKind,
     path::{Path, PathBuf},
     process::{Command, Stdio},
 };
@@ -17,6 +17,10 @@ use tokio::task::spawn_blocking;
 
 const MOUNTS: &str = "mounts";
 const SETTINGS: &str = "mount.json";
+const UNSENT: &str = "unsent";
+
+/// The file that marks a state directory which may hold the only copy of a user's work.
+const WRITABLE: &str = "writable";
 
 /// The file in a state directory that the mount's process keeps locked.
 pub const PROCESS_LOCK: &str = "process.lock";
@@ -32,6 +36,12 @@ pub struct Mount {
     /// `None` shows all spaces and shares.
     pub space: Option<String>,
     pub cache_bytes: u64,
+    #[serde(default)]
+    pub read_only: bool,
+    #[serde(default)]
+    pub allow_other: bool,
+    #[serde(default)]
+    pub fsync_to_server: bool,
     /// The user and the server whose files the cache holds.
     pub user: String,
     pub fingerprint: String,
@@ -43,13 +53,25 @@ impl Mount {
             && account.fingerprint().is_ok_and(|known| known.to_string() == self.fingerprint)
     }
 
+    /// What the mount shows, for messages.
+    pub fn contents(&self) -> &str {
+        self.space.as_deref().unwrap_or("all spaces")
+    }
+
+    /// The value of `--fsync`.
+    pub fn fsync(&self) -> &'static str {
+        if self.fsync_to_server { "server" } else { "local" }
+    }
+
     /// The `hf mount` command with these settings.
     ///
     /// # Errors
     /// If the path of this program is unknown.
     pub fn command(&self, home: &Home, foreground: bool) -> Result<Command> {
         let mut command = hf(home)?;
-        command.args(["mount", "--cache-size", &self.cache_bytes.to_string()]);
+        command.args(["mount", "--cache-size", &self.cache_bytes.to_string(), "--fsync", self.fsync()]);
+        command.arg(if self.read_only { "--read-only" } else { "--read-write" });
+        command.arg(if self.allow_other { "--allow-other" } else { "--no-allow-other" });
         command.args(foreground.then_some("--foreground")).arg("--").arg(&self.directory).args(&self.space);
         Ok(command)
     }
@@ -60,14 +82,42 @@ impl Mount {
     /// If they cannot be written.
     pub fn save(&self, home: &Home) -> Result<()> {
         let state = state_directory(home, &self.directory);
-        let (path, part) = (state.join(SETTINGS), state.join("mount.json.part"));
-        let text = serde_json::to_vec_pretty(self).map_err(|error| Error::Plain(error.to_string()))?;
-        let mut file = private::create_private_file(&part).map_err(at(&part))?;
-        file.write_all(&text).and_then(|()| file.sync_all()).map_err(at(&part))?;
-        drop(file);
-        fs::rename(&part, &path).map_err(at(&path))?;
-        state.ancestors().take(3).try_for_each(private::sync_directory).map_err(at(&state))
+        write_json(&state.join(SETTINGS), self)?;
+        // The state directory and its parent may be new.
+        state.ancestors().skip(1).take(2).try_for_each(private::sync_directory).map_err(at(&state))
     }
+}
+
+/// What became of the changes that a removed mount had not uploaded. `hf unmount --json` prints it.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct Removal {
+    pub unsent_changes: u64,
+    /// The folder with copies of the changed files.
+    pub saved_in: Option<String>,
+}
+
+impl Removal {
+    /// What the user must be told, if anything.
+    pub fn notice(&self) -> Option<String> {
+        let start = "The mount had changes that were not uploaded";
+        match (&self.saved_in, self.unsent_changes) {
+            (Some(folder), _) => Some(format!(
+                "{start}. Renames and deletions were dropped, and the changed files are saved in {folder}"
+            )),
+            (None, 0) => None,
+            (None, _) => Some(format!("{start}. They had no file content, and were dropped")),
+        }
+    }
+}
+
+/// Where files go whose changes can no longer be uploaded.
+pub fn unsent_directory(home: &Home) -> PathBuf {
+    home.path().join(UNSENT)
+}
+
+/// Whether a state directory must be saved to [`unsent_directory`] before it is deleted.
+pub fn may_hold_unsent(state: &Path) -> bool {
+    state.join(WRITABLE).try_exists().unwrap_or(true)
 }
 
 /// The directory with the settings, the log and the cache of the mount at `directory`.
@@ -147,44 +197,70 @@ pub(crate) fn restore(home: &Home) {
     }
 }
 
+/// Mounts all spaces at `directory`, which must be absolute, and waits until the mount answers.
+///
+/// # Errors
+/// The message of `hf mount`.
+pub async fn add(home: &Home, directory: &Path) -> Result<()> {
+    let mut command = hf(home)?;
+    command.args(["mount", "--"]).arg(directory);
+    run_async(command).await.map(drop)
+}
+
+/// Uploads a mount's changes and removes it.
+///
+/// # Errors
+/// If it is in use, or has changes that cannot be uploaded now.
+pub async fn remove(home: &Home, mount: &Mount) -> Result<Removal> {
+    unmount(home, &[], &mount.directory).await
+}
+
 /// Unmounts all mounts but those of the account `keep`, also busy ones, and removes their cached data.
+///
+/// Call it while their login is still valid: each mount gets a short time to upload its changes. The rest is saved, and
+/// `notices` gets the messages that say where.
 ///
 /// # Errors
 /// The first failure, after all mounts were tried.
-pub async fn remove_all(home: &Home, keep: Option<&Account>) -> Result<()> {
-    let mut result = Ok(());
+pub async fn remove_all(home: &Home, keep: Option<&Account>, notices: &mut Vec<String>) -> Result<()> {
+    let mut removals = Vec::new();
     for mount in list(home)? {
-        if keep.is_some_and(|account| mount.belongs_to(account)) {
-            continue;
+        if keep.is_none_or(|account| !mount.belongs_to(account)) {
+            removals.push(unmount(home, &["--force"], &mount.directory).await);
         }
-        let mut command = hf(home)?;
-        command.args(["unmount", "--force"]).arg(&mount.directory);
-        let removed = spawn_blocking(move || run(command)).await;
-        result = result.and(removed.unwrap_or_else(|error| plain(error.to_string())));
     }
-    for entry in fs::read_dir(home.path().join(MOUNTS)).into_iter().flatten().flatten() {
-        result = result.and(remove_leftover(&entry.path()));
+    let entries = fs::read_dir(home.path().join(MOUNTS)).into_iter().flatten().flatten();
+    let leftovers: Vec<PathBuf> =
+        entries.map(|entry| entry.path()).filter(|state| lock_leftover(state).is_some()).collect();
+    for state in leftovers {
+        removals.push(unmount(home, &["--leftover"], &state).await);
     }
-    result
+    notices.extend(removals.iter().flatten().filter_map(Removal::notice));
+    removals.into_iter().try_for_each(|removal| removal.map(drop))
 }
 
-/// Removes a state directory that has no valid settings and no process, as after an interrupted `hf unmount`.
-///
-/// # Errors
-/// If it cannot be removed.
-pub fn remove_leftover(state: &Path) -> Result<()> {
+/// Takes the lock of a state directory that has no valid settings and no process, as after an interrupted `hf unmount`.
+pub fn lock_leftover(state: &Path) -> Option<fs::File> {
     // `HF_HOME` can be any directory, so the name and the lock file must show that this one is ours.
-    let name = state.file_name().and_then(|name| name.to_str()).unwrap_or_default();
+    let name = state.file_name()?.to_str()?;
     if name.len() != NAME_DIGITS || !name.bytes().all(|byte| byte.is_ascii_hexdigit()) {
-        return Ok(());
+        return None;
     }
-    let Ok(lock) = fs::File::options().write(true).open(state.join(PROCESS_LOCK)) else { return Ok(()) };
+    let lock = fs::File::options().write(true).open(state.join(PROCESS_LOCK)).ok()?;
     let is_leftover = lock.try_lock().is_ok()
         && match fs::read(state.join(SETTINGS)) {
             Ok(text) => serde_json::from_slice::<Mount>(&text).is_err(),
             Err(error) => error.kind() == ErrorKind::NotFound,
         };
-    if is_leftover { fs::remove_dir_all(state).map_err(at(state)) } else { Ok(()) }
+    is_leftover.then_some(lock)
+}
+
+async fn unmount(home: &Home, options: &[&str], path: &Path) -> Result<Removal> {
+    let mut command = hf(home)?;
+    command.args(["unmount", "--json"]).args(options).arg("--").arg(path);
+    let output = run_async(command).await?;
+    serde_json::from_slice(&output)
+        .or_else(|error| plain(format!("cannot read the output of \"hf unmount\": {error}")))
 }
 
 fn hf(home: &Home) -> Result<Command> {
@@ -193,10 +269,33 @@ fn hf(home: &Home) -> Result<Command> {
     Ok(command)
 }
 
-fn run(mut command: Command) -> Result<()> {
+async fn run_async(command: Command) -> Result<Vec<u8>> {
+    spawn_blocking(move || run(command)).await.unwrap_or_else(|error| plain(error.to_string()))
+}
+
+/// Returns the standard output.
+fn run(mut command: Command) -> Result<Vec<u8>> {
     let output = command.output().map_err(at("cannot run hf"))?;
     if output.status.success() {
-        return Ok(());
+        return Ok(output.stdout);
     }
-    plain(String::from_utf8_lossy(&output.stderr).trim().trim_start_matches("hf: "))
+    let messages = String::from_utf8_lossy(&output.stderr);
+    plain(failure_in(&messages).unwrap_or(messages.trim()))
+}
+
+/// The error among the messages of an `hf` process.
+pub fn failure_in(messages: &str) -> Option<&str> {
+    messages.lines().rev().find_map(|line| line.strip_prefix("hf: "))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn options_that_the_settings_lack_have_their_defaults() {
+        let text = r#"{"directory":"/cloud","space":null,"cache_bytes":1,"user":"ada","fingerprint":"f"}"#;
+        let mount: Mount = serde_json::from_str(text).unwrap();
+        assert_eq!((mount.read_only, mount.allow_other, mount.fsync()), (false, false, "local"));
+    }
 }

@@ -165,6 +165,8 @@ pub struct LoggedIn {
     /// The same user's earlier login on this server. Its key stays valid, because the state may have been copied from another
     /// computer.
     pub earlier: Option<Account>,
+    /// Messages about the changes that another account's mounts could not upload.
+    pub notices: Vec<String>,
 }
 
 /// Registers this computer as a device of `user`, and stores its key.
@@ -192,10 +194,12 @@ pub async fn log_in(
     if is_paused {
         Database::open(home)?.pause(true)?;
     }
-    mounts::remove_all(home, Some(&account)).await?;
+    let mut notices = Vec::new();
+    mounts::remove_all(home, Some(&account), &mut notices).await?;
     home.keep(&account)?;
     let _none_runs = control::reload(home).await;
-    Ok(LoggedIn { account, is_paused, earlier: last.filter(|last| last.has_secret() && last.user == user) })
+    let earlier = last.filter(|last| last.has_secret() && last.user == user);
+    Ok(LoggedIn { account, is_paused, earlier, notices })
 }
 
 /// Explains a failed connection to the sync service.

@@ -21,7 +21,7 @@ use axum::{
 };
 use choices::Choices;
 use holdfast_client_api::{Api, Secret};
-use holdfast_client_daemon::{control, home::Home};
+use holdfast_client_daemon::{control, home::Home, mounts};
 use holdfast_client_engine::error::{Result, at, plain};
 use holdfast_client_platform::process;
 use maud::Markup;
@@ -62,6 +62,8 @@ struct Page {
     sign_in: Mutex<Option<(String, String)>>,
     /// The proxy from the form, or else from the command line.
     proxy: Mutex<Option<login::Proxy>>,
+    /// Messages for the next form of the folders.
+    notices: Mutex<Vec<String>>,
     done: Notify,
 }
 
@@ -92,12 +94,14 @@ pub async fn run(home: &Home, options: Options, show: impl FnOnce(&str)) -> Resu
         is_ticket_stolen: AtomicBool::new(false),
         session: secret(),
         sign_in: Mutex::default(),
+        notices: Mutex::default(),
         done: Notify::new(),
     });
     let steps = Router::new()
         .route("/start", get(current_step))
         .route("/server", get(server_step).post(choose_server))
-        .route("/folders", post(choose_folders));
+        .route("/folders", post(choose_folders))
+        .route("/unmount", post(unmount));
     let app = Router::new()
         .route("/", get(return_from_sign_in))
         .route("/open/{ticket}", get(redeem_ticket))
@@ -175,9 +179,17 @@ impl Page {
             Result::<_>::Ok((choices.with_entries_of(earlier), account))
         };
         match load.await {
-            Ok((choices, account)) => html(views::folders(&self.session, &account, &choices, error)),
+            Ok((choices, account)) => {
+                let notices =
+                    std::mem::take(&mut *self.notices.lock().unwrap_or_else(PoisonError::into_inner));
+                html(views::folders(&self.session, &account, &choices, &notices, error))
+            }
             Err(error) => self.server_form(&self.last_address(), Some(error.to_string())),
         }
+    }
+
+    fn add_notices(&self, notices: impl IntoIterator<Item = String>) {
+        self.notices.lock().unwrap_or_else(PoisonError::into_inner).extend(notices);
     }
 
     fn last_address(&self) -> String {
@@ -207,15 +219,16 @@ async fn server_step(State(page): Shared) -> Response {
     page.server_form(&page.last_address(), None)
 }
 
+fn field(form: &str, wanted: &str) -> String {
+    form_urlencoded::parse(form.as_bytes())
+        .find(|(name, _)| name == wanted)
+        .unwrap_or_default()
+        .1
+        .into_owned()
+}
+
 async fn choose_server(State(page): Shared, body: String) -> Response {
-    let field = |wanted: &str| {
-        form_urlencoded::parse(body.as_bytes())
-            .find(|(name, _)| name == wanted)
-            .unwrap_or_default()
-            .1
-            .into_owned()
-    };
-    let (address, typed_proxy) = (field("address"), field("proxy"));
+    let (address, typed_proxy) = (field(&body, "address"), field(&body, "proxy"));
     let check = async {
         if !typed_proxy.trim().is_empty() {
             let proxy = typed_proxy.parse::<login::Proxy>().or_else(plain)?;
@@ -246,7 +259,10 @@ async fn return_from_sign_in(State(page): Shared, RawQuery(query): RawQuery) -> 
     let Some(Grant { mut endpoint, user, code }) = grant else { return refusal() };
     endpoint.proxy = page.proxy_setting();
     match login::log_in(&page.home, &endpoint, &user, Secret::Code(code), &page.options.device).await {
-        Ok(_) => page.to_current_step(),
+        Ok(logged_in) => {
+            page.add_notices(logged_in.notices);
+            page.to_current_step()
+        }
         Err(error) => page.server_form(endpoint.web.as_deref().unwrap_or_default(), Some(error.to_string())),
     }
 }
@@ -257,14 +273,34 @@ async fn choose_folders(State(page): Shared, body: String) -> Response {
         let account = page.home.account()?;
         choices.apply(&page.home, &Api::new(account.clone())).await?;
         setup::start(&page.home, choices.autostart, page.options.tray).await?;
-        Result::<_>::Ok((account, control::status(&page.home).await?.folders))
+        Result::<_>::Ok((account, control::status(&page.home).await?.folders, mounts::list(&page.home)?))
     };
     let finished = finish.await;
     match finished {
-        Ok((account, folders)) => {
+        Ok((account, folders, mounts)) => {
             page.done.notify_one();
-            html(views::done(&account, &folders, choices.autostart))
+            html(views::done(&account, &folders, &mounts, choices.autostart))
         }
         Err(error) => page.folder_form(Some(&choices), Some(error.to_string())).await,
+    }
+}
+
+/// Never forces, so a mount with changes that cannot be uploaded stays.
+async fn unmount(State(page): Shared, body: String) -> Response {
+    let directory = field(&body, "directory");
+    let remove = async {
+        let known = mounts::list(&page.home)?;
+        match known.iter().find(|mount| mount.directory.to_str() == Some(directory.as_str())) {
+            Some(mount) => mounts::remove(&page.home, mount).await,
+            None => plain(format!("{directory} is not mounted.")),
+        }
+    };
+    match remove.await {
+        Ok(removal) => {
+            page.add_notices([format!("Unmounted {directory}. The files stay on the server.")]);
+            page.add_notices(removal.notice());
+            page.to_current_step()
+        }
+        Err(error) => page.folder_form(None, Some(error.to_string())).await,
     }
 }

@@ -20,6 +20,11 @@ pub fn default_folder(space: &str) -> PathBuf {
     paths::home().unwrap_or_default().join("Holdfast").join(if name.is_empty() { "shared" } else { name })
 }
 
+/// `~/Cloud`. It is outside `~/Holdfast`, where any name may be a space's.
+pub fn default_mount_folder() -> PathBuf {
+    paths::home().unwrap_or_default().join("Cloud")
+}
+
 /// Reads a folder as people type or paste it: in quotation marks, or beginning with `~`.
 pub fn typed_folder(text: &str) -> PathBuf {
     let text = text.trim().trim_matches('"');

@@ -18,6 +18,7 @@ use holdfast_client_daemon::{
     control,
     database::Database,
     home::Home,
+    mounts,
 };
 use holdfast_client_engine::error::{Result, at};
 use holdfast_client_platform::process;
@@ -60,14 +61,16 @@ pub async fn quit(home: &Home) -> Result<bool> {
 /// # Errors
 /// If the desktop cannot show an icon.
 pub async fn run(home: &Home, at_login: bool) -> Result<()> {
-    let first = Database::open(home)?.roots()?.into_iter().next().filter(|_| home.account().is_ok());
+    let synced = Database::open(home)?.roots()?.into_iter().map(|root| root.directory);
+    let mounted = mounts::list(home)?.into_iter().map(|mount| mount.directory);
+    let first = synced.chain(mounted).next().filter(|_| home.account().is_ok());
     if first.is_none() && !at_login {
         // The page starts the icon when it is done.
         return control::spawn(home, "setup", &[]).map(drop);
     }
     let started = if first.is_some() { control::start(home).await.map(drop) } else { Ok(()) };
     let Some(_lock) = home.lock("tray")? else {
-        let folder = first.filter(|_| !at_login).map(|root| root.directory);
+        let folder = first.filter(|_| !at_login);
         return started
             .and(folder.map_or(Ok(()), |folder| process::open(folder.as_os_str()).map_err(at(&folder))));
     };
@@ -157,6 +160,7 @@ impl Controller {
         let findings = Findings {
             is_signed_out: self.server.is_signed_out,
             are_conflicts_listed: self.conflicts.is_current(newest_entry),
+            has_only_mounts: status.folders.is_empty() && !mounts::list(&self.home)?.is_empty(),
         };
         Ok(View::of(account.as_ref(), &status, &entries, findings))
     }

@@ -24,7 +24,8 @@ Examples:
   hf setup https://files.example.org --user ada --space docs --folder ~/Documents";
 
 pub const STATUS: &str = "\
-The exit status is 0 if every folder is synced or syncing, and 3 otherwise.";
+The exit status is 0 if every folder is synced or syncing, and no mount is stopped, is signed out
+or has refused changes. Otherwise it is 3.";
 
 pub const PASSWD: &str = "\
 Without a terminal, the current and the new password are read as two lines of standard input.";
@@ -182,10 +183,17 @@ Examples:
 pub const MOUNT: &str = "\
 Examples:
   hf mount ~/Cloud                             # all spaces and shares
-  hf mount ~/Films docs/films --cache-size 50GiB
+  hf mount ~/Films docs/films --read-only --cache-size 50GiB
   hf mount                                     # list the mounts
 
-A mount is read-only. It is remembered until \"hf unmount\", and comes back when the daemon starts.";
+Changes are stored on this computer and uploaded in the background: \"hf status\" shows what is left.
+A mount and its options are remembered until \"hf unmount\". It comes back when the daemon starts.
+To change an option, repeat the command with it. The cache and the changes are kept.";
+
+pub const UNMOUNT: &str = "\
+It waits for uploads, and refuses if changes cannot be uploaded. With --force it waits for at most
+20 seconds. It then saves the changed files in the folder \"unsent\" of HF_HOME, and drops renames and
+deletions that were not uploaded.";
 
 pub const PIN: &str = "\
 Examples:
@@ -199,6 +207,7 @@ Examples:
   hf state ~/Cloud/docs/*
 
 States:
-  online  Reading it needs the server
-  cached  It is on this computer until the cache needs the space
-  pinned  It is kept on this computer for offline use";
+  online     Reading it needs the server
+  cached     It is on this computer until the cache needs the space
+  pinned     It is kept on this computer for offline use
+  uploading  It has changes that the server does not have yet";

@@ -1,7 +1,9 @@
-//! Starts, serves and removes mounts.
+//! Starts and serves mounts.
 
-use super::{Running, contents};
-use crate::saying::confirm;
+mod removal;
+
+use super::{Running, report};
+use crate::{args::MountOptions, saying::confirm};
 use holdfast_client_api::Account;
 use holdfast_client_daemon::{
     control,
@@ -14,11 +16,12 @@ use holdfast_client_engine::error::{Result, at, plain};
 use holdfast_client_mount as fuse;
 pub use holdfast_client_mount::set_pinned;
 use holdfast_client_platform::{fs as private, process};
+pub use removal::{remove_leftover, stopped_changes, unmount};
 use std::{
     fs::{self, File, TryLockError},
     io::{BufRead, BufReader, ErrorKind, Read, Seek, SeekFrom, Write},
     os::unix::process::CommandExt,
-    path::Path,
+    path::{Path, PathBuf},
     process::Stdio,
     sync::atomic::{AtomicBool, Ordering},
     time::Duration,
@@ -41,38 +44,30 @@ const LOCK_POLL: Duration = Duration::from_millis(20);
 /// How often a mount checks that it is still remembered and that the login is the same.
 const SETTINGS_POLL: Duration = Duration::from_secs(1);
 
-pub async fn mount(
-    home: &Home,
-    directory: &Path,
-    space: Option<&str>,
-    cache_bytes: Option<u64>,
-    foreground: bool,
-) -> Result<()> {
+pub async fn mount(home: &Home, directory: &Path, space: Option<&str>, options: &MountOptions) -> Result<()> {
     let (account, directory) = (home.account()?, folders::resolve(directory)?);
     refuse_place(home, &directory)?;
     let mut known = mounts::list(home)?.into_iter().find(|known| known.directory == directory);
     if known.take_if(|known| !known.belongs_to(&account)).is_some() {
-        unmount(home, &directory, true).await?;
+        report(&unmount(home, &directory, true).await?);
     }
-    let mount = Mount {
-        directory,
-        space: space.map(str::to_owned),
-        cache_bytes: cache_bytes
-            .or(known.as_ref().map(|known| known.cache_bytes))
-            .unwrap_or(CACHE_BYTES_DEFAULT),
-        user: account.user.clone(),
-        fingerprint: account.fingerprint()?.to_string(),
+    let remembered = match &known {
+        Some(known) => known.clone(),
+        None => default_settings(&account, directory, space)?,
     };
+    let mount = with_options(remembered, options);
     let (shown, state) = (mount.directory.display(), mounts::state_directory(home, &mount.directory));
     if let Some(known) = &known {
-        if known.space != mount.space {
-            return plain(format!("{shown} is the mount of {}: run \"hf unmount\" first", contents(known)));
+        if known.space.as_deref() != space {
+            return plain(format!("{shown} is the mount of {}: run \"hf unmount\" first", known.contents()));
         }
         if fuse::is_mounted(&mount.directory) && matches!(fuse::status(&state), Ok(Some(_))) {
-            if *known != mount || foreground {
+            if options.foreground {
                 return plain(format!("{shown} is already mounted: run \"hf unmount\" first"));
+            } else if *known != mount {
+                return restart(home, known, &mount).await;
             }
-            confirm!("{shown} is already mounted, read-only");
+            confirm!("{shown} is already mounted{}", access(&mount));
             return Ok(());
         }
     } else if fuse::is_mounted(&mount.directory) {
@@ -80,18 +75,71 @@ pub async fn mount(
             "{shown} is mounted with another HF_HOME: unmount it there, or choose another folder"
         ));
     } else {
-        // It may hold the cached files of another account.
-        mounts::remove_leftover(&state)?;
+        // It may hold the cached files and the changes of another account.
+        report(&remove_leftover(home, &state).await?);
+        if mounts::may_hold_unsent(&state) {
+            return plain(format!(
+                "an earlier mount at {shown} is not removed yet: run \"hf unmount\" first"
+            ));
+        }
     }
     private::create_private_directory(&state).map_err(at(&state))?;
-    if foreground {
-        return serve(home, &account, &mount, known.is_some()).await;
+    if options.foreground {
+        return serve(home, &account, &mount, known.as_ref()).await;
     }
     start(home, &mount).await?;
+    let uploads = if mount.read_only { "" } else { ", and changes are uploaded in the background" };
     confirm!(
-        "Mounted {} at {shown}. The mount is read-only, and files are downloaded when they are read",
-        contents(&mount)
+        "Mounted {} at {shown}{}. Files are downloaded when they are read{uploads}",
+        mount.contents(),
+        access(&mount)
     );
+    Ok(())
+}
+
+fn default_settings(account: &Account, directory: PathBuf, space: Option<&str>) -> Result<Mount> {
+    Ok(Mount {
+        directory,
+        space: space.map(str::to_owned),
+        cache_bytes: CACHE_BYTES_DEFAULT,
+        read_only: false,
+        allow_other: false,
+        fsync_to_server: false,
+        user: account.user.clone(),
+        fingerprint: account.fingerprint()?.to_string(),
+    })
+}
+
+/// An option that is not given keeps its value.
+fn with_options(mount: Mount, options: &MountOptions) -> Mount {
+    Mount {
+        cache_bytes: options.cache_size.unwrap_or(mount.cache_bytes),
+        read_only: options.read_only || mount.read_only && !options.read_write,
+        allow_other: options.allow_other || mount.allow_other && !options.no_allow_other,
+        fsync_to_server: options.fsync.as_deref().map_or(mount.fsync_to_server, |place| place == "server"),
+        ..mount
+    }
+}
+
+fn access(mount: &Mount) -> &'static str {
+    if mount.read_only { ", read-only" } else { "" }
+}
+
+/// Replaces the process of a running mount. The state directory stays, with the cache and the unsent changes.
+async fn restart(home: &Home, known: &Mount, mount: &Mount) -> Result<()> {
+    let shown = mount.directory.display();
+    fuse::unmount(&mount.directory, false)
+        .or_else(|error| plain(format!("cannot restart the mount with the new options: {error}")))?;
+    if lock(&mounts::state_directory(home, &mount.directory), STOP_TIMEOUT).await?.is_none() {
+        return plain(format!("the process of {shown} has not ended yet: repeat the command"));
+    }
+    if let Err(error) = start(home, mount).await {
+        return match start(home, known).await {
+            Ok(()) => plain(format!("{error}. The mount runs with its earlier options")),
+            Err(_) => Err(error),
+        };
+    }
+    confirm!("Restarted the mount at {shown} with the new options{}", access(mount));
     Ok(())
 }
 
@@ -141,15 +189,14 @@ async fn start(home: &Home, mount: &Mount) -> Result<()> {
             let mut text = Vec::new();
             messages.read_to_end(&mut text).map_err(at(&path))?;
             let text = String::from_utf8_lossy(&text);
-            let reason = text.lines().rev().find_map(|line| line.strip_prefix("hf: "));
-            plain(reason.unwrap_or("the mount did not start: add --foreground to see why"))
+            plain(mounts::failure_in(&text).unwrap_or("the mount did not start: add --foreground to see why"))
         }
         Err(_) => plain(format!("the mount does not answer yet: see \"hf status\" and {}", path.display())),
     }
 }
 
-/// Serves the mount in this process.
-async fn serve(home: &Home, account: &Account, mount: &Mount, was_remembered: bool) -> Result<()> {
+/// Serves the mount in this process. If it does not start, its settings go back to the `known` ones.
+async fn serve(home: &Home, account: &Account, mount: &Mount, known: Option<&Mount>) -> Result<()> {
     let state = mounts::state_directory(home, &mount.directory);
     let Some(_lock) = lock(&state, LOCK_TIMEOUT).await? else {
         return plain(format!(
@@ -157,15 +204,27 @@ async fn serve(home: &Home, account: &Account, mount: &Mount, was_remembered: bo
             mount.directory.display()
         ));
     };
+    let is_missing =
+        |path: &&Path| path.symlink_metadata().is_err_and(|error| error.kind() == ErrorKind::NotFound);
+    let created: Vec<&Path> = mount.directory.ancestors().take_while(is_missing).collect();
     let was_ready = AtomicBool::new(false);
     let result = run(home, account, mount, &was_ready).await;
-    if !was_remembered && !was_ready.load(Ordering::Relaxed) {
-        let removed = fs::remove_dir_all(&state).map_err(at(&state));
-        return result.and(removed);
+    let is_remembered = mounts::settings_path(home, &mount.directory).exists();
+    if !was_ready.load(Ordering::Relaxed) {
+        for directory in created {
+            let _may_be_missing_or_in_use = fs::remove_dir(directory);
+        }
+        match known {
+            None => {
+                return result.and(removal::remove_state(home, &state).await.map(|removal| report(&removal)));
+            }
+            Some(known) if known != mount && is_remembered => return result.and(known.save(home)),
+            Some(_) => {}
+        }
     }
     result?;
     let is_new_login = home.account().is_ok_and(|now| now.device != account.device && mount.belongs_to(&now));
-    if is_new_login && mounts::settings_path(home, &mount.directory).exists() {
+    if is_new_login && is_remembered {
         // The earlier login may be revoked, so start again with the new one.
         return Err(at("cannot restart the mount")(mount.command(home, true)?.exec()));
     }
@@ -187,13 +246,17 @@ async fn run(home: &Home, account: &Account, mount: &Mount, was_ready: &AtomicBo
         was_ready.store(true, Ordering::Relaxed);
         // The reader may have gone.
         let _unread = writeln!(std::io::stdout(), "ready");
-        confirm!("Serving {} at {}, read-only", contents(mount), directory.display());
+        confirm!("Serving {} at {}{}", mount.contents(), directory.display(), access(mount));
     };
     let options = fuse::Options {
         directory: directory.clone(),
         space: mount.space.clone(),
         state: mounts::state_directory(home, directory),
         cache_bytes: mount.cache_bytes,
+        read_only: mount.read_only,
+        allow_other: mount.allow_other,
+        fsync_to_server: mount.fsync_to_server,
+        unsent: mounts::unsent_directory(home),
     };
     let api = crate::connect(home, false)?.api;
     fuse::run(api, options, ready, stop).await
@@ -207,37 +270,6 @@ async fn until_outdated(home: &Home, account: &Account, directory: &Path) {
     while settings.try_exists().unwrap_or(true) && !home.last_account().ok().flatten().is_some_and(is_other) {
         sleep(SETTINGS_POLL).await;
     }
-}
-
-/// Unmounts, waits for the mount's process to end, and removes the state directory.
-pub async fn unmount(home: &Home, directory: &Path, force: bool) -> Result<()> {
-    // A remembered path may lead elsewhere by now, if a folder above it was replaced by a link.
-    let is_remembered = mounts::state_directory(home, directory).exists();
-    let directory = if is_remembered { directory.to_owned() } else { folders::resolve(directory)? };
-    let state = mounts::state_directory(home, &directory);
-    if !state.exists() {
-        return plain(format!("{} is not a mount: \"hf mount\" lists them", directory.display()));
-    }
-    // The process may unmount by itself at the same time.
-    if let Err(error) = fuse::unmount(&directory, force)
-        && fuse::is_mounted(&directory)
-    {
-        return Err(error);
-    }
-    let settings = mounts::settings_path(home, &directory);
-    if let Err(error) = fs::remove_file(&settings)
-        && error.kind() != ErrorKind::NotFound
-    {
-        return Err(at(&settings)(error));
-    }
-    let Some(_lock) = lock(&state, STOP_TIMEOUT).await? else {
-        return plain(format!(
-            "the process of {} has not ended, so its cache is still there: run \"hf unmount\" again",
-            directory.display()
-        ));
-    };
-    fs::remove_dir_all(&state).map_err(at(&state))?;
-    state.parent().map_or(Ok(()), private::sync_directory).map_err(at(&state))
 }
 
 /// Takes the lock that a mount's process holds. `None` if it is not released within `limit`.
@@ -264,6 +296,50 @@ pub(super) fn status(state: &Path) -> Result<Option<Running>> {
         cached_bytes: status.cached_bytes,
         pinned_bytes: status.pinned_bytes,
         pending_pins: status.pending_pins,
+        pending_changes: status.pending_changes,
+        pending_bytes: status.pending_bytes,
+        refused_changes: status.refused_changes,
+        pending: status.pending.into_iter().map(|change| (change.path, change.error)).collect(),
         problem: status.problem,
     }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::args::{AnyCommand, Args, Command, MountCommand};
+    use clap::Parser;
+    use std::ffi::OsStr;
+
+    fn options<'a>(arguments: impl IntoIterator<Item = &'a OsStr>) -> MountOptions {
+        let parsed = Args::parse_from([OsStr::new("hf")].into_iter().chain(arguments)).command;
+        let AnyCommand::Client(Command::Mounts(MountCommand::Mount { options, .. })) = parsed else {
+            panic!("not a mount command");
+        };
+        options
+    }
+
+    #[test]
+    fn options_are_remembered_and_passed_on_at_a_restart() {
+        let directory = tempfile::tempdir().unwrap();
+        let home = Home::open(Some(directory.path().to_owned())).unwrap();
+        let settings = |on: bool| Mount {
+            directory: "/cloud".into(),
+            space: None,
+            cache_bytes: if on { 1 << 30 } else { 2 << 30 },
+            read_only: on,
+            allow_other: on,
+            fsync_to_server: on,
+            user: String::new(),
+            fingerprint: String::new(),
+        };
+        for on in [false, true] {
+            assert_eq!(
+                with_options(settings(on), &options(["mount", "/cloud"].map(OsStr::new))),
+                settings(on)
+            );
+            let command = settings(on).command(&home, true).unwrap();
+            assert_eq!(with_options(settings(!on), &options(command.get_args())), settings(on));
+        }
+    }
 }

@@ -1,18 +1,28 @@
 //! Systems without mounts.
 
 use super::{NEEDS_LINUX, Running};
-use holdfast_client_daemon::home::Home;
+use crate::args::MountOptions;
+use holdfast_client_daemon::{home::Home, mounts::Removal};
 use holdfast_client_engine::error::{Result, plain};
 use std::{
     future::{Ready, ready},
     path::Path,
+    time::Duration,
 };
 
-pub fn mount(_: &Home, _: &Path, _: Option<&str>, _: Option<u64>, _: bool) -> Ready<Result<()>> {
+pub fn mount(_: &Home, _: &Path, _: Option<&str>, _: &MountOptions) -> Ready<Result<()>> {
     ready(plain(NEEDS_LINUX))
 }
 
-pub fn unmount(_: &Home, _: &Path, _: bool) -> Ready<Result<()>> {
+pub fn unmount(_: &Home, _: &Path, _: bool) -> Ready<Result<Removal>> {
+    ready(plain(NEEDS_LINUX))
+}
+
+pub fn remove_leftover(_: &Home, _: &Path) -> Ready<Result<Removal>> {
+    ready(plain(NEEDS_LINUX))
+}
+
+pub fn stopped_changes(_: &Path, _: Duration) -> Ready<Result<Option<u64>>> {
     ready(plain(NEEDS_LINUX))
 }
 

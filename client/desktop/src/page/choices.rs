@@ -1,4 +1,4 @@
-//! The form of the set-up page that chooses spaces and their folders.
+//! The form of the set-up page that chooses spaces and their folders, and files on demand.
 
 use crate::{
     setup,
@@ -10,9 +10,10 @@ use holdfast_client_daemon::{
     database::Database,
     folders::{self, NewFolder, without_pin},
     home::Home,
+    mounts::{self, Mount},
 };
 use holdfast_client_engine::error::{Result, plain};
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, path::PathBuf};
 
 /// Subfolders are offered for this many spaces, and this many of each. `hf sync unselect` reaches the others.
 const SPACES_WITH_SUBFOLDERS: usize = 30;
@@ -46,9 +47,33 @@ impl SpaceChoice {
     }
 }
 
+/// A new mount of all spaces.
+#[derive(Debug, Clone, Default)]
+pub struct MountChoice {
+    pub is_chosen: bool,
+    pub folder: String,
+}
+
+impl MountChoice {
+    /// The folder to mount at, if the user wants a mount.
+    fn directory(&self) -> Result<Option<PathBuf>> {
+        let directory = self.is_chosen.then(|| setup::typed_folder(&self.folder));
+        if directory.as_ref().is_some_and(|directory| !directory.is_absolute()) {
+            return plain(format!(
+                "Enter the full path of the folder for files on demand, such as {}",
+                setup::default_mount_folder().display()
+            ));
+        }
+        Ok(directory)
+    }
+}
+
 #[derive(Debug, Default)]
 pub struct Choices {
     pub spaces: Vec<SpaceChoice>,
+    pub mount: MountChoice,
+    /// The mounts that exist already.
+    pub mounts: Vec<Mount>,
     pub autostart: bool,
 }
 
@@ -56,6 +81,8 @@ impl Choices {
     /// The user's spaces with the default choices, or a new space if there is none.
     pub async fn offer(home: &Home, account: &Account, autostart: bool) -> Result<Self> {
         let (api, roots) = (&Api::new(account.clone()), &Database::open(home)?.roots()?);
+        let mounts = mounts::list(home)?;
+        let is_first_setup = roots.is_empty() && mounts.is_empty();
         let offer = async |(index, space): (usize, holdfast_proto::sync::Space)| {
             let synced = roots.iter().find(|root| without_pin(&root.synced.space) == space.name);
             let mut summary = space_choice::describe(&space);
@@ -71,7 +98,7 @@ impl Choices {
                 warning: None,
                 confirmed_folder: None,
                 synced_at: synced.map(|root| root.directory.display().to_string()),
-                is_chosen: is_own && roots.is_empty(),
+                is_chosen: is_own && is_first_setup,
                 folder: setup::default_folder(&space.name).display().to_string(),
                 subfolders: match synced.is_none() && index < SPACES_WITH_SUBFOLDERS {
                     true => subfolders(api, &space.name).await,
@@ -92,7 +119,8 @@ impl Choices {
                 ..SpaceChoice::default()
             });
         }
-        Ok(Self { spaces, autostart })
+        let folder = setup::default_mount_folder().display().to_string();
+        Ok(Self { spaces, mount: MountChoice { is_chosen: false, folder }, mounts, autostart })
     }
 
     /// Keeps the entries of a form that was refused.
@@ -109,14 +137,19 @@ impl Choices {
                 space.subfolders.extend(entry.subfolders.clone());
             }
         }
-        Self { autostart: earlier.autostart, ..self }
+        Self { mount: earlier.mount.clone(), autostart: earlier.autostart, ..self }
     }
 
-    /// Reads a submitted form. Its fields are called `FIELD.INDEX`.
+    /// Reads a submitted form. The fields of a space are called `FIELD.INDEX`.
     pub fn parse(body: &str) -> Self {
         let (mut spaces, mut autostart) = (BTreeMap::<usize, SpaceChoice>::new(), false);
+        let mut mount = MountChoice::default();
         for (field, value) in form_urlencoded::parse(body.as_bytes()) {
             autostart |= field == "autostart";
+            mount.is_chosen |= field == "mount";
+            if field == "mount-folder" {
+                mount.folder = value.to_string();
+            }
             let Some((field, Ok(index))) = field.split_once('.').map(|(field, index)| (field, index.parse()))
             else {
                 continue;
@@ -133,10 +166,10 @@ impl Choices {
                 _ => {}
             }
         }
-        Self { spaces: spaces.into_values().collect(), autostart }
+        Self { spaces: spaces.into_values().collect(), mount, mounts: Vec::new(), autostart }
     }
 
-    /// Creates and adds the chosen spaces. If a warning is not confirmed yet, it records the warnings and adds nothing.
+    /// Creates and adds the chosen spaces, and mounts. If a warning is not confirmed yet, it records the warnings and adds nothing.
     pub async fn apply(&mut self, home: &Home, api: &Api) -> Result<()> {
         for space in &mut self.spaces {
             let folder = setup::typed_folder(&space.folder);
@@ -150,7 +183,9 @@ impl Choices {
             );
         }
         let chosen: Vec<&SpaceChoice> = self.spaces.iter().filter(|space| space.is_chosen).collect();
-        if chosen.is_empty() && Database::open(home)?.roots()?.is_empty() {
+        let mount = self.mount.directory()?;
+        let is_set_up = !Database::open(home)?.roots()?.is_empty() || !mounts::list(home)?.is_empty();
+        if chosen.is_empty() && mount.is_none() && !is_set_up {
             return plain("Choose at least one space.");
         }
         if let Some(space) = chosen.iter().find(|space| !setup::typed_folder(&space.folder).is_absolute()) {
@@ -174,6 +209,9 @@ impl Choices {
                 &NewFolder { space: space.name.clone(), directory, conflicts: None, without },
             )
             .await?;
+        }
+        if let Some(directory) = mount {
+            mounts::add(home, &directory).await?;
         }
         Ok(())
     }
@@ -199,6 +237,17 @@ mod tests {
         {
             let choices = Choices::parse(&format!("name.0=studio&sync.0=on&{fields}"));
             assert_eq!(choices.spaces[0].is_confirmed(), is_confirmed, "{fields}");
+        }
+    }
+
+    #[test]
+    fn a_mount_needs_its_checkbox_and_a_full_path() {
+        let directory =
+            |form: &str| Choices::parse(form).mount.directory().map_err(|error| error.to_string());
+        assert_eq!(directory("mount-folder=Cloud"), Ok(None));
+        assert_eq!(directory("mount=on&mount-folder=~/Cloud"), Ok(Some(setup::default_mount_folder())));
+        for form in ["mount=on", "mount=on&mount-folder=Cloud", "mount=on&mount-folder=--allow-other"] {
+            assert!(directory(form).is_err_and(|error| error.contains("full path")), "{form}");
         }
     }
 }

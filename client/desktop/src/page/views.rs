@@ -1,8 +1,8 @@
 //! The HTML of the set-up page. It has no scripts.
 
-use super::choices::{Choices, SpaceChoice};
+use super::choices::{Choices, MountChoice, SpaceChoice};
 use holdfast_client_api::Account;
-use holdfast_client_daemon::Shown;
+use holdfast_client_daemon::{Shown, mounts::Mount};
 use maud::{DOCTYPE, Markup, html};
 
 const STEPS: [&str; 4] = ["Server", "Sign in", "Folders", "Done"];
@@ -66,20 +66,60 @@ pub fn server(session: &str, address: &str, proxy: &str, error: Option<String>) 
     frame("Set up this computer", Some(0), error, &content)
 }
 
-pub fn folders(session: &str, account: &Account, choices: &Choices, error: Option<String>) -> Markup {
+pub fn folders(
+    session: &str,
+    account: &Account,
+    choices: &Choices,
+    notices: &[String],
+    error: Option<String>,
+) -> Markup {
     let content = html! {
         p.muted {
             "Signed in as " b { (account.user) } " at " (account.web.as_deref().unwrap_or(&account.server)) ". "
             a href={ "/" (session) "/server" } { "Change" }
         }
+        @for notice in notices { p.card role="status" { (notice) } }
         form method="post" action={ "/" (session) "/folders" } {
             @for (index, space) in choices.spaces.iter().enumerate() { (space_card(index, space)) }
             p.muted { "Files that are already in a folder are kept and uploaded." }
+            @if cfg!(target_os = "linux") { (mount_choice(&choices.mount)) }
             label.check { input type="checkbox" name="autostart" checked[choices.autostart]; "Start Holdfast when I log in" }
             button { "Start syncing" }
         }
+        @if !choices.mounts.is_empty() { h2 { "Mounted folders" } }
+        @for mount in &choices.mounts {
+            form.card method="post" action={ "/" (session) "/unmount" } aria-label=(mount.directory.display()) {
+                (mount_summary(mount))
+                input type="hidden" name="directory" value=(mount.directory.display());
+                p.muted { "Unmounting waits until all changes are uploaded, and removes the downloaded files from this computer." }
+                button.secondary { "Unmount" }
+            }
+        }
     };
     frame("Choose what to sync", Some(2), error, &content)
+}
+
+fn mount_choice(mount: &MountChoice) -> Markup {
+    html! {
+        div.card role="group" aria-label="Files on demand" {
+            label.check {
+                input type="checkbox" name="mount" checked[mount.is_chosen];
+                b { "Files on demand" }
+            }
+            p.muted { "Shows all your spaces and shares in one folder. Files are downloaded when you open them, and your changes are uploaded." }
+            div.settings {
+                label for="mount-folder" { "Empty or new folder on this computer" }
+                input id="mount-folder" name="mount-folder" type="text" value=(mount.folder) spellcheck="false";
+            }
+        }
+    }
+}
+
+fn mount_summary(mount: &Mount) -> Markup {
+    html! {
+        b { "Files on demand: " (mount.contents()) @if mount.read_only { ", read-only" } }
+        p.muted { (mount.directory.display()) }
+    }
 }
 
 fn space_card(index: usize, space: &SpaceChoice) -> Markup {
@@ -127,7 +167,7 @@ fn space_card(index: usize, space: &SpaceChoice) -> Markup {
     }
 }
 
-pub fn done(account: &Account, folders: &[Shown], autostart: bool) -> Markup {
+pub fn done(account: &Account, folders: &[Shown], mounts: &[Mount], autostart: bool) -> Markup {
     let content = html! {
         @for folder in folders {
             div.card {
@@ -136,10 +176,13 @@ pub fn done(account: &Account, folders: &[Shown], autostart: bool) -> Markup {
                 @if folder.state == "paused" { p { "This folder is paused. Resume it from the tray icon." } }
             }
         }
+        @for mount in mounts { div.card { (mount_summary(mount)) } }
         p {
             "Files in these folders are synced in the background"
             @if autostart { ", also after you log in again" }
-            ". The tray icon shows the progress. You can close this page."
+            ". "
+            @if !folders.is_empty() { "The tray icon shows the progress of synced folders. " }
+            "You can close this page."
         }
         @if let Some(web) = &account.web { p { a href=(web) { "Open the web app" } } }
     };

@@ -27,6 +27,7 @@ pub struct Findings {
     pub is_signed_out: bool,
     /// The conflicts in the status are current.
     pub are_conflicts_listed: bool,
+    pub has_only_mounts: bool,
 }
 
 /// What follows the first of `count` names.
@@ -131,7 +132,10 @@ impl View {
 
 fn summary(is_logged_in: bool, status: &Status, findings: Findings) -> (State, String) {
     let any = |state: &str| status.folders.iter().any(|folder| folder.state == state);
-    let (state, headline) = if !is_logged_in || status.folders.is_empty() {
+    let (state, headline) = if is_logged_in && findings.has_only_mounts {
+        // The icon does not know the state of a mount, so it must not show a check mark.
+        (State::Paused, "Only files on demand")
+    } else if !is_logged_in || status.folders.is_empty() {
         (State::Attention, "Not set up")
     } else if !status.is_running {
         (State::Attention, "Syncing is off")
@@ -358,7 +362,8 @@ mod tests {
     use super::*;
     use holdfast_client_engine::question::{Question, QuestionKind};
 
-    const USUAL: Findings = Findings { is_signed_out: false, are_conflicts_listed: true };
+    const USUAL: Findings =
+        Findings { is_signed_out: false, are_conflicts_listed: true, has_only_mounts: false };
 
     fn folder(state: &str, asks: bool) -> Shown {
         let reason = Some(
@@ -421,11 +426,13 @@ mod tests {
             folders: vec![Shown { copies, ..folder("synced", false) }],
         };
         let (clean, conflicted) = (status(Vec::new()), status(vec!["copy".to_owned()]));
+        let unsynced = Status { is_running: true, folders: Vec::new() };
         for (status, findings, headline) in [
             (&clean, USUAL, "Up to date"),
             (&conflicted, USUAL, "Some files have conflicts"),
             (&clean, Findings { are_conflicts_listed: false, ..USUAL }, "Checking for conflicts"),
             (&clean, Findings { is_signed_out: true, ..USUAL }, "Signed out"),
+            (&unsynced, Findings { has_only_mounts: true, ..USUAL }, "Only files on demand"),
         ] {
             assert_eq!(summary(true, status, findings).1, headline);
         }
