@@ -44,6 +44,9 @@ run)
     ;;
 test-all)
     wish tesseract-ocr tesseract
+    wish fio
+    # pjdfstest links it.
+    [ -e /usr/include/sys/acl.h ] || wished+=(libacl1-dev)
     ;;
 test)
     want awscli "command -v aws"
@@ -52,6 +55,7 @@ test)
     want chromium "command -v chromium || command -v chromium-browser || command -v google-chrome"
     want fonts-liberation "fc-list | grep -q ."
     want git "command -v git"
+    want rsync "command -v rsync"
     want procps "type -P kill"
     want mount "command -v mount"
     want xz-utils "command -v xz"
@@ -158,6 +162,10 @@ if [ "$1" = test-all ]; then
     [ -x "$cache/clients/rclone/bin/rclone" ] ||
         micromamba create --quiet --yes --prefix "$cache/clients/rclone" --override-channels --channel conda-forge \
             'rclone>=1.73' >&2 || unavailable "a current rclone (micromamba gets it from conda-forge)"
+    for tool in fsx@0.3.2 pjdfstest@0.2.2; do
+        [ -x "$cache/clients/filesystem/bin/${tool%@*}" ] ||
+            cargo install --debug --locked --root "$cache/clients/filesystem" "$tool" >&2 || unavailable "$tool"
+    done
 fi
 
 if [ "$1" = fuzz ]; then
