@@ -34,27 +34,35 @@ use std::{
 pub const ACCESS_KEY: &str = "test-access-key";
 pub const SECRET_KEY: &str = "test-secret-key";
 
-/// Ports that the system gives to nobody who asks for "any" (its own begin at 32768).
-const OWN_PORTS: std::ops::Range<u32> = 20_000..32_768;
+/// The ports of [`free_address`]. `deploy/local/cluster` uses those below, and the kernel assigns those above.
+pub const OWN_PORTS: std::ops::Range<u32> = 20_000..32_768;
 
-/// An address of this machine that is free for UDP and TCP, and stays so while nobody listens there: whoever
-/// is killed and started again finds it. A port of the system's choice would be given to the next connection that
-/// anybody makes meanwhile.
+/// Ports reserved for each address, because servers derive ports: by default, sync is on the S3 port plus 2 and the
+/// web app on the S3 port plus 3.
+const PORTS_PER_ADDRESS: u32 = 4;
+
+/// A loopback address that is free for UDP and TCP, as are the next three ports. They are reserved until this process
+/// ends, so a server can restart on them. A port that the kernel chose could go to another socket meanwhile.
 pub fn free_address() -> String {
     static NEXT: std::sync::atomic::AtomicU32 = std::sync::atomic::AtomicU32::new(0);
-    loop {
-        // Processes that run beside each other have numbers beside each other.
+    let blocks = (OWN_PORTS.end - OWN_PORTS.start) / PORTS_PER_ADDRESS;
+    let candidates = (0..blocks).map(|_| {
+        // Concurrent processes have similar ids, so their starting points are spread out.
         let turn = NEXT.fetch_add(1, std::sync::atomic::Ordering::Relaxed);
         let place = std::process::id().wrapping_mul(16).wrapping_add(turn);
-        let port = OWN_PORTS.start + place % (OWN_PORTS.end - OWN_PORTS.start);
-        let address = format!("127.0.0.1:{port}");
-        if reserve(port)
-            && std::net::TcpListener::bind(&address).is_ok()
-            && std::net::UdpSocket::bind(&address).is_ok()
-        {
-            return address;
+        OWN_PORTS.start + place % blocks * PORTS_PER_ADDRESS
+    });
+    for first in candidates {
+        if reserve(first) && (first..first + PORTS_PER_ADDRESS).all(can_bind) {
+            return format!("127.0.0.1:{first}");
         }
     }
+    panic!("all ports in {OWN_PORTS:?} are reserved or in use");
+}
+
+fn can_bind(port: u32) -> bool {
+    let address = format!("127.0.0.1:{port}");
+    std::net::TcpListener::bind(&address).is_ok() && std::net::UdpSocket::bind(&address).is_ok()
 }
 
 /// Keeps other test processes from choosing `port` until this one ends. Returns false if one has chosen it.

@@ -5,41 +5,31 @@ import { simpleParser } from 'mailparser';
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
-import { connect, createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 const HOST = '127.0.0.1';
 /** Without OpenSSL's configuration, the certificate is not marked as a CA, which a server's must not be. */
 const CERTIFICATE = `req -x509 -config /dev/null -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj /CN=smtp -addext subjectAltName=IP:${HOST} -keyout key.pem -out cert.pem`;
-const SERVER = '-m aiosmtpd -n --tlscert cert.pem --tlskey key.pem -c aiosmtpd.handlers.Mailbox mail';
+const SERVER = `-m aiosmtpd -n -dd -l ${HOST}:0 --tlscert cert.pem --tlskey key.pem -c aiosmtpd.handlers.Mailbox mail`;
+/** The kernel chooses the port. With -dd, aiosmtpd logs its socket once it listens. */
+const LISTENING = /laddr=\('[\d.]+', (\d+)\)/;
 
 export type Smtp = Awaited<ReturnType<typeof startSmtp>>;
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, HOST);
-  await once(server, 'listening');
-  const { port } = server.address() as AddressInfo;
-  await once(server.close(), 'close');
-  return port;
-}
 
 export async function startSmtp() {
   const directory = await mkdtemp(join(tmpdir(), 'holdfast-smtp-'));
   execFileSync('openssl', CERTIFICATE.split(' '), { cwd: directory, stdio: 'pipe' });
-  const port = await freePort();
-  const child = spawn('/usr/bin/python3', [...SERVER.split(' '), '-l', `${HOST}:${port}`], {
-    cwd: directory,
-  });
+  const child = spawn('/usr/bin/python3', SERVER.split(' '), { cwd: directory });
   const kill = () => child.kill('SIGKILL');
   process.once('exit', kill);
   let output = '';
   child.stderr.on('data', (chunk: Buffer) => (output += chunk.toString()));
-  await expect(async () => {
+  await expect(() => {
     expect(child.exitCode, `aiosmtpd stopped. Is python3-aiosmtpd installed?\n${output}`).toBeNull();
-    const socket = connect(port, HOST);
-    await once(socket, 'data').finally(() => socket.destroy());
+    expect(output).toMatch(LISTENING);
   }).toPass({ timeout: 15_000, intervals: [100] });
+  const port = Number(LISTENING.exec(output)?.[1]);
 
   /** The text of a delivered mail to the address `to` that contains `words`, or ''. */
   async function find(to: string, words: string): Promise<string> {

@@ -20,6 +20,7 @@ mod index_dir;
 mod minio_start;
 mod pool_set;
 mod pools;
+mod ports;
 mod recovery;
 mod released_data;
 mod root_key;
