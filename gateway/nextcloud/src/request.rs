@@ -116,10 +116,13 @@ impl Incoming {
         self.header("user-agent").is_some_and(|agent| agent.contains("mirall/"))
     }
 
+    pub fn is_android(&self) -> bool {
+        self.header("user-agent").is_some_and(|agent| agent.contains("Nextcloud-android"))
+    }
+
     /// Whether the client is the Android or the iOS app.
     pub fn is_phone(&self) -> bool {
-        let agent = self.header("user-agent").unwrap_or_default();
-        agent.contains("Nextcloud-android") || agent.contains("Nextcloud-iOS")
+        self.is_android() || self.header("user-agent").is_some_and(|agent| agent.contains("Nextcloud-iOS"))
     }
 }
 

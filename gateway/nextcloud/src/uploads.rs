@@ -1,5 +1,7 @@
 //! Chunked uploads. An app creates a folder, puts chunks into it, and moves its `.file` to the destination.
 
+mod android;
+
 use crate::{
     Session,
     change::FileHeaders,
@@ -11,17 +13,13 @@ use crate::{
 };
 use async_recursion::async_recursion as boxed;
 use holdfast_gateway_bucket::{admission::Work, rates::Payer};
-use holdfast_gateway_files::{Checksum, ChunkInfo, ChunkedUpload, ErrorKind, WriteOptions};
-use holdfast_gateway_pipeline::digest::Sum;
+use holdfast_gateway_files::{ChunkInfo, ChunkedUpload, ErrorKind, WriteOptions};
 use hyper::StatusCode;
 use std::iter::once;
 
 /// No `displayname`: the Android app would take the property's name for the chunk's.
 const PROPERTIES: [&str; 4] =
     ["d:resourcetype", "d:getcontentlength", "d:getcontenttype", "d:getlastmodified"];
-
-/// A longer name is refused later, and is not worth a thousand hashes.
-const NAME_BYTES_MAX: usize = 255;
 
 /// `names` follow `/remote.php/dav/uploads/USER/`.
 #[boxed]
@@ -38,7 +36,9 @@ pub(crate) async fn answer(session: &Session, names: &[&str], body: s3s::Body) -
             // `OC-Total-Length` is the length of the whole file.
             let length = session.request.number_header("content-length")?;
             session.admit(Work::Upload(length.unwrap_or(u64::MAX))).await?;
-            open(session, id).await?.write_chunk(chunk, length, body).await?;
+            let upload = open(session, id).await?;
+            let name = android::stored_name(session, id, &upload, chunk, length).await?;
+            upload.write_chunk(&name, length, body).await?;
             Ok(empty(StatusCode::CREATED))
         }
         ("DELETE", [id, chunk]) => {
@@ -65,11 +65,14 @@ async fn start(session: &Session, id: &str) -> Answer {
     let destination = session.destination_path().ok().flatten().unwrap_or_default();
     let place = Tree::open(session).await?.place(&destination).await?;
     let path = (!place.is_top()).then_some(place.path.as_slice());
-    match place.space().start_chunked_upload(id, path, length).await {
+    let started = place.space().start_chunked_upload(id, path, length).await;
+    let exists = started.as_ref().is_err_and(|error| error.kind() == ErrorKind::Exists);
+    if session.request.is_android() && (started.is_ok() || exists) {
+        android::add_sender(session, id, exists).await?;
+    }
+    match started {
         Ok(()) => Ok(empty(StatusCode::CREATED)),
-        Err(error) if error.kind() == ErrorKind::Exists => {
-            fail(StatusCode::METHOD_NOT_ALLOWED, error.to_string())
-        }
+        Err(error) if exists => fail(StatusCode::METHOD_NOT_ALLOWED, error.to_string()),
         Err(error) => Err(error.into()),
     }
 }
@@ -78,7 +81,8 @@ async fn start(session: &Session, id: &str) -> Answer {
 async fn list(session: &Session, id: &str) -> Answer {
     let wanted = Wanted::of(&session.request, &PROPERTIES)?;
     let upload = open(session, id).await?;
-    let chunks = if wants_children(&session.request)? { upload.chunks().await? } else { Vec::new() };
+    let mut chunks = if wants_children(&session.request)? { upload.chunks().await? } else { Vec::new() };
+    android::restore_numbers(session, id, &mut chunks).await?;
     let href = format!("{}{}/", session.href_of("uploads"), encode_path(id));
     let folder =
         wanted.response(&href, |name| (name == "d:resourcetype").then(|| "<d:collection/>".to_owned()));
@@ -110,40 +114,10 @@ async fn finish(session: &Session, id: &str) -> Answer {
     let place = Tree::open(session).await?.place(&destination).await?;
     let headers = FileHeaders::of(&session.request, &place).await?;
     let FileHeaders { placement, mtime_ns, checksum } = headers;
-    if let (None, Some(mtime_ns)) = (length, mtime_ns) {
-        let bytes: u64 = upload.chunks().await?.iter().map(|chunk| chunk.bytes).sum();
+    if length.is_none() && (mtime_ns.is_some() || session.request.is_android()) {
         let name = destination.rsplit('/').next().unwrap_or_default();
-        if is_android_id(id, name, mtime_ns / 1_000_000, bytes + 1) {
-            let message = "the app did not send the last byte of this file, so it was not saved: \
-                           upload it in the web app";
-            return fail(StatusCode::UNPROCESSABLE_ENTITY, message);
-        }
-        length = Some(bytes);
+        length = Some(android::checked_length(session, id, &upload, name, mtime_ns).await?);
     }
     let options = WriteOptions { length, mtime_ns, placement, checksum };
     headers.answer(&place, upload.finish(place.space(), &place.path, options).await)
-}
-
-/// Whether the Android app derived `id` from a file of this name and length, modified in the second from `mtime_ms`.
-///
-/// That app omits a last chunk of one byte, sends no length, and may then delete the original. Its id is the MD5 of the
-/// local name, the time in milliseconds and the length, so a match proves the length.
-fn is_android_id(id: &str, name: &str, mtime_ms: i64, length: u64) -> bool {
-    let Some(id) = Checksum::parse(&format!("MD5:{id}")) else { return false };
-    let is_match = |name: &str| {
-        (mtime_ms..mtime_ms + 1000).any(|ms| {
-            let mut sum = Sum::new(id.algorithm());
-            sum.update(format!("{name}{ms}{length}").as_bytes());
-            sum.finish() == id.digest()
-        })
-    };
-    name.len() <= NAME_BYTES_MAX
-        && (is_match(name) || without_copy_number(name).is_some_and(|name| is_match(&name)))
-}
-
-/// `clip.mp4` for `clip (2).mp4`, which the app chooses if the name is taken on the server.
-fn without_copy_number(name: &str) -> Option<String> {
-    let (stem, rest) = name.rsplit_once(" (")?;
-    let (number, extension) = rest.split_once(')')?;
-    number.parse::<u32>().is_ok().then(|| format!("{stem}{extension}"))
 }

@@ -1,8 +1,12 @@
 //! Chunked uploads, as each app sends them.
 
-use super::{App, expect, personal_space};
+use super::{App, android, expect, personal_space};
 use crate::client::Web;
 use holdfast_e2e::{client::Response, devices::World, noise};
+use std::{
+    io::{Read, Write},
+    net::TcpStream,
+};
 
 const SHA1: &str = "SHA1:2aae6c35c94fcfb415dbe95f408b9ce91ee846ed";
 
@@ -131,4 +135,84 @@ fn an_android_upload_without_its_last_byte_is_refused() {
     put_chunk(&app, ANDROID_ID, "000002", b"d");
     expect(201, finish(&app, ANDROID_ID, "clip.mp4", &time));
     assert_eq!(app.read("clip.mp4"), b"hello world");
+}
+
+/// The Android app while it uploads to `path`. It names the destination in every request but the listing.
+struct Phone {
+    app: App,
+    path: &'static str,
+}
+
+impl Phone {
+    fn new(app: &App, path: &'static str) -> Self {
+        Self { app: App { web: app.web.with("user-agent", android::AGENT), ..app.clone() }, path }
+    }
+
+    fn send(&self, method: &str, name: &str, body: &[u8]) -> Response {
+        let destination = self.app.target("files", self.path);
+        let headers = [("destination", destination.as_str()), ("x-oc-mtime", "1700000000")];
+        send(&self.app, method, &format!("{ANDROID_ID}/{name}"), &headers, body)
+    }
+}
+
+#[test]
+fn android_uploads_of_one_file_with_different_chunk_sizes_are_not_mixed() {
+    let world = World::new();
+    let (_, app) = bob(&world);
+    let (first, second) = (Phone::new(&app, "a.mp4"), Phone::new(&app, "b.mp4"));
+    expect(201, first.send("MKCOL", "", b""));
+    expect(405, second.send("MKCOL", "", b""));
+    expect(201, first.send("PUT", "000001", b"hel"));
+    expect(409, second.send("PUT", "000001", b"hello "));
+    expect(409, second.send("PUT", "000003", b"d"));
+    assert_eq!(chunks(&second.app, ANDROID_ID), ["000001 3"]);
+    expect(201, first.send("PUT", "000002", b"lo world"));
+    expect(201, first.send("MOVE", ".file", b""));
+    assert_eq!(app.read("a.mp4"), b"hello world");
+
+    // The second upload must not continue in a later folder of the same name.
+    let third = Phone::new(&app, "c.mp4");
+    expect(201, third.send("MKCOL", "", b""));
+    expect(201, third.send("PUT", "000001", b"hello "));
+    expect(409, second.send("PUT", "000002", b"lo world"));
+    expect(409, second.send("MOVE", ".file", b""));
+    assert_eq!(app.names(""), ["a.mp4"]);
+}
+
+#[test]
+fn an_android_chunk_that_arrives_after_its_smaller_replacement_cancels_the_upload() {
+    let world = World::new();
+    let (_, app) = bob(&world);
+    let phone = Phone::new(&app, "clip.mp4");
+    expect(201, phone.send("MKCOL", "", b""));
+    let web =
+        phone.app.web.with("destination", &app.target("files", phone.path)).with("expect", "100-continue");
+    let head = web.head("PUT", &app.target("uploads", &format!("{ANDROID_ID}/000001")), 6);
+    let (mut late, mut interim) = (TcpStream::connect(&web.address).expect("a connection"), [0; 25]);
+    late.write_all(head.as_bytes()).expect("it is sent");
+    late.read_exact(&mut interim).expect("the server asks for the body");
+    assert!(interim.starts_with(b"HTTP/1.1 100"));
+    expect(201, phone.send("PUT", "000001", b"hel"));
+    expect(201, phone.send("PUT", "000002", b"lo world"));
+    late.write_all(b"hello ").expect("it is sent");
+    late.read_to_end(&mut Vec::new()).expect("a response");
+    expect(409, phone.send("MOVE", ".file", b""));
+    assert!(app.names("").is_empty());
+
+    expect(201, phone.send("MKCOL", "", b""));
+    expect(201, phone.send("PUT", "000001", b"hello world"));
+    expect(201, phone.send("MOVE", ".file", b""));
+    assert_eq!(app.read("clip.mp4"), b"hello world");
+}
+
+#[test]
+fn an_android_upload_that_ends_with_a_full_chunk_must_prove_its_length() {
+    let world = World::new();
+    let (_, app) = bob(&world);
+    let phone = Phone::new(&app, "clip.mp4");
+    expect(201, phone.send("MKCOL", "", b""));
+    expect(422, phone.send("MOVE", ".file", b""));
+    expect(201, phone.send("PUT", "000001", &noise(1, 10_240_000)));
+    assert!(expect(422, phone.send("MOVE", ".file", b"")).text().contains("may be incomplete"));
+    assert!(app.names("").is_empty());
 }
