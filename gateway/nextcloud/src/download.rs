@@ -25,7 +25,13 @@ pub(crate) async fn answer(session: &Session, path: &str) -> Answer {
         Err(failure) if failure.status == StatusCode::FORBIDDEN && session.request.method() == "HEAD" => {
             return not_found();
         }
-        place => Some(place?.existing_item().await?),
+        place => {
+            let place = place?;
+            match place.space().stat_preferring_folder(&place.path).await? {
+                Some(entry) => Some(Item { place, entry }),
+                None => return place.missing().await,
+            }
+        }
     };
     let Some(Item { place, entry }) = item.filter(|item| !item.is_folder()) else {
         // The Android app checks with HEAD that a folder exists.

@@ -510,6 +510,8 @@ fn a_folder_hides_a_file_of_its_name_and_neither_is_deleted() {
     assert!(app.list("").iter().all(Entry::is_folder) && app.stat("both").is_folder());
     assert_eq!(app.names("both"), ["inside.txt"]);
     assert_eq!(app.read("both/inside.txt"), b"text");
+    expect(405, app.file("GET", "both", &[], b""));
+    assert!(!expect(200, app.file("HEAD", "both", &[], b"")).headers.contains_key("etag"));
     expect(409, app.file("DELETE", "both", &[], b""));
     expect(409, transfer(app, "MOVE", "both", "renamed"));
     assert_eq!(s3.list("bob", ""), keys);
