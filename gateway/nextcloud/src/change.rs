@@ -12,7 +12,7 @@ use async_recursion::async_recursion as boxed;
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_bucket::admission::Work;
 use holdfast_gateway_files::{
-    Checksum, ErrorKind, GatewayError, OnConflict, Placed, Placement, WriteOptions,
+    Change, Checksum, ErrorKind, GatewayError, OnConflict, Placed, Placement, WriteOptions,
 };
 use hyper::{Response, StatusCode};
 
@@ -195,19 +195,37 @@ pub(crate) async fn copy_or_move(session: &Session, path: &str) -> Answer {
     let item = source(session, &from).await?;
     from.space().require_unambiguous(&from.path).await?;
     require_same_spelling(&to, is_move.then_some(item.entry.node)).await?;
+    let existing = to.item().await?;
     // The desktop app sends no header, and does not mean to replace a folder that a colleague has just made.
     let keeps_existing = forbids_overwriting(&session.request)
-        || session.request.header("overwrite").is_none()
-            && to.item().await?.is_some_and(|old| old.is_folder());
+        || session.request.header("overwrite").is_none() && existing.as_ref().is_some_and(Item::is_folder);
     let on_conflict = if keeps_existing { OnConflict::Fail } else { OnConflict::Replace };
     let placement = Placement { on_conflict, ..Placement::default() };
     let placed = match is_move {
         true => from.space().move_to(&from.path, to.space(), &to.path, placement).await,
         false => from.space().copy_to(&from.path, to.space(), &to.path, placement).await,
     };
+    if item.is_folder() && placed.as_ref().is_err_and(|error| error.kind() == ErrorKind::Quota) {
+        // The folder stays if a part of the content has arrived. The client needs to hear of the quota either way.
+        let _either = remove_new_empty_folder(&to, existing.map(|old| old.entry.node)).await;
+    }
     let placed = placed.map_err(|error| match error.kind() == ErrorKind::Exists {
         true => Failure::new(StatusCode::PRECONDITION_FAILED, error.to_string()),
         false => error.into(),
     })?;
     Ok(placed_at(&to, placed))
+}
+
+/// Removes the folder at `place` if it is empty and is not `former`, which was there before the request.
+#[boxed]
+async fn remove_new_empty_folder(place: &Place, former: Option<NodeId>) -> Result<()> {
+    let space = place.space();
+    let Some(entry) = space.stat(&place.path).await? else { return Ok(()) };
+    if entry.file.is_none() && Some(entry.node) != former {
+        let change =
+            Change::RemoveDirectory { node: entry.node, path: [place.path.as_slice(), b"/"].concat() };
+        let change = space.authorize_change(change).await?;
+        space.commit(vec![change]).await?;
+    }
+    Ok(())
 }

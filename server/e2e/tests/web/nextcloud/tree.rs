@@ -518,6 +518,18 @@ fn a_folder_hides_a_file_of_its_name_and_neither_is_deleted() {
 }
 
 #[test]
+fn a_move_that_the_quota_refuses_leaves_no_empty_folder() {
+    let setup = Setup::new();
+    let app = &setup.app;
+    expect(201, app.file("MKCOL", "videos", &[], b""));
+    app.put("videos/large", &[7; 50_000]);
+    setup.world.operate(&["quota", "bucket", "alice", "--size", "10kB"]);
+    expect(507, transfer(app, "MOVE", "videos", &format!("{PLANS}/videos")));
+    assert_eq!(app.names(PLANS), ["2030"]);
+    assert_eq!(app.names("videos"), ["large"]);
+}
+
+#[test]
 fn only_an_app_password_opens_a_tree_and_only_its_own() {
     let setup = Setup::new();
     let (app, alice) = (&setup.app, App::new(&setup.alice, "alice"));
