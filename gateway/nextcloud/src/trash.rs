@@ -22,6 +22,22 @@ const ITEMS_MAX: usize = 5000;
 /// Pages that are read of one space's trash. They are in path order, so a larger trash can have newer items than are listed.
 const PAGES_MAX: usize = 50;
 
+/// Pages that one request reads after the first of each space. The first is always read, so that large trashes do not
+/// hide a small one.
+const FURTHER_PAGES_MAX: usize = 200;
+
+/// The further pages that a request may still read.
+struct PageBudget(usize);
+
+impl PageBudget {
+    /// Whether a space's next page may be read, after `read` of its pages.
+    fn take(&mut self, read: usize) -> bool {
+        let is_allowed = read < PAGES_MAX && self.0 > 0;
+        self.0 -= usize::from(is_allowed);
+        is_allowed
+    }
+}
+
 const DEFAULT_PROPERTIES: &[&str] = &[
     "d:resourcetype",
     "d:getlastmodified",
@@ -147,13 +163,14 @@ async fn read_trash(session: &Session, only: Option<NodeId>) -> Result<Vec<Delet
     let mut tree = Tree::open(session).await?;
     // Two shares can show the same item. It is listed once.
     let mut found = BTreeMap::new();
+    let mut budget = PageBudget(FURTHER_PAGES_MAX);
     for branch in branches(&mut tree).await? {
         if branch.space.require(Operation::ListHistory, None).is_err() {
             continue;
         }
         charge(session, &branch).await?;
         let mut after = Vec::new();
-        for _ in 0..PAGES_MAX {
+        for read in 1..=PAGES_MAX {
             let page = branch.space.list_trash_items(&after).await?;
             for item in page.items.into_iter().filter(|item| only.is_none_or(|node| node == item.node)) {
                 let Some(place) = tree.place_in(&branch, &item.path) else { continue };
@@ -167,7 +184,7 @@ async fn read_trash(session: &Session, only: Option<NodeId>) -> Result<Vec<Delet
                     found.pop_last();
                 }
             }
-            let Some(next) = page.after else { break };
+            let Some(next) = page.after.filter(|_| budget.take(read)) else { break };
             after = next;
         }
     }
@@ -288,6 +305,13 @@ fn purged(is_some_kept: bool) -> Answer {
 mod tests {
     use super::*;
     use crate::request::encode_path;
+
+    #[test]
+    fn the_pages_of_all_spaces_are_limited_together() {
+        let mut budget = PageBudget(FURTHER_PAGES_MAX);
+        let pages = [(); 7].map(|()| 1 + (1..1000).take_while(|read| budget.take(*read)).count());
+        assert_eq!(pages, [50, 50, 50, 50, 5, 1, 1]);
+    }
 
     #[test]
     fn an_item_name_holds_any_location() {
