@@ -3,7 +3,8 @@
 use crate::xml::unix_ms_of;
 use holdfast_core::ids::VersionId;
 use holdfast_meta_raft_machine::records::{Extra, Version, VersionName};
-use s3s::dto::{Timestamp, TimestampFormat};
+use s3s::dto::{self, Timestamp, TimestampFormat};
+use std::ops::Range;
 
 /// A version's name as clients see it.
 pub fn show(name: VersionName) -> String {
@@ -21,6 +22,32 @@ pub fn version_id(id: VersionId) -> String {
 /// The name of a version by which it is known to clients.
 pub fn name_of(id: VersionId, extra: &Extra) -> VersionName {
     if extra.named { VersionName::Id(id) } else { VersionName::Null }
+}
+
+/// The bytes that a download asks for.
+#[derive(Debug, PartialEq, Eq)]
+pub enum WantedBytes {
+    All,
+    Part(Range<u64>),
+    /// The range is outside the file.
+    Unsatisfiable,
+}
+
+impl WantedBytes {
+    /// Applies a `Range` header to a file. A header that is not one range of bytes is ignored (RFC 9110, 14.2).
+    pub fn of(header: Option<&str>, size: u64) -> Self {
+        let Some(range) = header.and_then(|text| dto::Range::parse(text).ok()) else { return Self::All };
+        range.check(size).ok().filter(|part| !part.is_empty()).map_or(Self::Unsatisfiable, Self::Part)
+    }
+
+    /// The response's `Content-Range`, if it needs one.
+    pub fn content_range(&self, size: u64) -> Option<String> {
+        match self {
+            Self::All => None,
+            Self::Part(part) => Some(format!("bytes {}-{}/{size}", part.start, part.end - 1)),
+            Self::Unsatisfiable => Some(format!("bytes */{size}")),
+        }
+    }
 }
 
 /// Whether a `Range` applies, given the request's `If-Range` value (RFC 9110, 13.1.5). A value that names another

@@ -1,4 +1,4 @@
-//! Reads the credentials and the small bodies of requests, for the front ends that are built on WebDAV.
+//! What the front ends that are built on WebDAV share: credentials, times, small request bodies and response headers.
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use bytes::Bytes;
@@ -16,6 +16,14 @@ const NAMESPACE_BYTES_MAX: usize = 256;
 /// The parser copies the namespaces into every element, so XML takes up to this many times its size.
 pub const XML_EXPANSION: u64 = 400;
 
+/// The web app has the same origin, so nothing that users store may run in a browser.
+pub const SAFETY_HEADERS: [(&str, &str); 4] = [
+    ("x-content-type-options", "nosniff"),
+    ("content-security-policy", "sandbox; default-src 'none'"),
+    ("cross-origin-resource-policy", "same-origin"),
+    ("cache-control", "private, no-cache"),
+];
+
 /// A status, and a message for the client.
 pub type Refusal = (StatusCode, String);
 
@@ -29,6 +37,11 @@ pub fn basic_credentials(headers: &HeaderMap) -> Option<(String, String)> {
     let both = String::from_utf8(BASE64_STANDARD.decode(encoded.trim()).ok()?).ok()?;
     let (user, password) = both.rsplit_once(':').filter(|_| scheme.eq_ignore_ascii_case("basic"))?;
     Some((user.to_owned(), password.to_owned()))
+}
+
+/// A modification time in seconds since 1970, of which a fraction is dropped.
+pub fn parse_mtime_ns(text: &str) -> Option<i64> {
+    text.trim().split('.').next()?.parse::<i64>().ok()?.checked_mul(1_000_000_000)
 }
 
 /// The body of any request but an upload.

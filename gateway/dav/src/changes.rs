@@ -8,6 +8,7 @@ use crate::{
     session::{Location, Session},
 };
 use async_recursion::async_recursion as boxed;
+use holdfast_gateway_common::webdav::parse_mtime_ns;
 use holdfast_gateway_files::{ErrorKind, OnConflict, Placement, Space, WriteOptions};
 use hyper::{
     HeaderMap, Response, StatusCode, Uri,
@@ -30,11 +31,6 @@ fn created_or_replaced(replaced: bool) -> Response<s3s::Body> {
 
 fn precondition_failed(message: String) -> Failure {
     Failure { status: StatusCode::PRECONDITION_FAILED, message }
-}
-
-/// Seconds since 1970, of which a fraction is dropped.
-fn parse_mtime_ns(text: &str) -> Option<i64> {
-    text.split('.').next()?.parse::<i64>().ok()?.checked_mul(1_000_000_000)
 }
 
 #[boxed]

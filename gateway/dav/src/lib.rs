@@ -27,7 +27,7 @@ use holdfast_gateway_bucket::{
 use holdfast_gateway_common::{
     BasePath, Peer,
     meter::PROMPT_BODY,
-    webdav::{XML_EXPANSION, basic_credentials},
+    webdav::{SAFETY_HEADERS, XML_EXPANSION, basic_credentials},
 };
 use holdfast_gateway_files::{Caller, Files};
 use http_body_util::{Full, StreamBody};
@@ -47,14 +47,6 @@ const METHODS: &str = "OPTIONS, GET, HEAD, PUT, DELETE, MKCOL, COPY, MOVE, PROPF
 
 /// The largest piece of a download.
 const PIECE_BYTES: usize = 4 << 20;
-
-/// The web app has the same origin, so nothing that users store may run in a browser.
-const SAFETY_HEADERS: [(&str, &str); 4] = [
-    ("x-content-type-options", "nosniff"),
-    ("content-security-policy", "sandbox; default-src 'none'"),
-    ("cross-origin-resource-policy", "same-origin"),
-    ("cache-control", "private, no-cache"),
-];
 
 const FINITE_DEPTH: &str =
     r#"<?xml version="1.0" encoding="utf-8"?><D:error xmlns:D="DAV:"><D:propfind-finite-depth/></D:error>"#;

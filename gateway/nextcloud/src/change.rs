@@ -11,6 +11,7 @@ use crate::{
 use async_recursion::async_recursion as boxed;
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_bucket::admission::Work;
+use holdfast_gateway_common::webdav::parse_mtime_ns;
 use holdfast_gateway_files::{
     Change, Checksum, ErrorKind, GatewayError, OnConflict, Placed, Placement, WriteOptions,
 };
@@ -23,11 +24,6 @@ pub(crate) struct FileHeaders {
     pub placement: Placement,
     pub mtime_ns: Option<i64>,
     pub checksum: Option<Checksum>,
-}
-
-/// Seconds since 1970, of which a fraction is dropped.
-pub(crate) fn parse_mtime_ns(text: &str) -> Option<i64> {
-    text.trim().split('.').next()?.parse::<i64>().ok()?.checked_mul(1_000_000_000)
 }
 
 fn is_set(request: &Incoming, header: &str) -> bool {

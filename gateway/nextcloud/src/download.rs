@@ -10,11 +10,10 @@ use crate::{
 };
 use async_recursion::async_recursion as boxed;
 use futures::TryStreamExt;
-use holdfast_gateway_bucket::admission::Work;
+use holdfast_gateway_bucket::{admission::Work, versions::WantedBytes};
 use holdfast_gateway_files::{ByteStream, OpenFile};
 use http_body_util::StreamBody;
 use hyper::{StatusCode, body::Frame};
-use s3s::dto::Range;
 
 #[boxed]
 pub(crate) async fn answer(session: &Session, path: &str) -> Answer {
@@ -76,19 +75,22 @@ pub(crate) async fn send(session: &Session, file: &OpenFile, name: &str) -> Answ
         *response.status_mut() = StatusCode::NOT_MODIFIED;
         return Ok(response);
     }
-    let mut range = 0..size;
-    // A header that is not one range of bytes is ignored (RFC 9110, 14.2).
-    let wanted = request.header("range").and_then(|range| Range::parse(range).ok());
-    if let Some(wanted) = wanted.filter(|_| matches("if-range") != Some(false)) {
-        let Some(part) = wanted.check(size).ok().filter(|part| !part.is_empty()) else {
-            *response.status_mut() = StatusCode::RANGE_NOT_SATISFIABLE;
-            set_header(&mut response, "content-range", &format!("bytes */{size}"));
-            return Ok(response);
-        };
-        *response.status_mut() = StatusCode::PARTIAL_CONTENT;
-        set_header(&mut response, "content-range", &format!("bytes {}-{}/{size}", part.start, part.end - 1));
-        range = part;
+    let wanted =
+        WantedBytes::of(request.header("range").filter(|_| matches("if-range") != Some(false)), size);
+    if let Some(text) = wanted.content_range(size) {
+        set_header(&mut response, "content-range", &text);
     }
+    let range = match wanted {
+        WantedBytes::All => 0..size,
+        WantedBytes::Part(part) => {
+            *response.status_mut() = StatusCode::PARTIAL_CONTENT;
+            part
+        }
+        WantedBytes::Unsatisfiable => {
+            *response.status_mut() = StatusCode::RANGE_NOT_SATISFIABLE;
+            return Ok(response);
+        }
+    };
     set_header(&mut response, "accept-ranges", "bytes");
     set_header(&mut response, "content-length", &(range.end - range.start).to_string());
     set_header(&mut response, "content-disposition", "attachment");

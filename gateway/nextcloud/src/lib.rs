@@ -35,7 +35,7 @@ use holdfast_gateway_bucket::{
 use holdfast_gateway_common::{
     BasePath, Peer,
     meter::PROMPT_BODY,
-    webdav::{basic_credentials, read_body},
+    webdav::{SAFETY_HEADERS, basic_credentials, read_body},
 };
 use holdfast_gateway_files::{Caller, Files};
 use holdfast_gateway_preview::Previews;
@@ -46,14 +46,6 @@ use hyper::{
 };
 use request::Incoming;
 use std::time::Instant;
-
-/// The web app has the same origin, so nothing that users store may run in a browser.
-const SAFETY_HEADERS: [(&str, &str); 4] = [
-    ("x-content-type-options", "nosniff"),
-    ("content-security-policy", "sandbox; default-src 'none'"),
-    ("cross-origin-resource-policy", "same-origin"),
-    ("cache-control", "private, no-cache"),
-];
 
 /// Whether a path of the web port belongs to this front end.
 pub fn is_for_apps(path: &str) -> bool {

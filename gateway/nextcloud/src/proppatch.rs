@@ -2,7 +2,6 @@
 
 use crate::{
     Session,
-    change::parse_mtime_ns,
     error::{Answer, fail},
     item::Item,
     multistatus::{Property, children, multistatus, response},
@@ -11,7 +10,7 @@ use crate::{
 };
 use async_recursion::async_recursion as boxed;
 use holdfast_gateway_bucket::admission::Work;
-use holdfast_gateway_common::webdav::XML_EXPANSION;
+use holdfast_gateway_common::webdav::{XML_EXPANSION, parse_mtime_ns};
 use holdfast_gateway_files::Change;
 use holdfast_gateway_teamwork::{add_favourite, remove_favourite};
 use hyper::StatusCode;

@@ -21,10 +21,9 @@ use bytes::Bytes;
 use futures::{Stream, StreamExt, TryStreamExt};
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_bucket::admission::Work;
-use holdfast_gateway_bucket::versions::range_applies;
+use holdfast_gateway_bucket::versions::{WantedBytes, range_applies};
 use holdfast_gateway_files::{OpenFile, Placement, WriteOptions};
 use holdfast_gateway_pipeline::upload::BoxError;
-use s3s::dto;
 use serde::Deserialize;
 use utoipa::{
     IntoParams, PartialSchema, ToSchema,
@@ -110,22 +109,22 @@ async fn download_file(
     if tag(&mut headers, &request, &file.version.etag.to_string()) {
         return Ok((StatusCode::NOT_MODIFIED, headers).into_response());
     }
-    // A header that is not one range of bytes is ignored (RFC 9110, 14.2).
-    let wanted = request.get(header::RANGE).and_then(|range| dto::Range::parse(range.to_str().ok()?).ok());
+    let asked = request.get(header::RANGE).and_then(|range| range.to_str().ok());
     let if_range = request.get(header::IF_RANGE).map(HeaderValue::as_bytes);
-    let (status, range) = match wanted.filter(|_| range_applies(if_range, &file.version)) {
-        None => (StatusCode::OK, 0..size),
-        Some(wanted) => {
-            let Some(range) = wanted.check(size).ok().filter(|range| !range.is_empty()) else {
-                let message = format!("the range is outside the file, which has {size} bytes");
-                let error = ApiError::new(StatusCode::RANGE_NOT_SATISFIABLE, "invalid", message);
-                return Ok(([(header::CONTENT_RANGE, format!("bytes */{size}"))], error).into_response());
-            };
-            let text = HeaderValue::try_from(format!("bytes {}-{}/{size}", range.start, range.end - 1));
-            headers.extend(text.ok().map(|text| (header::CONTENT_RANGE, text)));
-            (StatusCode::PARTIAL_CONTENT, range)
+    let wanted = WantedBytes::of(asked.filter(|_| range_applies(if_range, &file.version)), size);
+    let content_range = wanted.content_range(size).and_then(|text| HeaderValue::try_from(text).ok());
+    let content_range: HeaderMap =
+        content_range.map(|text| (header::CONTENT_RANGE, text)).into_iter().collect();
+    let (status, range) = match wanted {
+        WantedBytes::All => (StatusCode::OK, 0..size),
+        WantedBytes::Part(part) => (StatusCode::PARTIAL_CONTENT, part),
+        WantedBytes::Unsatisfiable => {
+            let message = format!("the range is outside the file, which has {size} bytes");
+            let error = ApiError::new(StatusCode::RANGE_NOT_SATISFIABLE, "invalid", message);
+            return Ok((content_range, error).into_response());
         }
     };
+    headers.extend(content_range);
     headers.insert(header::CONTENT_LENGTH, HeaderValue::from(range.end - range.start));
     if method != Method::HEAD {
         user.admit(Work::Download(range.end - range.start)).await?;
