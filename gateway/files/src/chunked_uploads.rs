@@ -8,7 +8,7 @@ use crate::{
     chunk_names::{ChunkName, is_contiguous},
     fail,
     paths::{explain, kept_changing},
-    uploads::{format_id, missing, parse_id},
+    uploads::{Completion, format_id, missing, parse_id},
     write::{StoredFile, checksum_mismatch, too_large},
 };
 use async_recursion::async_recursion as boxed;
@@ -372,7 +372,8 @@ impl ChunkedUpload {
             StoredFile { bytes: version.bytes, etag: version.etag, mtime_ns, checksum, encryption, extra };
         // Reading the chunks can take minutes.
         let target = target.reopen().await?;
-        let placed = self.upload.commit(&target, path, placement, &file, &content).await?;
+        let completion = Completion { space: &target, path, placement, file: &file, content: &content };
+        let placed = self.upload.commit(completion).await?;
         if let Err(error) = target.files.forget_upload(&self.upload.space.caller.user, &self.record).await {
             tracing::warn!(%error, "cannot remove the records of a completed upload, they remain until they expire");
         }

@@ -176,6 +176,15 @@ fn is_over_bytes(error: &GatewayError) -> bool {
     }
 }
 
+/// The file that an upload becomes, and where it goes.
+pub(crate) struct Completion<'a> {
+    pub space: &'a Space,
+    pub path: &'a [u8],
+    pub placement: Placement,
+    pub file: &'a StoredFile,
+    pub content: &'a NewContent,
+}
+
 impl Upload {
     /// A URL-safe id for [`Files::open_upload`].
     pub fn id(&self) -> String {
@@ -290,23 +299,16 @@ impl Upload {
             extra: Extra::default(),
         };
         let content = NewContent::Segments(parts.into_iter().flat_map(|(_, part)| part.segments).collect());
-        self.commit(&self.space, &self.path, self.plan.file.placement(), &file, &content).await
+        let (space, path, placement) = (&self.space, self.path.as_slice(), self.plan.file.placement());
+        self.commit(Completion { space, path, placement, file: &file, content: &content }).await
     }
 
     /// Gives the upload's content a name in any space, and ends the upload.
-    pub(crate) async fn commit(
-        &self,
-        space: &Space,
-        path: &[u8],
-        placement: Placement,
-        file: &StoredFile,
-        content: &NewContent,
-    ) -> Result<Placed> {
+    pub(crate) async fn commit(&self, completion: Completion<'_>) -> Result<Placed> {
+        let Completion { space, path, placement, file, content } = completion;
         let placed = match space.commit_file(path, placement, file, content).await {
             Ok(placed) => placed,
-            Err(error) if is_over_bytes(&error) => {
-                return self.exchange(space, path, placement, file, content).await.map_err(explain);
-            }
+            Err(error) if is_over_bytes(&error) => return self.exchange(completion).await.map_err(explain),
             Err(error) => return Err(explain(error)),
         };
         if let Err(error) = self.abort().await {
@@ -316,14 +318,8 @@ impl Upload {
     }
 
     /// Completes an upload that fits into the quota only once. The pieces are released only if the file is committed.
-    async fn exchange(
-        &self,
-        space: &Space,
-        path: &[u8],
-        placement: Placement,
-        file: &StoredFile,
-        content: &NewContent,
-    ) -> Result<Placed> {
+    async fn exchange(&self, completion: Completion<'_>) -> Result<Placed> {
+        let Completion { space, path, placement, file, content } = completion;
         // Chunked uploads, which can end at another path, do not start before this version.
         if space.gateway().is_before(ATOMIC_UPLOAD_COMMITS).await? {
             return self.exchange_in_two_commands(file, content).await;
