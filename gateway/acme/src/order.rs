@@ -4,7 +4,7 @@ use crate::{
     Settings,
     failure::{Cause, Failure, describe},
     keys::{self, Encrypted},
-    state::{Challenge, ChallengeKind, State, StoredCertificate},
+    state::{Challenge, ChallengeKind, State, StoredCertificate, WAIT_TIMEOUT},
     transport::account_builder,
 };
 use holdfast_gateway_common::seal::Seal;
@@ -17,9 +17,8 @@ use instant_acme::{
     OrderStatus, RetryPolicy,
 };
 use serde::{Deserialize, Serialize};
-use std::time::Duration;
 
-const POLLING: RetryPolicy = RetryPolicy::new().backoff(1.5).timeout(Duration::from_secs(60));
+const POLLING: RetryPolicy = RetryPolicy::new().backoff(1.5).timeout(WAIT_TIMEOUT);
 
 #[derive(Serialize, Deserialize)]
 struct StoredAccount {

@@ -8,7 +8,7 @@ use crate::{
     order::{self, Attempt},
     report,
     settings::CERTIFICATE_PREFIX,
-    state::{Challenge, ORDER_TIMEOUT, State, StoredCertificate, best_substitute},
+    state::{Challenge, LEASE_EXTENSION_INTERVAL, ORDER_TIMEOUT, State, StoredCertificate, best_substitute},
 };
 use arc_swap::{ArcSwap, ArcSwapOption};
 use async_recursion::async_recursion as boxed;
@@ -22,7 +22,7 @@ use holdfast_gateway_identity::{
 };
 use holdfast_meta_raft_server::Meta;
 use rustls::sign::CertifiedKey;
-use std::{sync::Arc, time::Duration};
+use std::{convert::Infallible, sync::Arc, time::Duration};
 use tokio::{
     sync::Notify,
     time::{sleep, timeout},
@@ -214,6 +214,22 @@ impl Inner {
         }
     }
 
+    async fn keep_lease(&self, lease: u64) -> Infallible {
+        let name = self.settings.certificate_record();
+        let extend = move |record: &mut Option<State>| {
+            if let Some(state) = record {
+                state.extend_lease(lease, now());
+            }
+            Ok::<_, IdentityError>(())
+        };
+        loop {
+            sleep(LEASE_EXTENSION_INTERVAL).await;
+            if let Err(error) = self.records.update(&name, extend).await {
+                tracing::debug!(%error, "cannot extend the lease of the ACME order");
+            }
+        }
+    }
+
     /// Orders if this gateway gets the lease. Returns the seconds until the next order.
     #[boxed]
     async fn order(&self) -> Result<u64, IdentityError> {
@@ -229,7 +245,11 @@ impl Inner {
         let domains = settings.domains.join(",");
         tracing::info!(%domains, directory = %settings.directory, "ordering an ACME certificate");
         let attempt = Attempt { settings, records, keyring: &self.keyring, lease };
-        let result = timeout(ORDER_TIMEOUT, order::run(&attempt, &kinds)).await.unwrap_or_else(|_| {
+        let result = tokio::select! {
+            result = timeout(ORDER_TIMEOUT, order::run(&attempt, &kinds)) => result,
+            never = self.keep_lease(lease) => match never {},
+        };
+        let result = result.unwrap_or_else(|_| {
             Err(Failure::new(Cause::Rejected, "the CA did not finish the order in time"))
         });
         if let Err(failure) = &result {

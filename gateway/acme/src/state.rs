@@ -12,9 +12,16 @@ use std::time::Duration;
 const MINUTE: u64 = 60;
 const HOUR: u64 = 60 * MINUTE;
 
-/// An order is abandoned after this time, which is well within the lease.
-pub(crate) const ORDER_TIMEOUT: Duration = Duration::from_secs(3 * MINUTE);
+/// The longest wait for one validation, or for the certificate. The pauses between polls grow, so the last poll comes
+/// after two thirds of this time at the earliest.
+pub(crate) const WAIT_TIMEOUT: Duration = Duration::from_secs(15 * MINUTE);
+
+/// An order is abandoned after this time, which allows for two validations and the certificate.
+pub(crate) const ORDER_TIMEOUT: Duration = WAIT_TIMEOUT.saturating_mul(3);
+
+/// A running order extends its lease. The lease is short, so that another gateway soon takes over from one that has stopped.
 const LEASE_SECONDS: u64 = 4 * MINUTE;
+pub(crate) const LEASE_EXTENSION_INTERVAL: Duration = Duration::from_secs(MINUTE);
 
 /// The longest pause between orders.
 const DELAY_MAX: u64 = 6 * HOUR;
@@ -111,6 +118,13 @@ impl State {
             (true, Some(TlsAlpn)) => vec![TlsAlpn, Http],
             (true, Some(Http) | None) => vec![Http, TlsAlpn],
         })
+    }
+
+    /// Does nothing if another order has the lease.
+    pub fn extend_lease(&mut self, lease: u64, now: u64) {
+        if self.lease == Some(lease) {
+            self.next_order = now + LEASE_SECONDS;
+        }
     }
 
     /// Stores a certificate, even if the lease has ended: CAs limit duplicates. Returns the seconds until the next order.
@@ -223,6 +237,20 @@ mod tests {
         assert!(state.claim(2, &settings, LEASE_SECONDS).is_some());
         state.fail(1, &Failure::new(Cause::Rejected, "late"), &settings, LEASE_SECONDS);
         assert_eq!((state.lease, state.error), (Some(2), None));
+    }
+
+    #[test]
+    fn an_order_keeps_its_lease_while_it_waits_for_a_slow_ca() {
+        let (settings, mut state) = (example(&["a.test"]), State::default());
+        assert!(state.claim(1, &settings, 0).is_some());
+        let (mut now, interval) = (0, LEASE_EXTENSION_INTERVAL.as_secs());
+        while now < ORDER_TIMEOUT.as_secs() {
+            now += interval;
+            assert_eq!(state.claim(2, &settings, now), None);
+            state.extend_lease(1, now);
+        }
+        state.extend_lease(2, now + interval);
+        assert!(state.claim(2, &settings, now + LEASE_SECONDS).is_some());
     }
 
     #[test]
