@@ -19,10 +19,8 @@ const RESPONSE_BYTES_MAX: usize = 40 << 10;
 struct Transport(reqwest::Client);
 
 pub(crate) fn account_builder(settings: &Settings) -> Result<AccountBuilder, Failure> {
-    let client = match &settings.ca_pem {
-        Some(ca) => outbound::client_with_only_ca(REQUEST_TIMEOUT, ca),
-        None => outbound::client(REQUEST_TIMEOUT).map_err(outbound::explain),
-    };
+    let client =
+        outbound::client_with_proxy(REQUEST_TIMEOUT, &settings.directory, settings.ca_pem.as_deref());
     let client = client.map_err(|message| Failure::new(Cause::Transient, message))?;
     Ok(Account::builder_with_http(Box::new(Transport(client))))
 }

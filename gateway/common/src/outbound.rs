@@ -26,8 +26,12 @@ use std::{
 /// Set once a client had to be built without CA certificates. Such a client lives as long as the process.
 static LACKS_CA_CERTIFICATES: AtomicBool = AtomicBool::new(false);
 
+fn builder_with_proxy(patience: Duration) -> ClientBuilder {
+    Client::builder().redirect(Policy::none()).timeout(patience).user_agent("holdfast")
+}
+
 fn builder(patience: Duration) -> ClientBuilder {
-    Client::builder().redirect(Policy::none()).no_proxy().timeout(patience).user_agent("holdfast")
+    builder_with_proxy(patience).no_proxy()
 }
 
 /// Builds a client that trusts the host's CAs. On a host without any, the client trusts no CA: `http` works, `https` fails.
@@ -98,11 +102,15 @@ pub fn client(patience: Duration) -> Result<Client, reqwest::Error> {
 /// # Errors
 /// If `ca` holds no usable certificate.
 pub fn client_with_only_ca(patience: Duration, ca: &str) -> Result<Client, String> {
+    build_with_only_ca(builder(patience), ca)
+}
+
+fn build_with_only_ca(builder: ClientBuilder, ca: &str) -> Result<Client, String> {
     let certificates = reqwest::Certificate::from_pem_bundle(ca.as_bytes()).unwrap_or_default();
     if certificates.is_empty() {
         return Err("no PEM certificate was found".to_owned());
     }
-    builder(patience).tls_certs_only(certificates).build().map_err(explain)
+    builder.tls_certs_only(certificates).build().map_err(explain)
 }
 
 /// The same, which reaches public addresses alone: what names lead to is chosen by strangers.
@@ -111,6 +119,25 @@ pub fn client_with_only_ca(patience: Duration, ca: &str) -> Result<Client, Strin
 /// See [`client`].
 pub fn public_client(patience: Duration) -> Result<Client, reqwest::Error> {
     build(|| builder(patience).https_only(true).dns_resolver(Arc::new(Public)))
+}
+
+/// A client for the service at `url`, through the proxy that the environment names unless the service is on this host.
+/// With `ca`, it trusts only those PEM certificates.
+///
+/// # Errors
+/// See [`client`] and [`client_with_only_ca`].
+pub fn client_with_proxy(patience: Duration, url: &str, ca: Option<&str>) -> Result<Client, String> {
+    let start = if is_loopback(url) { builder } else { builder_with_proxy };
+    match ca {
+        Some(ca) => build_with_only_ca(start(patience), ca),
+        None => build(|| start(patience)).map_err(explain),
+    }
+}
+
+fn is_loopback(url: &str) -> bool {
+    let Ok(url) = Url::parse(url) else { return false };
+    let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']);
+    host == "localhost" || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
 }
 
 /// TLS for protocols other than HTTP. It trusts the certificates in `ca`, or the host's CAs if that is empty.

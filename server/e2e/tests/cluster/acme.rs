@@ -1,7 +1,7 @@
 //! Automatic HTTPS against a real ACME server.
 
 use crate::common::{
-    Server, eventually, free_address,
+    Server, command, eventually, free_address,
     hosts::{Host, Operator, operate},
     pebble::{BINDING, LIFETIME, Pebble},
     possible,
@@ -214,4 +214,23 @@ fn a_failed_order_is_a_warning_with_its_cause_and_backs_off_across_a_restart() {
     server.kill();
     let server = Server::start(&dir.path().join("data"), &[]);
     eventually("the warning ends without ACME", || reason(&status(&server), "acme_").is_none());
+}
+
+#[test]
+fn the_ca_is_reached_through_https_proxy() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let (data, proxy) = (dir.path().join("data"), TcpListener::bind("127.0.0.1:0").expect("a port"));
+    let ca = ["--acme-directory", "https://ca.holdfast.test/dir"];
+    let own = ["--acme-domain", DOMAIN, "--acme-http-listen", "127.0.0.1:0"];
+    let mut start = command(&data, &[&ca[..], &own[..]].concat());
+    start.env("HTTPS_PROXY", format!("http://{}", proxy.local_addr().expect("an address")));
+    start.env_remove("NO_PROXY").env_remove("no_proxy");
+    let _server = Server::spawn(start, &data);
+    let first_line = thread::spawn(move || {
+        let mut line = String::new();
+        BufReader::new(proxy.accept().expect("a connection").0).read_line(&mut line).expect("a request");
+        line
+    });
+    eventually("the proxy gets a request", || first_line.is_finished());
+    assert_eq!(first_line.join().expect("a line"), "CONNECT ca.holdfast.test:443 HTTP/1.1\r\n");
 }
