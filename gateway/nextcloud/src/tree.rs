@@ -60,7 +60,7 @@ impl Place {
         not_found()
     }
 
-    /// What is there now. A folder has its totals.
+    /// The file or folder at this place, if there is one. A folder's entry includes its totals.
     #[boxed]
     pub async fn item(&self) -> Result<Option<Item>> {
         let entry = self.space().stat_with_totals(&self.path).await?;
@@ -75,7 +75,8 @@ impl Place {
     }
 }
 
-pub(crate) fn join(folder: &str, name: &str) -> String {
+/// Either part may be empty, as for the root and for the top of a mount.
+fn join(folder: &str, name: &str) -> String {
     if folder.is_empty() || name.is_empty() { [folder, name].concat() } else { format!("{folder}/{name}") }
 }
 
