@@ -4,6 +4,7 @@ mod account;
 mod bulk;
 mod downward;
 pub mod limits;
+mod outgoing;
 mod receipts;
 mod search;
 mod trash;
@@ -30,6 +31,7 @@ use holdfast_proto::sync::{
     failure::Code, name_change, reply::Reply,
 };
 use limits::Limits;
+pub use outgoing::{ChunkSource, Outgoing};
 pub use receipts::ReceiptStore;
 use receipts::Receipts;
 use std::{
@@ -354,8 +356,9 @@ impl Api {
     }
 
     /// A page of the names that are in a directory itself, and its node.
-    pub async fn directory(&self, space: &str, path: &str, after: Vec<u8>) -> Result<Names> {
-        let list = ListDirectory { space: space.to_owned(), path: path.into(), after, limit: PAGE };
+    pub async fn directory(&self, space: &str, path: impl AsRef<[u8]>, after: Vec<u8>) -> Result<Names> {
+        let list =
+            ListDirectory { space: space.to_owned(), path: path.as_ref().to_vec(), after, limit: PAGE };
         let reply = match self.call(Asked::ListDirectory(list)).await {
             Err(error) if error.code() == Some(Code::Malformed) => {
                 return plain("the server is too old to list folders: ask your administrator to upgrade it");

@@ -8,13 +8,13 @@ use crate::{
     saying::{advise, confirm, count, size},
     spaces, times, trees,
 };
-use holdfast_client_api::Api;
+use bytes::Bytes;
+use holdfast_client_api::{Api, ChunkSource, Outgoing};
 use holdfast_client_daemon::folders;
 use holdfast_client_engine::{
     chunks,
     error::{Result, at, plain},
-    server::{Server, reference},
-    staging::{StagedFrom, Staging, segments},
+    server::Server,
     system::{Class, File as _},
 };
 use holdfast_client_platform::{OpenFile, fs::private_permissions, paths};
@@ -26,11 +26,9 @@ use holdfast_proto::sync::{
 use indicatif::ProgressBar;
 use serde_json::json;
 use std::{
-    collections::HashSet,
     fs::{self, File},
     io::{self, Write},
     path::{Path, PathBuf},
-    time::UNIX_EPOCH,
 };
 
 /// Lists a folder or a file. Without one: the current folder if it is synced, and else the spaces.
@@ -271,8 +269,8 @@ pub async fn upload(api: &Api, from: &Path, to: &Place, alone: bool) -> Result<(
     };
     let before = on.map(|of| NamedVersion { path: path.as_bytes().to_vec(), of: Some(of), near: None });
     let bar = if alone { progress::bytes(cut.bytes, path) } else { ProgressBar::hidden() };
-    let put =
-        Outgoing { api, space, file: &file, from, bytes_before, bar }.send(&cut, before.as_slice()).await?;
+    let source = &LocalFile { file: &file, path: from, bar };
+    let put = Outgoing { api, space, source, bytes_before }.send(&cut.chunks, before.as_slice()).await?;
     let properties = Properties { mtime_ns: Some(stat.mtime_ns), executable: stat.executable, link: is_link };
     let put = Put { path: path.as_bytes().to_vec(), on, properties: Some(properties), ..put };
     let text = format!(
@@ -283,72 +281,17 @@ pub async fn upload(api: &Api, from: &Path, to: &Place, alone: bool) -> Result<(
     commit(api, space, vec![Change::Put(put)], &text).await
 }
 
-/// A file on its way to a space.
-struct Outgoing<'a> {
-    api: &'a Api,
-    space: &'a str,
+/// A local file whose chunks are being uploaded.
+struct LocalFile<'a> {
     file: &'a OpenFile,
-    from: &'a Path,
-    /// Of the version that it replaces.
-    bytes_before: u64,
+    path: &'a Path,
     bar: ProgressBar,
 }
 
-impl Outgoing<'_> {
-    /// Sends what `versions` do not hold of it. What a commit says of its bytes.
-    async fn send(self, cut: &chunks::Cut, versions: &[NamedVersion]) -> Result<Put> {
-        if !StagedFrom::default().has(cut.bytes, versions.is_empty()) {
-            self.send_chunks((0, &cut.chunks), versions, 0).await?;
-            return Ok(Put { chunks: cut.chunks.iter().map(reference).collect(), ..Put::default() });
-        }
-        let mut staging = Staging::new(&cut.chunks, self.bytes_before);
-        let now_ns = || UNIX_EPOCH.elapsed().unwrap_or_default().as_nanos() as i64;
-        while let Some(segment) = staging.next(self.api, self.space, now_ns()).await? {
-            self.send_chunks((segment.range.start, segment.chunks), &segment.near(versions), segment.behind)
-                .await?;
-            self.api.stage(self.space, segment.chunks).await?;
-        }
-        Ok(Put { segments: segments(&cut.chunks), ..Put::default() })
-    }
-
-    /// The same of chunks that begin at an offset, unless there is no room for them and `coming` further bytes.
-    async fn send_chunks(
-        &self,
-        chunks: (u64, &[(ChunkId, u32)]),
-        versions: &[NamedVersion],
-        coming: u64,
-    ) -> Result<()> {
-        match self.send_missing(chunks, versions, coming).await {
-            // What broke over TCP goes on over QUIC.
-            Err(error) if error.is_broken_link() => self.send_missing(chunks, versions, coming).await,
-            done => done,
-        }
-    }
-
-    async fn send_missing(
-        &self,
-        (mut offset, chunks): (u64, &[(ChunkId, u32)]),
-        versions: &[NamedVersion],
-        coming: u64,
-    ) -> Result<()> {
-        let ids: Vec<_> = chunks.iter().map(|(id, _)| *id).collect();
-        let known = self.api.have(self.space, &ids, versions).await?;
-        let missing = chunks.iter().zip(&known).filter(|(_, known)| !**known);
-        let missing: u64 = missing.map(|((_, bytes), _)| u64::from(*bytes)).sum();
-        if missing == 0 {
-            return Ok(());
-        }
-        let (mut sending, mut sent) = (self.api.upload(self.space, missing + coming).await?, HashSet::new());
-        for (chunk, known) in chunks.iter().zip(known) {
-            if !known && sent.insert(chunk.0) {
-                sending
-                    .chunk(chunk.0, chunks::read(self.file, offset, *chunk).map_err(at(self.from))?)
-                    .await?;
-            }
-            offset += u64::from(chunk.1);
-            self.bar.set_position(offset);
-        }
-        sending.finish().await
+impl ChunkSource for LocalFile<'_> {
+    async fn read_chunk(&self, offset: u64, chunk: (ChunkId, u32)) -> Result<Bytes> {
+        self.bar.set_position(offset + u64::from(chunk.1));
+        chunks::read(self.file, offset, chunk).map_err(at(self.path))
     }
 }
 

@@ -4,7 +4,7 @@
 //! whenever they are read from the disk, so only pinned ones need fsync. Spaces share no entries, so that a space can
 //! be removed whole.
 
-mod disk;
+pub(crate) mod disk;
 mod index;
 mod pins;
 

@@ -7,18 +7,15 @@ mod source;
 mod tests;
 
 use self::{
-    manifest::{Page, Span},
+    manifest::{Page, Paginator, Span},
     read_ahead::ReadAhead,
     source::{InFlight, Source},
 };
-use crate::cache::{ChunkCache, lock};
+use crate::cache::{ChunkCache, Key, lock};
 use bytes::Bytes;
 use futures::future::try_join_all;
-use holdfast_client_engine::{
-    error::{Error, Result},
-    server::Server,
-};
-use holdfast_proto::sync::failure::Code;
+use holdfast_client_engine::{error::Result, server::Server};
+use holdfast_core::ids::ChunkId;
 use std::{
     ops::Range,
     sync::{Arc, Mutex},
@@ -125,6 +122,22 @@ impl Contents {
         cache.blocking(move |_| reservation.commit()).await
     }
 
+    /// Caches a chunk of a file that is being uploaded.
+    pub async fn add_chunk(&self, space_id: u64, id: ChunkId, data: Bytes) {
+        let (cache, key) = (&self.0.cache, Key::chunk(space_id, id));
+        if !cache.is_stored(key) {
+            cache.put(key, data, cache.generation(space_id)).await;
+        }
+    }
+
+    /// Caches the manifest of a version that was just uploaded.
+    pub async fn add_manifest(&self, file: FileVersion, chunks: Vec<(ChunkId, u32)>) {
+        let generation = self.0.cache.generation(file.space_id);
+        for (key, data) in Paginator::of_chunks(file, chunks) {
+            self.0.cache.put(key, data, generation).await;
+        }
+    }
+
     /// Makes a file evictable again. Blocks.
     ///
     /// # Errors
@@ -157,43 +170,72 @@ impl OpenContent {
     /// Returns verified bytes, and fewer than `length` only at the end of the file.
     ///
     /// # Errors
-    /// If bytes are not cached and cannot be fetched. See [`errno`].
+    /// If bytes are not cached and cannot be fetched.
     pub async fn read(&self, offset: u64, length: u32) -> Result<Bytes> {
-        let range = self.clamp(offset, length);
+        let range = clamp(self.source.file, offset, length);
         let spans = self.source.spans(&range).await?;
         lock(&self.read_ahead).on_read(&self.source, &range);
-        let mut chunks = Vec::with_capacity(spans.len());
-        for &span in &spans {
-            chunks.push(self.source.chunk(span));
-        }
-        let chunks = try_join_all(chunks).await?;
-        Ok(assemble(&range, &spans, &chunks))
+        self.read_spans(&range, &spans).await
     }
 
-    /// Like `read`, but returns `None` instead of fetching.
+    /// Like `read`, but it is no sign of sequential reading.
     ///
     /// # Errors
-    /// If the process is out of file descriptors or memory.
-    pub async fn read_cached(&self, offset: u64, length: u32) -> Result<Option<Bytes>> {
-        let range = self.clamp(offset, length);
-        let (cache, file) = (&self.source.shared.cache, self.source.file);
-        let mut spans = Vec::new();
-        for number in manifest::page_numbers(&range) {
-            let Some(data) = cache.get(manifest::page_key(file, number)).await? else { return Ok(None) };
-            Page(data).append_spans(&range, &mut spans);
-        }
-        let mut chunks = Vec::with_capacity(spans.len());
-        for &span in &spans {
-            let Some(data) = self.source.cached_chunk(span).await? else { return Ok(None) };
-            chunks.push(data);
-        }
-        Ok(Some(assemble(&range, &spans, &chunks)))
+    /// As for `read`.
+    pub async fn read_alone(&self, offset: u64, length: u32) -> Result<Bytes> {
+        let range = clamp(self.source.file, offset, length);
+        let spans = self.source.spans(&range).await?;
+        self.read_spans(&range, &spans).await
     }
 
-    fn clamp(&self, offset: u64, length: u32) -> Range<u64> {
-        let size = self.source.file.bytes;
-        offset.min(size)..offset.saturating_add(u64::from(length)).min(size)
+    /// The version's chunks, in order.
+    ///
+    /// # Errors
+    /// If its manifest is not cached and cannot be fetched.
+    pub async fn chunks(&self) -> Result<Vec<(ChunkId, u32)>> {
+        let spans = self.source.spans(&(0..self.source.file.bytes)).await?;
+        Ok(spans.into_iter().map(|span| (span.id, span.length)).collect())
     }
+
+    pub fn file(&self) -> FileVersion {
+        self.source.file
+    }
+
+    async fn read_spans(&self, range: &Range<u64>, spans: &[Span]) -> Result<Bytes> {
+        let mut chunks = Vec::with_capacity(spans.len());
+        for &span in spans {
+            chunks.push(self.source.chunk(span));
+        }
+        Ok(assemble(range, spans, &try_join_all(chunks).await?))
+    }
+}
+
+/// Like [`OpenContent::read`], but returns `None` instead of fetching.
+///
+/// # Errors
+/// If the process is out of file descriptors or memory.
+pub async fn read_cached(
+    cache: &ChunkCache,
+    file: FileVersion,
+    offset: u64,
+    length: u32,
+) -> Result<Option<Bytes>> {
+    let range = clamp(file, offset, length);
+    let mut spans = Vec::new();
+    for number in manifest::page_numbers(&range) {
+        let Some(data) = cache.get(manifest::page_key(file, number)).await? else { return Ok(None) };
+        Page(data).append_spans(&range, &mut spans);
+    }
+    let mut chunks = Vec::with_capacity(spans.len());
+    for &span in &spans {
+        let Some(data) = source::cached_chunk(cache, file, span).await? else { return Ok(None) };
+        chunks.push(data);
+    }
+    Ok(Some(assemble(&range, &spans, &chunks)))
+}
+
+fn clamp(file: FileVersion, offset: u64, length: u32) -> Range<u64> {
+    offset.min(file.bytes)..offset.saturating_add(u64::from(length)).min(file.bytes)
 }
 
 /// Cuts `range` out of the chunks that cover it. A read within one chunk is not copied.
@@ -206,21 +248,5 @@ fn assemble(range: &Range<u64>, spans: &[Span], chunks: &[Bytes]) -> Bytes {
     match parts.as_slice() {
         [only] => only.clone(),
         all => Bytes::from(all.concat()),
-    }
-}
-
-/// The error number that a program gets for a failed read.
-pub fn errno(error: &Error) -> i32 {
-    if let Error::File(_, cause) = error {
-        return cause.raw_os_error().unwrap_or(libc::EIO);
-    }
-    if error.is_broken_link() {
-        libc::ENETDOWN
-    } else if error.code() == Some(Code::NotFound) || matches!(error, Error::Changed(_)) {
-        libc::ESTALE
-    } else if matches!(error.code(), Some(Code::Denied | Code::NotSignedIn)) {
-        libc::EACCES
-    } else {
-        libc::EIO
     }
 }

@@ -1,5 +1,5 @@
 //! How commands talk to a running mount: extended attributes, and one JSON message each way on a socket in its
-//! state directory. A read-only mount cannot take `setxattr`.
+//! state directory. A mount with `--read-only` cannot take `setxattr`.
 
 use crate::{pins, tree::Tree};
 use futures::{StreamExt, stream::FuturesUnordered};
@@ -45,6 +45,20 @@ pub struct Status {
     /// Pinned files and folders that are not downloaded yet.
     pub pending_pins: u64,
     pub problem: Option<String>,
+    /// Files and folders with changes that the server does not have yet.
+    pub pending_changes: u64,
+    pub pending_bytes: u64,
+    /// The first of those changes, beginning with the refused ones.
+    pub pending: Vec<PendingChange>,
+    /// The changes that the server refused, or that wait for a refused one. They are retried.
+    pub refused_changes: u64,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PendingChange {
+    /// Relative to the mount point.
+    pub path: String,
+    pub error: Option<String>,
 }
 
 /// Where a file's content is.
@@ -57,6 +71,8 @@ pub enum FileState {
     Cached,
     /// All of it is on disk, and stays. A folder has this state as soon as it is pinned.
     Pinned,
+    /// It has changes that the server does not have yet.
+    Uploading,
 }
 
 impl fmt::Display for FileState {
@@ -65,6 +81,7 @@ impl fmt::Display for FileState {
             Self::Online => "online",
             Self::Cached => "cached",
             Self::Pinned => "pinned",
+            Self::Uploading => "uploading",
         })
     }
 }
@@ -72,6 +89,7 @@ impl fmt::Display for FileState {
 #[derive(Serialize, Deserialize)]
 enum Request {
     Status,
+    UploadNow,
     SetPinned { inode: u64, pinned: bool },
 }
 
@@ -79,7 +97,16 @@ type Response = Result<Status, String>;
 
 /// The status of the mount with this state directory, or `None` if it is not running.
 pub fn status(state: &Path) -> Result<Option<Status>> {
-    match call(state, &Request::Status) {
+    status_after(state, &Request::Status)
+}
+
+/// Has a running mount upload everything without the usual delays. Returns at once, like [`status`].
+pub fn upload_now(state: &Path) -> Result<Option<Status>> {
+    status_after(state, &Request::UploadNow)
+}
+
+fn status_after(state: &Path, request: &Request) -> Result<Option<Status>> {
+    match call(state, request) {
         Err(error) if is_stopped(&error) => Ok(None),
         response => response.map_err(at(state))?.map(Some).map_err(Error::Plain),
     }
@@ -88,7 +115,7 @@ pub fn status(state: &Path) -> Result<Option<Status>> {
 /// The state of a file or folder in a mount.
 pub fn state_of(path: &Path) -> Result<FileState> {
     let value = attribute(path, STATE_ATTRIBUTE)?;
-    let states = [FileState::Online, FileState::Cached, FileState::Pinned];
+    let states = [FileState::Online, FileState::Cached, FileState::Pinned, FileState::Uploading];
     states.into_iter().find(|state| state.to_string().as_bytes() == value).map_or_else(|| outside(path), Ok)
 }
 
@@ -161,8 +188,9 @@ async fn answer(tree: &Tree, mut stream: UnixStream) -> io::Result<()> {
     (&mut stream).take(REQUEST_BYTES_MAX).read_to_end(&mut request).await?;
     let done = match serde_json::from_slice::<Request>(&request)? {
         Request::Status => Ok(()),
+        Request::UploadNow => tree.uploads.hurry_all(&tree.store),
         Request::SetPinned { inode, pinned } => pins::set_pinned(tree, inode, pinned),
     };
-    let response: Response = done.map(|()| tree.status()).map_err(|error| error.to_string());
+    let response: Response = done.and_then(|()| tree.status()).map_err(|error| error.to_string());
     stream.write_all(&serde_json::to_vec(&response)?).await
 }

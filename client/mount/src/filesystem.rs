@@ -1,29 +1,28 @@
-//! Answers the kernel's requests. A request that may wait for the server runs as a task, so that it blocks no other.
+//! Translates between the kernel's requests and [`Operations`].
 //!
-//! The file system is mounted read-only, so the kernel itself refuses every change with `EROFS`.
+//! A request starts on the thread that read it. If it has to wait, it continues as a task, so that it blocks no other.
 
 use crate::{
-    content::{self, OpenContent},
-    control::{DIRECTORY_ATTRIBUTE, STATE_ATTRIBUTE},
-    indexers::is_indexer,
-    store::{Entry, Invalidation, Kind, Listed, NAME_BYTES_MAX, ROOT},
-    tree::{Tree, lock},
+    attributes::{file_type, nanoseconds},
+    errors::{self, is_refusal},
+    operations::Operations,
+    store::{Attributes, Invalidation, Kind, NAME_BYTES_MAX, ROOT, now_ns},
 };
-use bytes::Bytes;
 use fuser::{
-    Errno, FileAttr, FileHandle, FileType, Filesystem, FopenFlags, Generation, INodeNo, InitFlags,
-    KernelConfig, LockOwner, Notifier, OpenFlags, ReplyAttr, ReplyData, ReplyDirectory, ReplyEmpty,
-    ReplyEntry, ReplyOpen, ReplyStatfs, ReplyXattr, Request,
+    BsdFileFlags, Errno, FileAttr, FileHandle, FileType, Filesystem, FopenFlags, Generation, INodeNo,
+    InitFlags, KernelConfig, LockOwner, Notifier, OpenAccMode, OpenFlags, Owner, RenameFlags, ReplyAttr,
+    ReplyCreate, ReplyData, ReplyDirectory, ReplyEmpty, ReplyEntry, ReplyOpen, ReplyStatfs, ReplyWrite,
+    ReplyXattr, Request, TimeOrNow, WriteFlags,
 };
-use holdfast_client_engine::error::Error;
+use futures::FutureExt;
+use holdfast_client_engine::error::{Error, Result};
 use std::{
-    collections::HashMap,
     ffi::OsStr,
     io,
     os::unix::ffi::OsStrExt,
-    path::PathBuf,
-    sync::{Arc, Mutex, mpsc::Receiver},
-    time::{Duration, UNIX_EPOCH},
+    path::Path,
+    sync::{Arc, mpsc::Receiver},
+    time::{Duration, SystemTime},
 };
 use tokio::runtime::Handle;
 
@@ -35,34 +34,15 @@ const BACKGROUND_REQUESTS: u16 = 1024;
 
 const BLOCK_BYTES: u32 = 4096;
 
-/// The longest target of a symbolic link that Linux accepts.
-const LINK_BYTES_MAX: u64 = 4095;
-
 /// Directory offsets 1 and 2 follow `.` and `..`. A child's offset is its id plus this.
 const DOTS: u64 = 2;
 
-type Answer<T> = Result<T, Errno>;
+/// An inode's content changes only through the kernel, so its page cache stays valid.
+const OPEN_FLAGS: FopenFlags = FopenFlags::FOPEN_KEEP_CACHE;
 
-pub struct Adapter(Arc<Inner>);
-
-struct Inner {
-    tree: Arc<Tree>,
+pub struct Adapter {
+    operations: Arc<Operations>,
     runtime: Handle,
-    state: PathBuf,
-    open: Mutex<OpenFiles>,
-}
-
-#[derive(Default)]
-struct OpenFiles {
-    last_handle: u64,
-    handles: HashMap<u64, Arc<OpenFile>>,
-    /// The entry and the number of handles. An open version keeps its attributes after the store has moved on.
-    inodes: HashMap<u64, (Entry, usize)>,
-}
-
-struct OpenFile {
-    content: OpenContent,
-    cached_only: bool,
 }
 
 /// Passes invalidations to the kernel. It needs a thread of its own: the kernel may wait for a request's reply first.
@@ -81,67 +61,33 @@ pub fn send_invalidations(notifier: &Notifier, invalidations: Receiver<Invalidat
 }
 
 impl Adapter {
-    pub fn new(tree: Arc<Tree>, state: PathBuf) -> Self {
-        Self(Arc::new(Inner { tree, runtime: Handle::current(), state, open: Mutex::default() }))
-    }
-}
-
-impl Inner {
-    /// `ESTALE` makes the kernel look the path up again, and so find a newer version.
-    fn entry(&self, inode: INodeNo) -> Answer<Entry> {
-        let stored = self.tree.read(|store| store.by_inode(inode.0)).map_err(errno)?;
-        stored
-            .or_else(|| lock(&self.open).inodes.get(&inode.0).map(|(entry, _)| entry.clone()))
-            .ok_or(Errno::ESTALE)
+    pub fn new(operations: Operations) -> Self {
+        Self { operations: Arc::new(operations), runtime: Handle::current() }
     }
 
-    async fn listed_folder(&self, inode: INodeNo, caller: u32) -> Answer<Entry> {
-        let folder = self.entry(inode)?;
-        if folder.listed != Listed::Current && is_indexer(caller) {
-            return if folder.listed == Listed::Stale { Ok(folder) } else { Err(Errno::EACCES) };
+    fn run<F: Future<Output = ()> + Send + 'static>(&self, request: impl FnOnce(Arc<Operations>) -> F) {
+        let _runtime = self.runtime.enter();
+        let mut request = Box::pin(request(self.operations.clone()));
+        if (&mut request).now_or_never().is_none() {
+            self.runtime.spawn(request);
         }
-        self.tree.ensure_listed(&folder).await.map_err(errno)?;
-        Ok(folder)
     }
 
-    async fn lookup(&self, parent: INodeNo, name: &[u8], caller: u32) -> Answer<Entry> {
-        if name.len() > NAME_BYTES_MAX {
-            return Err(Errno::ENAMETOOLONG);
+    /// Like [`run`](Self::run), for a request that saves the file `handle`.
+    fn run_saving<F: Future<Output = ()> + Send + 'static>(
+        &self,
+        handle: FileHandle,
+        request: impl FnOnce(Arc<Operations>) -> F,
+    ) {
+        if self.operations.handle(handle.0).is_ok_and(|handle| handle.draft.is_slow_to_save()) {
+            self.runtime.spawn(request(self.operations.clone()));
+        } else {
+            self.run(request);
         }
-        let folder = self.listed_folder(parent, caller).await?;
-        self.tree.read(|store| store.child(folder.id, name)).map_err(errno)?.ok_or(Errno::ENOENT)
     }
 
-    fn content(&self, entry: &Entry, caller: u32) -> Answer<OpenFile> {
-        let file = entry.file().ok_or(Errno::EISDIR)?;
-        let cached_only = is_indexer(caller);
-        if cached_only && !self.tree.contents.is_cached(file) {
-            return Err(Errno::EACCES);
-        }
-        Ok(OpenFile { content: self.tree.contents.open(file, self.tree.locator(entry.id)), cached_only })
-    }
-
-    fn open(&self, inode: INodeNo, caller: u32) -> Answer<FileHandle> {
-        let entry = self.entry(inode)?;
-        let file = Arc::new(self.content(&entry, caller)?);
-        let mut open = lock(&self.open);
-        open.last_handle += 1;
-        let handle = open.last_handle;
-        open.handles.insert(handle, file);
-        open.inodes.entry(inode.0).or_insert((entry, 0)).1 += 1;
-        Ok(FileHandle(handle))
-    }
-
-    async fn read_link(&self, inode: INodeNo, caller: u32) -> Answer<Bytes> {
-        let entry = self.entry(inode)?;
-        if entry.bytes > LINK_BYTES_MAX {
-            return Err(Errno::ENAMETOOLONG);
-        }
-        self.content(&entry, caller)?.read(0, entry.bytes as u32).await
-    }
-
-    fn fill(&self, inode: INodeNo, offset: u64, reply: &mut ReplyDirectory) -> Answer<()> {
-        let folder = self.entry(inode)?;
+    fn fill(&self, inode: INodeNo, offset: u64, reply: &mut ReplyDirectory) -> Result<()> {
+        let folder = self.operations.entry(inode.0)?;
         let parent = INodeNo(folder.parent.max(ROOT) as u64);
         for (next, inode, name) in [(1, inode, "."), (DOTS, parent, "..")] {
             if offset < next && reply.add(inode, next, FileType::Directory, name) {
@@ -149,7 +95,7 @@ impl Inner {
             }
         }
         let after = offset.saturating_sub(DOTS) as i64;
-        for child in self.tree.read(|store| store.children(folder.id, after)).map_err(errno)? {
+        for child in self.operations.tree.store.read(|store| store.children(folder.id, after))? {
             let name = OsStr::from_bytes(&child.name);
             if reply.add(INodeNo(child.inode()), child.id as u64 + DOTS, file_type(child.kind), name) {
                 break;
@@ -157,66 +103,194 @@ impl Inner {
         }
         Ok(())
     }
-
-    fn attribute(&self, inode: INodeNo, name: &OsStr) -> Answer<Vec<u8>> {
-        if name == STATE_ATTRIBUTE {
-            Ok(self.tree.state_of(&self.entry(inode)?).map_err(errno)?.to_string().into_bytes())
-        } else if name == DIRECTORY_ATTRIBUTE {
-            Ok(self.state.as_os_str().as_bytes().to_vec())
-        } else {
-            Err(Errno::NO_XATTR)
-        }
-    }
-}
-
-impl OpenFile {
-    async fn read(&self, offset: u64, length: u32) -> Answer<Bytes> {
-        if self.cached_only {
-            self.content.read_cached(offset, length).await.map_err(errno)?.ok_or(Errno::EACCES)
-        } else {
-            self.content.read(offset, length).await.map_err(errno)
-        }
-    }
 }
 
 impl Filesystem for Adapter {
     fn init(&mut self, _: &Request, config: &mut KernelConfig) -> io::Result<()> {
         // Older kernels lack these, and are only slower.
-        config.add_capabilities(InitFlags::FUSE_PARALLEL_DIROPS).ok();
-        config.add_capabilities(InitFlags::FUSE_CACHE_SYMLINKS).ok();
+        for capability in
+            [InitFlags::FUSE_PARALLEL_DIROPS, InitFlags::FUSE_CACHE_SYMLINKS, InitFlags::FUSE_ATOMIC_O_TRUNC]
+        {
+            config.add_capabilities(capability).ok();
+        }
         config.set_max_background(BACKGROUND_REQUESTS).ok();
         Ok(())
     }
 
     fn lookup(&self, request: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEntry) {
-        let (inner, name, caller) = (self.0.clone(), name.as_bytes().to_vec(), request.pid());
-        self.0.runtime.spawn(async move {
-            match inner.lookup(parent, &name, caller).await {
-                Ok(entry) => reply.entry(&TTL, &attributes(&entry), Generation(0)),
+        let (name, caller) = (name.as_bytes().to_vec(), request.pid());
+        self.run(|files| async move { send_entry(files.lookup(parent.0, &name, caller).await, reply) });
+    }
+
+    fn getattr(&self, _: &Request, inode: INodeNo, _: Option<FileHandle>, reply: ReplyAttr) {
+        send_attributes(self.operations.getattr(inode.0), reply);
+    }
+
+    fn setattr(
+        &self,
+        _: &Request,
+        inode: INodeNo,
+        mode: Option<u32>,
+        uid: Option<u32>,
+        gid: Option<u32>,
+        size: Option<u64>,
+        atime: Option<TimeOrNow>,
+        mtime: Option<TimeOrNow>,
+        _: Option<SystemTime>,
+        handle: Option<FileHandle>,
+        _: Option<SystemTime>,
+        _: Option<SystemTime>,
+        _: Option<SystemTime>,
+        _: Option<BsdFileFlags>,
+        _: bool,
+        reply: ReplyAttr,
+    ) {
+        let now = now_ns();
+        let time = |time| match time {
+            TimeOrNow::SpecificTime(time) => nanoseconds(time),
+            TimeOrNow::Now => now,
+        };
+        let attributes = Attributes { mode, uid, gid, atime_ns: atime.map(time), mtime_ns: mtime.map(time) };
+        let handle = handle.map(|handle| handle.0);
+        self.run(|files| async move {
+            send_attributes(files.setattr(inode.0, handle, size, attributes).await, reply)
+        });
+    }
+
+    fn readlink(&self, request: &Request, inode: INodeNo, reply: ReplyData) {
+        let caller = request.pid();
+        self.run(|files| async move { send_data(files.read_link(inode.0, caller).await, reply) });
+    }
+
+    fn mknod(
+        &self,
+        _: &Request,
+        parent: INodeNo,
+        name: &OsStr,
+        mode: u32,
+        _: u32,
+        _: u32,
+        owner: Owner,
+        reply: ReplyEntry,
+    ) {
+        let (name, attributes) = (name.as_bytes().to_vec(), new_attributes(mode, owner));
+        self.run(|files| async move {
+            let made = match mode & libc::S_IFMT {
+                libc::S_IFREG => files.make_file((parent.0, &name), Kind::File, attributes, &[]).await,
+                libc::S_IFIFO => files.make(parent.0, &name, Kind::Fifo, attributes).await,
+                libc::S_IFSOCK => files.make(parent.0, &name, Kind::Socket, attributes).await,
+                _ => errors::refuse(libc::EPERM),
+            };
+            send_entry(made, reply);
+        });
+    }
+
+    fn mkdir(
+        &self,
+        _: &Request,
+        parent: INodeNo,
+        name: &OsStr,
+        mode: u32,
+        _: u32,
+        owner: Owner,
+        reply: ReplyEntry,
+    ) {
+        let (name, attributes) = (name.as_bytes().to_vec(), new_attributes(mode, owner));
+        self.run(|files| async move {
+            send_entry(files.make(parent.0, &name, Kind::Folder, attributes).await, reply)
+        });
+    }
+
+    fn symlink(
+        &self,
+        _: &Request,
+        parent: INodeNo,
+        name: &OsStr,
+        target: &Path,
+        owner: Owner,
+        reply: ReplyEntry,
+    ) {
+        let (name, target) = (name.as_bytes().to_vec(), target.as_os_str().as_bytes().to_vec());
+        let attributes = new_attributes(0o777, owner);
+        self.run(|files| async move {
+            send_entry(files.make_file((parent.0, &name), Kind::Link, attributes, &target).await, reply);
+        });
+    }
+
+    fn link(&self, _: &Request, _: INodeNo, _: INodeNo, _: &OsStr, reply: ReplyEntry) {
+        reply.error(Errno::EPERM);
+    }
+
+    fn unlink(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
+        let name = name.as_bytes().to_vec();
+        self.run(|files| async move { send_done(files.remove(parent.0, &name, false).await, reply) });
+    }
+
+    fn rmdir(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
+        let name = name.as_bytes().to_vec();
+        self.run(|files| async move { send_done(files.remove(parent.0, &name, true).await, reply) });
+    }
+
+    fn rename(
+        &self,
+        _: &Request,
+        parent: INodeNo,
+        name: &OsStr,
+        new_parent: INodeNo,
+        new_name: &OsStr,
+        flags: RenameFlags,
+        _: Option<Owner>,
+        reply: ReplyEmpty,
+    ) {
+        if !RenameFlags::RENAME_NOREPLACE.contains(flags) {
+            return reply.error(Errno::EINVAL);
+        }
+        let (name, new_name) = (name.as_bytes().to_vec(), new_name.as_bytes().to_vec());
+        self.run(|files| async move {
+            send_done(
+                files.rename((parent.0, &name), (new_parent.0, &new_name), flags.is_empty()).await,
+                reply,
+            );
+        });
+    }
+
+    fn create(
+        &self,
+        _: &Request,
+        parent: INodeNo,
+        name: &OsStr,
+        mode: u32,
+        _: u32,
+        flags: i32,
+        _: bool,
+        owner: Owner,
+        reply: ReplyCreate,
+    ) {
+        let (name, attributes) = (name.as_bytes().to_vec(), new_attributes(mode, owner));
+        self.run(|files| async move {
+            match files.create(parent.0, &name, Kind::File, attributes).await.map_err(errno) {
+                Ok((created, handle)) => {
+                    reply.created(&TTL, &created, Generation(0), FileHandle(handle), OPEN_FLAGS)
+                }
+                // Another device has just created it. The kernel then looks it up, and opens it.
+                Err(Errno::EEXIST) if flags & libc::O_EXCL == 0 => reply.error(Errno::ESTALE),
                 Err(error) => reply.error(error),
             }
         });
     }
 
-    fn getattr(&self, _: &Request, inode: INodeNo, _: Option<FileHandle>, reply: ReplyAttr) {
-        match self.0.entry(inode) {
-            Ok(entry) => reply.attr(&TTL, &attributes(&entry)),
-            Err(error) => reply.error(error),
-        }
-    }
-
-    fn readlink(&self, request: &Request, inode: INodeNo, reply: ReplyData) {
-        let (inner, caller) = (self.0.clone(), request.pid());
-        self.0.runtime.spawn(async move { send_data(inner.read_link(inode, caller).await, reply) });
-    }
-
-    fn open(&self, request: &Request, inode: INodeNo, _: OpenFlags, _: bool, reply: ReplyOpen) {
-        let _runtime = self.0.runtime.enter();
-        match self.0.open(inode, request.pid()) {
-            // An inode's content never changes.
-            Ok(handle) => reply.opened(handle, FopenFlags::FOPEN_KEEP_CACHE),
-            Err(error) => reply.error(error),
-        }
+    fn open(&self, request: &Request, inode: INodeNo, flags: OpenFlags, _: bool, reply: ReplyOpen) {
+        let (is_writer, truncates) =
+            (flags.acc_mode() != OpenAccMode::O_RDONLY, flags.0 & libc::O_TRUNC != 0);
+        let caller = request.pid();
+        let open_flags =
+            if is_writer || truncates { OPEN_FLAGS } else { OPEN_FLAGS | FopenFlags::FOPEN_NOFLUSH };
+        self.run(|files| async move {
+            match files.open(inode.0, is_writer, truncates, caller).await {
+                Ok(handle) => reply.opened(FileHandle(handle), open_flags),
+                Err(error) => reply.error(errno(error)),
+            }
+        });
     }
 
     fn read(
@@ -230,70 +304,129 @@ impl Filesystem for Adapter {
         _: Option<LockOwner>,
         reply: ReplyData,
     ) {
-        let Some(file) = lock(&self.0.open).handles.get(&handle.0).cloned() else {
-            return reply.error(Errno::EBADF);
-        };
-        self.0.runtime.spawn(async move { send_data(file.read(offset, size).await, reply) });
+        self.run(|files| async move {
+            let read = async { files.read(&*files.handle(handle.0)?, offset, size).await };
+            send_data(read.await, reply);
+        });
     }
 
-    fn flush(&self, _: &Request, _: INodeNo, _: FileHandle, _: LockOwner, reply: ReplyEmpty) {
-        // The kernel takes this as success, and sends no more flushes.
-        reply.error(Errno::ENOSYS);
+    fn write(
+        &self,
+        _: &Request,
+        _: INodeNo,
+        handle: FileHandle,
+        offset: u64,
+        data: &[u8],
+        _: WriteFlags,
+        _: OpenFlags,
+        _: Option<LockOwner>,
+        reply: ReplyWrite,
+    ) {
+        let data = data.to_vec();
+        self.run(|files| async move {
+            match files.write(handle.0, offset, &data).await {
+                Ok(()) => reply.written(data.len() as u32),
+                Err(error) => reply.error(errno(error)),
+            }
+        });
+    }
+
+    fn fallocate(
+        &self,
+        _: &Request,
+        _: INodeNo,
+        handle: FileHandle,
+        offset: u64,
+        length: u64,
+        mode: i32,
+        reply: ReplyEmpty,
+    ) {
+        self.run(|files| async move {
+            let allocated = async {
+                match mode {
+                    0 => files.resize(&*files.handle(handle.0)?, offset.saturating_add(length), true).await,
+                    libc::FALLOC_FL_KEEP_SIZE => Ok(()),
+                    _ => errors::refuse(libc::EOPNOTSUPP),
+                }
+            };
+            send_done(allocated.await, reply);
+        });
+    }
+
+    fn flush(&self, _: &Request, _: INodeNo, handle: FileHandle, _: LockOwner, reply: ReplyEmpty) {
+        self.run_saving(handle, |files| async move {
+            let saved = match files.handle(handle.0) {
+                Ok(handle) if handle.is_writer => {
+                    handle.draft.save(&files.tree.drafts, false).await.map(drop)
+                }
+                other => other.map(drop),
+            };
+            send_done(saved, reply);
+        });
+    }
+
+    fn fsync(&self, _: &Request, _: INodeNo, handle: FileHandle, _: bool, reply: ReplyEmpty) {
+        self.run_saving(handle, |files| async move {
+            let synced = async { files.fsync(&*files.handle(handle.0)?).await };
+            send_done(synced.await, reply);
+        });
     }
 
     fn release(
         &self,
         _: &Request,
-        inode: INodeNo,
+        _: INodeNo,
         handle: FileHandle,
         _: OpenFlags,
         _: Option<LockOwner>,
         _: bool,
         reply: ReplyEmpty,
     ) {
-        let _runtime = self.0.runtime.enter();
-        let mut open = lock(&self.0.open);
-        open.handles.remove(&handle.0);
-        if let Some((_, handles)) = open.inodes.get_mut(&inode.0) {
-            *handles -= 1;
-            if *handles == 0 {
-                open.inodes.remove(&inode.0);
-            }
-        }
-        reply.ok();
+        self.run_saving(handle, |files| async move { send_done(files.release(handle.0).await, reply) });
     }
 
     fn opendir(&self, request: &Request, inode: INodeNo, _: OpenFlags, reply: ReplyOpen) {
-        let (inner, caller) = (self.0.clone(), request.pid());
-        self.0.runtime.spawn(async move {
-            match inner.listed_folder(inode, caller).await {
+        let caller = request.pid();
+        self.run(|files| async move {
+            match files.listed_folder(inode.0, caller).await {
                 Ok(_) => reply.opened(FileHandle(0), FopenFlags::empty()),
-                Err(error) => reply.error(error),
+                Err(error) => reply.error(errno(error)),
             }
         });
     }
 
     fn readdir(&self, _: &Request, inode: INodeNo, _: FileHandle, offset: u64, mut reply: ReplyDirectory) {
-        match self.0.fill(inode, offset, &mut reply) {
+        match self.fill(inode, offset, &mut reply) {
             Ok(()) => reply.ok(),
-            Err(error) => reply.error(error),
+            Err(error) => reply.error(errno(error)),
         }
     }
 
-    /// Shows the cache: its limit as the size, and its content as used.
+    fn fsyncdir(&self, _: &Request, inode: INodeNo, _: FileHandle, _: bool, reply: ReplyEmpty) {
+        self.run(|files| async move { send_done(files.fsync_folder(inode.0).await, reply) });
+    }
+
+    /// Shows the disk that takes writes until they are uploaded. Cached data would give way.
     fn statfs(&self, _: &Request, _: INodeNo, reply: ReplyStatfs) {
-        let usage = self.0.tree.cache.usage();
-        let blocks = usage.limit / u64::from(BLOCK_BYTES);
-        let free = usage.limit.saturating_sub(usage.bytes) / u64::from(BLOCK_BYTES);
+        let tree = &self.operations.tree;
+        let disk = match rustix::fs::statvfs(&tree.drafts.directory) {
+            Ok(disk) => disk,
+            Err(error) => return reply.error(Errno::from_i32(error.raw_os_error())),
+        };
+        let (usage, block) = (tree.cache.usage(), u64::from(BLOCK_BYTES));
+        let blocks = disk.f_blocks.saturating_mul(disk.f_frsize) / block;
+        let free = (disk.f_bavail.saturating_mul(disk.f_frsize)
+            + usage.bytes.saturating_sub(usage.pinned_bytes))
+            / block;
         reply.statfs(blocks, free, free, 0, 0, BLOCK_BYTES, NAME_BYTES_MAX as u32, BLOCK_BYTES);
     }
 
     fn getxattr(&self, _: &Request, inode: INodeNo, name: &OsStr, size: u32, reply: ReplyXattr) {
-        match self.0.attribute(inode, name) {
+        match self.operations.attribute(inode.0, name) {
             Ok(value) if size == 0 => reply.size(value.len() as u32),
             Ok(value) if value.len() <= size as usize => reply.data(&value),
             Ok(_) => reply.error(Errno::ERANGE),
-            Err(error) => reply.error(error),
+            Err(error) => reply.error(errno(error)),
         }
     }
 
@@ -301,55 +434,49 @@ impl Filesystem for Adapter {
     fn listxattr(&self, _: &Request, _: INodeNo, size: u32, reply: ReplyXattr) {
         if size == 0 { reply.size(0) } else { reply.data(&[]) }
     }
+
+    /// The kernel turns this into `EOPNOTSUPP`, and asks no more.
+    fn setxattr(&self, _: &Request, _: INodeNo, _: &OsStr, _: &[u8], _: i32, _: u32, reply: ReplyEmpty) {
+        reply.error(Errno::ENOSYS);
+    }
 }
 
-fn send_data(data: Answer<Bytes>, reply: ReplyData) {
-    match data {
+/// The kernel has applied the umask.
+fn new_attributes(mode: u32, owner: Owner) -> Attributes {
+    Attributes { mode: Some(mode), uid: Some(owner.uid), gid: Some(owner.gid), ..Attributes::default() }
+}
+
+fn send_entry(result: Result<FileAttr>, reply: ReplyEntry) {
+    match result {
+        Ok(attributes) => reply.entry(&TTL, &attributes, Generation(0)),
+        Err(error) => reply.error(errno(error)),
+    }
+}
+
+fn send_attributes(result: Result<FileAttr>, reply: ReplyAttr) {
+    match result {
+        Ok(attributes) => reply.attr(&TTL, &attributes),
+        Err(error) => reply.error(errno(error)),
+    }
+}
+
+fn send_data(result: Result<bytes::Bytes>, reply: ReplyData) {
+    match result {
         Ok(data) => reply.data(&data),
-        Err(error) => reply.error(error),
+        Err(error) => reply.error(errno(error)),
+    }
+}
+
+fn send_done(result: Result<()>, reply: ReplyEmpty) {
+    match result {
+        Ok(()) => reply.ok(),
+        Err(error) => reply.error(errno(error)),
     }
 }
 
 fn errno(error: Error) -> Errno {
-    if !error.is_broken_link() {
+    if !error.is_broken_link() && !is_refusal(&error) {
         tracing::warn!(%error, "a file system request failed");
     }
-    Errno::from_i32(content::errno(&error))
-}
-
-fn file_type(kind: Kind) -> FileType {
-    match kind {
-        Kind::Folder => FileType::Directory,
-        Kind::File | Kind::Executable => FileType::RegularFile,
-        Kind::Link => FileType::Symlink,
-    }
-}
-
-fn attributes(entry: &Entry) -> FileAttr {
-    let distance = Duration::from_nanos(entry.mtime_ns.unsigned_abs());
-    let time = if entry.mtime_ns < 0 { UNIX_EPOCH - distance } else { UNIX_EPOCH + distance };
-    FileAttr {
-        ino: INodeNo(entry.inode()),
-        size: entry.bytes,
-        // With fewer blocks, `cp` and `tar` would take the file for a sparse one.
-        blocks: entry.bytes.div_ceil(512),
-        atime: time,
-        mtime: time,
-        ctime: time,
-        crtime: time,
-        kind: file_type(entry.kind),
-        // Copies inherit these bits, so they include write permission.
-        perm: match entry.kind {
-            Kind::Folder | Kind::Executable => 0o755,
-            Kind::File => 0o644,
-            Kind::Link => 0o777,
-        },
-        // For a folder, 1 tells `find` that the number of subfolders is unknown.
-        nlink: 1,
-        uid: rustix::process::getuid().as_raw(),
-        gid: rustix::process::getgid().as_raw(),
-        rdev: 0,
-        blksize: 128 << 10,
-        flags: 0,
-    }
+    Errno::from_i32(errors::errno(&error))
 }

@@ -6,6 +6,7 @@ use crate::{
 };
 use futures::{StreamExt, stream::FuturesUnordered};
 use holdfast_client_engine::{error::Result, server::Server};
+use holdfast_proto::sync::Changes;
 use std::{collections::HashSet, time::Duration};
 use tokio::sync::broadcast::{Receiver, error::RecvError};
 
@@ -17,7 +18,7 @@ const RETRY: Duration = Duration::from_millis(500);
 pub async fn run(tree: &Tree) {
     let (mut running, mut followers) = (HashSet::new(), FuturesUnordered::new());
     loop {
-        match tree.read(Store::spaces) {
+        match tree.store.read(Store::spaces) {
             Ok(spaces) => {
                 for Space { id, followed, .. } in spaces {
                     if followed && running.insert(id) {
@@ -42,13 +43,15 @@ async fn follow(tree: &Tree, id: u64) -> u64 {
     loop {
         tree.online.subscribe().wait_for(|online| *online).await.map(drop).ok();
         let restarts = tree.restart_poll.subscribe();
-        let result = match tree.read(|store| store.space(id)) {
-            Ok(Some(space)) if space.followed => tree.while_online(poll(tree, &space, wait, restarts)).await,
+        let result = match tree.store.read(|store| store.space(id)) {
+            Ok(Some(space)) if space.followed => {
+                tree.while_online(wait_for_changes(tree, &space, wait, restarts)).await
+            }
             Ok(_) => return id,
             Err(error) => Err(error),
         };
         let result = match result {
-            Err(error) if error.is_lost_access() => tree.remove_space(id).map(|()| false),
+            Err(error) if error.is_lost_access() => tree.remove_space(id).await.map(|()| false),
             result => result,
         };
         wait = if matches!(result, Ok(true)) { LONG_POLL } else { Duration::ZERO };
@@ -59,25 +62,60 @@ async fn follow(tree: &Tree, id: u64) -> u64 {
     }
 }
 
-/// Applies one page of changes. Returns whether the store has reached the end of the journal.
-async fn poll(tree: &Tree, space: &Space, wait: Duration, restarts: Receiver<u64>) -> Result<bool> {
-    let Some(position) = space.position else { return tree.start_following(space).await.map(|()| false) };
+/// Waits for changes and applies a page of them. Returns whether the store has reached the end of the journal.
+async fn wait_for_changes(
+    tree: &Tree,
+    space: &Space,
+    wait: Duration,
+    restarts: Receiver<u64>,
+) -> Result<bool> {
+    let Some(position) = space.position.filter(|_| !wait.is_zero()) else {
+        return poll(tree, space.id).await;
+    };
+    let commits = *tree.commits.read().await;
     let page = tokio::select! {
         page = tree.api.changes_within(&space.remote, position, wait) => page?,
-        () = restarted(restarts, space.id), if !wait.is_zero() => return Ok(false),
+        () = restarted(restarts, space.id) => return Ok(false),
     };
+    let now = tree.commits.read().await;
+    if *now != commits {
+        return Ok(false);
+    }
+    apply(tree, space, position, page).await
+}
+
+/// Applies the journal up to its end. Returns false if the space is gone.
+pub async fn catch_up(tree: &Tree, id: u64) -> Result<bool> {
+    while tree.store.read(|store| store.space(id))?.is_some() {
+        if poll(tree, id).await? {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// Like [`wait_for_changes`], but without waiting.
+async fn poll(tree: &Tree, id: u64) -> Result<bool> {
+    let _no_commit = tree.commits.read().await;
+    let Some(space) = tree.store.read(|store| store.space(id))? else { return Ok(false) };
+    let Some(position) = space.position else { return tree.start_following(&space).await.map(|()| false) };
+    let page = tree.api.changes_within(&space.remote, position, Duration::ZERO).await?;
+    apply(tree, &space, position, page).await
+}
+
+async fn apply(tree: &Tree, space: &Space, position: (u64, u64), page: Changes) -> Result<bool> {
     tree.check_life().await?;
-    if tree.read(|store| store.same_generation(space))?.is_none() {
+    if tree.store.read(|store| store.same_generation(space))?.is_none() {
         return Ok(false);
     }
     if page.space != space.id {
-        return tree.remove_space(space.id).map(|()| false);
+        return tree.remove_space(space.id).await.map(|()| false);
     }
     if page.head < position.0 {
-        return tree.reset_space(space.id).map(|()| false);
+        return tree.reset_space(space.id).await.map(|()| false);
     }
     if page.lost {
-        tree.write(|store| store.mark_stale(space.id))?;
+        tree.store.write(|store| store.mark_stale(space.id))?;
         tree.pins.wake();
         return Ok(false);
     }
@@ -85,11 +123,12 @@ async fn poll(tree: &Tree, space: &Space, wait: Duration, restarts: Receiver<u64
     let is_at = |store: &Store, position| -> Result<bool> {
         Ok(store.same_generation(space)?.is_some_and(|now| now.position == Some(position)))
     };
-    let is_applied = tree.write(|store| {
+    let is_applied = tree.store.write(|store| {
         // A listing may have moved the cursor back.
         if !is_at(store, position)? {
             return Ok(false);
         }
+        store.set_rules(space.id, &page)?;
         store.apply_changes(space.id, &page.changes)?;
         store.set_position(space.id, next).map(|()| true)
     })?;
@@ -99,10 +138,10 @@ async fn poll(tree: &Tree, space: &Space, wait: Duration, restarts: Receiver<u64
     if !is_applied || page.cursor < page.head {
         return Ok(false);
     }
-    if tree.read(|store| store.has_misplaced_pins(space.id))? {
-        find_misplaced_pins(tree, space).await?;
+    if tree.store.read(|store| store.has_misplaced_work(space.id))? {
+        find_misplaced(tree, space).await?;
     }
-    if tree.write(|store| Ok(is_at(store, next)? && store.sweep(space.id)?))? {
+    if tree.store.write(|store| Ok(is_at(store, next)? && store.sweep(space.id)?))? {
         tree.pins.wake();
     }
     Ok(true)
@@ -117,18 +156,18 @@ async fn restarted(mut restarts: Receiver<u64>, space: u64) {
     }
 }
 
-/// Reads the whole tree until the pins that moved to unknown folders are found. No call returns a file's path.
-async fn find_misplaced_pins(tree: &Tree, space: &Space) -> Result<()> {
+/// Reads the whole tree until the pins and unsent changes that moved to unknown folders are found. No call returns a file's path.
+async fn find_misplaced(tree: &Tree, space: &Space) -> Result<()> {
     let mut after = Some(Vec::new());
     while let Some(from) = after {
         let page = tree.api.names(&space.remote, from).await?;
         tree.check_life().await?;
-        let is_missing = tree.write(|store| {
+        let is_missing = tree.store.write(|store| {
             if page.space != space.id || store.same_generation(space)?.is_none() {
                 return Ok(false);
             }
             store.add_tree_page(space.id, &page.names)?;
-            store.has_misplaced_pins(space.id)
+            store.has_misplaced_work(space.id)
         })?;
         after = page.after.filter(|_| is_missing);
     }

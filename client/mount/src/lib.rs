@@ -1,39 +1,50 @@
-//! Files on demand: a read-only FUSE file system that fetches chunks when they are read.
+//! Files on demand: a FUSE file system that fetches chunks when they are read, and uploads changes in the background.
 //!
-//! `filesystem` answers the kernel from two layers: names (`tree`, kept in `store`) and content (`content`, kept in
-//! `cache`). Background tasks keep them current: `spaces`, `follow` and `pins`.
+//! `filesystem` passes the kernel's requests to `operations`, which answers from three layers: names (`tree`, kept in
+//! `store`), the server's content (`content`, kept in `cache`) and unsent content (`draft`). Background tasks keep them
+//! current: `spaces`, `follow`, `pins` and `upload`.
 
 #![cfg(target_os = "linux")]
 
+mod attributes;
 pub mod cache;
 pub mod content;
 mod control;
+mod draft;
+mod errors;
 mod filesystem;
 mod follow;
 mod indexers;
 mod mount_point;
+mod operations;
 mod pins;
+mod shared_store;
 mod spaces;
+mod state;
 mod store;
 mod tree;
+mod unsent;
+mod upload;
 
-pub use control::{FileState, Status, set_pinned, state_of, status};
+pub use control::{FileState, PendingChange, Status, set_pinned, state_of, status, upload_now};
 pub use mount_point::{is_mounted, unmount};
+pub use state::{pending_changes, save_unsent};
 
-use cache::ChunkCache;
 use filesystem::Adapter;
 use holdfast_client_api::Api;
 use holdfast_client_engine::error::{Error, Result, at, plain};
+use operations::Operations;
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use state::State;
 use std::{
-    fs::{self, File, Permissions, TryLockError},
-    os::unix::fs::PermissionsExt,
+    fs,
     path::{Path, PathBuf},
     pin::pin,
     sync::{Arc, mpsc},
     thread,
-    time::{Duration, Instant},
+    time::Duration,
 };
-use store::{INVALIDATIONS_MAX, Store};
+use store::INVALIDATIONS_MAX;
 use tokio::{sync::oneshot, task::JoinSet};
 use tree::Tree;
 
@@ -46,9 +57,16 @@ pub struct Options {
     pub directory: PathBuf,
     /// `SPACE` or `SPACE/FOLDER`. Without it, the top folder has a folder for each space and share.
     pub space: Option<String>,
-    /// The directory for this mount's names, pins and cache.
+    /// The directory for this mount's names, pins, cache and unsent changes.
     pub state: PathBuf,
     pub cache_bytes: u64,
+    pub read_only: bool,
+    /// Lets other users of the computer in, as far as the permissions allow.
+    pub allow_other: bool,
+    /// Makes `fsync` wait until the server has the changes.
+    pub fsync_to_server: bool,
+    /// Where files go whose changes can no longer be uploaded.
+    pub unsent: PathBuf,
 }
 
 /// Mounts, calls `ready` once the mount answers, and serves until it is unmounted or `stop` ends.
@@ -61,31 +79,30 @@ pub async fn run(
     ready: impl FnOnce() + Send,
     stop: impl Future<Output = ()> + Send,
 ) -> Result<()> {
-    let Options { directory, space, state, cache_bytes } = options;
-    let selection = space.map(|space| space.trim_matches('/').to_owned());
+    let selection = options.space.as_ref().map(|space| space.trim_matches('/').to_owned());
     let (invalidate, invalidations) = mpsc::sync_channel(INVALIDATIONS_MAX);
-    let (directory, state, _lock, tree) = blocking(move || {
-        let directory = mount_point::prepare(&directory)?;
-        let (state, lock) = lock_state(&state)?;
-        let store = Store::open(&state.join("names.db"))?;
-        let cache = state.join("cache");
-        // Without the database, nothing would notice that this content was revoked or that the server was restored.
-        if store.spaces()?.is_empty() && cache.exists() {
-            fs::remove_dir_all(&cache).map_err(at(&cache))?;
+    let settings = options.clone();
+    let (directory, state, tree) = blocking(move || {
+        let directory = mount_point::prepare(&settings.directory)?;
+        let state = State::lock(&settings.state)?;
+        let drafts = state.open(settings.cache_bytes, &settings.unsent, Some(invalidate))?;
+        if !settings.read_only {
+            state.mark_writable()?;
         }
-        let cache = ChunkCache::open(&cache, cache_bytes)?;
-        Ok((directory, state, lock, Arc::new(Tree::new(api, store, cache, invalidate))))
+        Ok((directory, state, Arc::new(Tree::new(api, drafts, settings.unsent))))
     })
     .await?;
+    raise_file_limit();
     let mut stop = pin!(stop);
     tokio::select! {
         started = spaces::start(&tree, selection.as_deref()) => started?,
         () = &mut stop => return Ok(()),
     }
-    let mut tasks = spawn_tasks(&tree, selection, &state)?;
+    let mut tasks = spawn_tasks(&tree, selection, &state.path)?;
 
-    let (adapter, path) = (Adapter::new(tree, state), directory.clone());
-    let session = blocking(move || mount_point::mount(adapter, &path)).await?;
+    let adapter = Adapter::new(Operations::new(tree, state.path.clone(), options.fsync_to_server));
+    let path = directory.clone();
+    let session = blocking(move || mount_point::mount(adapter, &path, &options)).await?;
     let notifier = session.notifier();
     let (end, mut ended) = oneshot::channel();
     thread::spawn(move || filesystem::send_invalidations(&notifier, invalidations));
@@ -122,29 +139,14 @@ fn spawn_tasks(tree: &Arc<Tree>, selection: Option<String>, state: &Path) -> Res
     tasks.spawn(async move { follow::run(&shared).await });
     let shared = tree.clone();
     tasks.spawn(async move { pins::run(&shared).await });
+    tasks.spawn(upload::run(tree.clone()));
     Ok(tasks)
 }
 
-/// Creates the state directory for this user alone. Returns its real path, and the lock that keeps other processes out.
-fn lock_state(state: &Path) -> Result<(PathBuf, File)> {
-    fs::create_dir_all(state).map_err(at(state))?;
-    fs::set_permissions(state, Permissions::from_mode(0o700)).map_err(at(state))?;
-    let path = state.join("lock");
-    let lock = File::create(&path).map_err(at(&path))?;
-    let started = Instant::now();
-    loop {
-        match lock.try_lock() {
-            Ok(()) => return Ok((fs::canonicalize(state).map_err(at(state))?, lock)),
-            Err(TryLockError::WouldBlock) if started.elapsed() < EXIT_WAIT => thread::sleep(EXIT_WAIT / 40),
-            Err(TryLockError::WouldBlock) => {
-                return plain(format!(
-                    "another \"hf mount\" process uses {}: unmount it, and close the files that are still open in it",
-                    state.display()
-                ));
-            }
-            Err(TryLockError::Error(error)) => return Err(at(&path)(error)),
-        }
-    }
+/// Every large file that is open for writing, or being uploaded, takes a descriptor.
+fn raise_file_limit() {
+    let limit = getrlimit(Resource::Nofile);
+    setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, ..limit }).ok();
 }
 
 async fn blocking<T: Send + 'static>(work: impl FnOnce() -> Result<T> + Send + 'static) -> Result<T> {

@@ -1,7 +1,7 @@
 //! Checks, mounts and unmounts the directory.
 
-use crate::filesystem::Adapter;
-use fuser::{Config, MountOption, Session};
+use crate::{Options, filesystem::Adapter};
+use fuser::{Config, MountOption, Session, SessionACL};
 use holdfast_client_engine::error::{Result, at, plain};
 use rustix::io::Errno;
 use std::{
@@ -17,7 +17,7 @@ const NAME: &str = "holdfast";
 
 const HELPER: &str = "fusermount3";
 
-/// Threads that read requests. They never wait for the server.
+/// Threads that read requests. They never wait for the server, or for a large file's fsync.
 const THREADS: usize = 4;
 
 /// As many as the kernel follows.
@@ -82,16 +82,17 @@ pub fn prepare(directory: &Path) -> Result<PathBuf> {
     fs::canonicalize(directory).map_err(at(directory))
 }
 
-/// Mounts for this user only. It blocks until the kernel has greeted the file system.
+/// It blocks until the kernel has greeted the file system.
 ///
 /// A killed process leaves a dead mount point: fuser offers `auto_unmount` only together with `allow_other`.
-pub fn mount(adapter: Adapter, directory: &Path) -> Result<Session<Adapter>> {
+pub fn mount(adapter: Adapter, directory: &Path, options: &Options) -> Result<Session<Adapter>> {
     let mut config = Config::default();
     config.n_threads = Some(THREADS);
+    config.acl = if options.allow_other { SessionACL::All } else { SessionACL::Owner };
     config.mount_options = vec![
         MountOption::FSName(NAME.to_owned()),
         MountOption::Subtype(NAME.to_owned()),
-        MountOption::RO,
+        if options.read_only { MountOption::RO } else { MountOption::RW },
         MountOption::NoSuid,
         MountOption::NoDev,
         MountOption::DefaultPermissions,

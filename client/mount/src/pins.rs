@@ -1,9 +1,10 @@
 //! Keeps the current version of every pinned file in the cache, and releases all other versions.
 
 use crate::{
+    cache::lock,
     content::FileVersion,
     store::{Entry, Kind, Store},
-    tree::{Tree, block, lock},
+    tree::{Tree, block},
 };
 use futures::{StreamExt, stream};
 use holdfast_client_engine::error::{Error, Result, plain};
@@ -57,7 +58,7 @@ impl PinState {
 }
 
 pub fn set_pinned(tree: &Tree, inode: u64, pinned: bool) -> Result<()> {
-    tree.write(|store| {
+    tree.store.write(|store| {
         let Some(entry) = store.by_inode(inode)? else {
             return plain("the file has just changed on the server: try again");
         };
@@ -66,7 +67,7 @@ pub fn set_pinned(tree: &Tree, inode: u64, pinned: bool) -> Result<()> {
         }
         store.set_pinned(entry.id, pinned)
     })?;
-    tree.read(Store::flush)?;
+    block(|| tree.store.sync())?;
     tree.pins.requests.fetch_add(1, SeqCst);
     tree.pins.requested.notify_one();
     Ok(())
@@ -114,8 +115,8 @@ struct Scan {
 async fn reconcile(tree: &Arc<Tree>) -> Result<Duration> {
     let (started, requests) = (Instant::now(), tree.pins.requests.load(SeqCst));
     let mut scan = Scan { unwanted: tree.contents.pinned()?.into_iter().collect(), ..Scan::default() };
-    for pin in tree.read(Store::pins)? {
-        let above = tree.read(|store| store.ancestry(pin.parent))?;
+    for pin in tree.store.read(Store::pins)? {
+        let above = tree.store.read(|store| store.ancestry(pin.parent))?;
         if above.iter().any(|folder| folder.pinned) {
             continue;
         }
@@ -123,7 +124,7 @@ async fn reconcile(tree: &Arc<Tree>) -> Result<Duration> {
         for folder in above.iter().rev() {
             scan.list(tree, folder).await;
         }
-        if let Some(pin) = tree.read(|store| store.entry(pin.id))? {
+        if let Some(pin) = tree.store.read(|store| store.entry(pin.id))? {
             scan.walk(tree, pin).await?;
         }
     }
@@ -150,10 +151,10 @@ async fn reconcile(tree: &Arc<Tree>) -> Result<Duration> {
 
 async fn download(tree: Arc<Tree>, id: i64, file: FileVersion) -> Result<()> {
     // The file may have been replaced or deleted while it was queued.
-    if tree.read(|store| store.entry(id))?.and_then(|entry| entry.file()) != Some(file) {
+    if tree.store.read(|store| store.entry(id))?.and_then(|entry| entry.file()) != Some(file) {
         return Ok(());
     }
-    tree.contents.pin(file, tree.locator(id)).await
+    tree.contents.pin(file, tree.locator(id, file)).await
 }
 
 impl Scan {
@@ -162,7 +163,7 @@ impl Scan {
         // Each item is a folder and the last child that was read from it.
         let mut stack = vec![(top.id, 0)];
         while let Some((folder, after)) = stack.pop() {
-            let children = tree.read(|store| store.children(folder, after))?;
+            let children = tree.store.read(|store| store.children(folder, after))?;
             stack.extend(children.last().map(|last| (folder, last.id)));
             for child in &children {
                 self.visit(tree, child).await;
@@ -176,7 +177,10 @@ impl Scan {
     }
 
     async fn visit(&mut self, tree: &Tree, entry: &Entry) {
-        let Some(file) = entry.file() else { return self.list(tree, entry).await };
+        if entry.kind == Kind::Folder {
+            return self.list(tree, entry).await;
+        }
+        let Some(file) = entry.file() else { return };
         if !(self.unwanted.remove(&file) && tree.contents.is_cached(file)) {
             self.missing += 1;
             if self.queue.len() < QUEUE_MAX {

@@ -1,8 +1,9 @@
 //! Keeps the list of spaces current. The same call tells whether the server can be reached.
 
 use crate::{
+    cache::lock,
     store::{Store, Target},
-    tree::{Tree, lock},
+    tree::Tree,
 };
 use holdfast_client_api::Api;
 use holdfast_client_engine::{
@@ -10,7 +11,7 @@ use holdfast_client_engine::{
     server::Server,
 };
 use holdfast_proto::sync::{Space, failure::Code};
-use std::{pin::pin, time::Duration};
+use std::{collections::HashMap, pin::pin, time::Duration};
 use tokio::time::{sleep, timeout};
 
 /// The pause between two checks.
@@ -28,20 +29,17 @@ const FOLDER_BIT: u64 = 1 << 63;
 /// Makes the first contact. It may fail if an earlier run stored names.
 pub async fn start(tree: &Tree, selection: Option<&str>) -> Result<()> {
     let wanted = selection.unwrap_or_default();
-    if tree.read(|store| store.setting("selection"))?.as_deref() != Some(wanted) {
-        for space in tree.read(Store::spaces)? {
-            tree.remove_space(space.id)?;
+    if tree.store.read(|store| store.setting("selection"))?.as_deref() != Some(wanted) {
+        for space in tree.store.read(Store::spaces)? {
+            tree.remove_space(space.id).await?;
         }
-        tree.write(|store| store.set_setting("selection", wanted))?;
+        tree.store.write(|store| store.set_setting("selection", wanted))?;
     }
     let first = async {
         tree.check_life().await?;
-        match selection {
-            Some(name) => select(tree, name).await,
-            None => refresh(tree, None).await,
-        }
+        refresh(tree, selection).await
     };
-    let result = if tree.read(Store::spaces)?.is_empty() {
+    let result = if tree.store.read(Store::spaces)?.is_empty() {
         first.await?;
         Ok(())
     } else {
@@ -51,7 +49,7 @@ pub async fn start(tree: &Tree, selection: Option<&str>) -> Result<()> {
     match result {
         Err(error) if !matches!(error, Error::Link(_)) => Err(error),
         result => {
-            record(tree, result);
+            record(tree, result).await;
             Ok(())
         }
     }
@@ -65,7 +63,7 @@ pub async fn run(tree: &Tree, selection: Option<&str>) {
         if tree.is_online() && result.as_ref().is_err_and(Error::is_broken_link) {
             result = check(tree, selection).await;
         }
-        record(tree, result);
+        record(tree, result).await;
         sleep(INTERVAL / 10).await;
         timeout(INTERVAL, tree.check_connection.notified()).await.ok();
     }
@@ -84,7 +82,7 @@ async fn check(tree: &Tree, selection: Option<&str>) -> Result<()> {
     }
 }
 
-fn record(tree: &Tree, result: Result<()>) {
+async fn record(tree: &Tree, result: Result<()>) {
     let is_revoked = result.as_ref().is_err_and(|error| error.code() == Some(Code::NotSignedIn));
     let (online, problem) = match result {
         Ok(()) => (true, None),
@@ -98,55 +96,72 @@ fn record(tree: &Tree, result: Result<()>) {
     };
     *lock(&tree.problem) = problem;
     tree.set_online(online);
-    if is_revoked && let Err(error) = remove_content(tree) {
+    if is_revoked && let Err(error) = remove_content(tree).await {
         tracing::warn!(%error, "cannot remove the cached files of a revoked device");
     }
 }
 
-/// Empties the cache. Names and pins stay, so that a new login downloads the pinned files again.
-fn remove_content(tree: &Tree) -> Result<()> {
-    if tree.cache.usage().bytes == 0 {
-        return Ok(());
+/// Saves unsent work, empties the cache and refuses further changes. Names and pins stay, so that a new login downloads
+/// the pinned files again.
+async fn remove_content(tree: &Tree) -> Result<()> {
+    for space in tree.store.read(Store::spaces)? {
+        if !space.read_only || tree.cache.usage().bytes > 0 || tree.store.read(Store::pending)?.0 > 0 {
+            tree.reset_space(space.id).await?;
+        }
     }
-    tree.read(Store::spaces)?.iter().try_for_each(|space| tree.reset_space(space.id))
+    Ok(())
 }
 
 async fn refresh(tree: &Tree, selection: Option<&str>) -> Result<()> {
     let Some(name) = selection else {
-        let targets: Vec<Target> = tree.api.spaces().await?.spaces.iter().map(target_of).collect();
+        let spaces = tree.api.spaces().await?.spaces;
+        let targets: Vec<Target> = spaces.iter().map(target_of).collect();
         tree.check_life().await?;
-        keep_only(tree, &targets)?;
-        if tree.write(|store| store.add_spaces(&targets))? {
+        keep_only(tree, &targets).await?;
+        if tree.store.write(|store| store.add_spaces(&targets))? {
             tree.pins.wake();
+        }
+        // The journal's replies say whether a space is read-only, but a new role does not end a long poll.
+        let roles: HashMap<u64, String> =
+            targets.iter().zip(spaces).map(|(target, space)| (target.id, space.role)).collect();
+        let known = std::mem::replace(&mut *lock(&tree.roles), roles.clone());
+        for (id, _) in roles.iter().filter(|(id, role)| known.get(id).is_some_and(|known| known != *role)) {
+            tree.restart_poll.send(*id).ok();
         }
         return Ok(());
     };
-    let Some(space) = tree.read(Store::spaces)?.pop() else { return select(tree, name).await };
+    let Some(space) = tree.store.read(Store::spaces)?.pop() else { return select(tree, name).await };
     let (cursor, mark) = space.position.unwrap_or_default();
     match tree.api.changes(&space.remote, cursor, mark).await {
         Err(error) if error.is_lost_access() => {
-            tree.remove_space(space.id)?;
+            tree.remove_space(space.id).await?;
             select(tree, name).await
         }
         Err(error) => Err(error),
-        Ok(_) => tree.check_life().await,
+        Ok(changes) if changes.space != space.id => select(tree, name).await,
+        Ok(changes) => {
+            if changes.read_only != space.read_only {
+                tree.restart_poll.send(space.id).ok();
+            }
+            tree.check_life().await
+        }
     }
 }
 
 /// Makes the space or folder `name` the top folder.
 async fn select(tree: &Tree, name: &str) -> Result<()> {
     let target = resolve(&tree.api, name).await?;
-    keep_only(tree, target.as_slice())?;
+    keep_only(tree, target.as_slice()).await?;
     match target {
-        Some(target) => tree.write(|store| store.set_top_space(&target)),
+        Some(target) => tree.store.write(|store| store.set_top_space(&target)),
         None => plain(format!("there is no space or folder {name} that you can use: see \"hf spaces\"")),
     }
 }
 
-fn keep_only(tree: &Tree, targets: &[Target]) -> Result<()> {
-    for known in tree.read(Store::spaces)? {
+async fn keep_only(tree: &Tree, targets: &[Target]) -> Result<()> {
+    for known in tree.store.read(Store::spaces)? {
         if !targets.iter().any(|target| target.id == known.id) {
-            tree.remove_space(known.id)?;
+            tree.remove_space(known.id).await?;
         }
     }
     Ok(())

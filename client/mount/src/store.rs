@@ -1,143 +1,95 @@
-//! The names that a mount knows, in SQLite, with their pins and each space's place in its journal.
+//! The names that a mount knows, in SQLite, with their pins, their unsent changes and each space's place in its journal.
 //!
-//! Every folder and file is a row whose id lasts through renames. A row can be detached from the tree for a while,
-//! because a rename may arrive as a removal and an addition. [`Store::sweep`] deletes the rows that stay detached.
+//! Every folder and file is a row whose id lasts through renames. A row has two sides: what the mount shows, and what
+//! the server has. `local` changes the first side, and `apply` the second. The shown side follows the server's except
+//! where [`Entry::changes`] says otherwise. `plan` turns the difference into a commit, and `record` stores its result.
 
 mod apply;
+mod conflicts;
+mod entry;
+mod layers;
+mod local;
+mod plan;
+mod queue;
+mod record;
 mod spaces;
+mod sweep;
 #[cfg(test)]
 mod tests;
 
+pub use entry::{ContentHash, Entry, Kind, Listed, Posix, ROOT, change};
+pub use layers::SavedLayer;
+pub use local::Attributes;
+pub use plan::{Action, Plan, Planning, Snapshot, Step};
+pub use queue::{PARKED, clock_ms};
 pub use spaces::{Space, Target};
 
-use crate::content::FileVersion;
+use entry::{COLUMNS, DELETED, Detached, Remote};
 use holdfast_client_engine::{
-    error::{Result, at},
+    error::{Result, plain},
     params,
-    sql::{Database, Params, Row},
+    sql::{AsValue, Database, Params},
 };
 use holdfast_client_platform::sqlite;
 use std::{
+    collections::{HashMap, HashSet},
     path::Path,
+    sync::LazyLock,
     time::{SystemTime, UNIX_EPOCH},
 };
 
-/// The id and inode of the mount's top folder.
-pub const ROOT: i64 = 1;
-
-/// The parent of the top folder.
-const NO_PARENT: i64 = 0;
-
-/// The parent of an entry that the server reported as removed.
-const REMOVED: i64 = -1;
-
-/// The parent of an entry that left its folder for an unknown place.
-const MISPLACED: i64 = -2;
-
-/// An inode number has the entry's id in these low bits, and its revision above them.
-const ID_BITS: u32 = 40;
-
 pub const NAME_BYTES_MAX: usize = 255;
 
+/// Deeper than any path can be. It keeps a damaged database from causing an endless loop.
+const DEPTH_MAX: usize = 4096;
+
+/// Commits are written to the log without an fsync: see [`SharedStore::sync`](crate::shared_store::SharedStore::sync).
 const SCHEMA: &str = "
+    PRAGMA locking_mode = EXCLUSIVE;
     PRAGMA journal_mode = WAL;
     PRAGMA synchronous = NORMAL;
+    PRAGMA wal_autocheckpoint = 4000;
+    PRAGMA cache_size = -8192;
     CREATE TABLE IF NOT EXISTS settings (key TEXT PRIMARY KEY, value NOT NULL);
     CREATE TABLE IF NOT EXISTS spaces (
         id INTEGER PRIMARY KEY, remote TEXT NOT NULL, label TEXT NOT NULL, root INTEGER NOT NULL,
-        generation INTEGER NOT NULL, followed INTEGER NOT NULL DEFAULT 0, cursor INTEGER, mark INTEGER NOT NULL DEFAULT 0
+        generation INTEGER NOT NULL, followed INTEGER NOT NULL DEFAULT 0, cursor INTEGER, mark INTEGER NOT NULL DEFAULT 0,
+        read_only INTEGER NOT NULL DEFAULT 0, last_writer INTEGER NOT NULL DEFAULT 0
     );
     CREATE TABLE IF NOT EXISTS entries (
-        id INTEGER PRIMARY KEY AUTOINCREMENT, space INTEGER, node INTEGER NOT NULL DEFAULT 0,
-        parent INTEGER NOT NULL, name BLOB NOT NULL, kind INTEGER NOT NULL DEFAULT 0,
-        version INTEGER NOT NULL DEFAULT 0, bytes INTEGER NOT NULL DEFAULT 0, mtime_ns INTEGER NOT NULL,
-        revision INTEGER NOT NULL DEFAULT 0, listed INTEGER NOT NULL DEFAULT 0, pinned INTEGER NOT NULL DEFAULT 0,
-        seen INTEGER NOT NULL DEFAULT 0
+        id INTEGER PRIMARY KEY AUTOINCREMENT, space INTEGER, parent INTEGER NOT NULL, name BLOB NOT NULL,
+        kind INTEGER NOT NULL, bytes INTEGER NOT NULL, mtime_ns INTEGER NOT NULL,
+        mode INTEGER, uid INTEGER, gid INTEGER, atime_ns INTEGER, ctime_ns INTEGER,
+        revision INTEGER NOT NULL, listed INTEGER NOT NULL, pinned INTEGER NOT NULL, seen INTEGER NOT NULL,
+        node INTEGER, server_parent INTEGER, server_name BLOB, server_kind INTEGER, version INTEGER,
+        server_bytes INTEGER, server_mtime_ns INTEGER, content BLOB, detached INTEGER,
+        source_node INTEGER, source_version INTEGER, source_bytes INTEGER, source_path BLOB, base_version INTEGER NOT NULL,
+        sent_parent INTEGER, sent_name BLOB, sent_content BLOB,
+        changes INTEGER NOT NULL, since_ms INTEGER NOT NULL, due_ms INTEGER NOT NULL
     );
     CREATE UNIQUE INDEX IF NOT EXISTS by_node ON entries (space, node);
     CREATE INDEX IF NOT EXISTS by_name ON entries (parent, name);
     CREATE INDEX IF NOT EXISTS by_parent ON entries (parent);
+    CREATE INDEX IF NOT EXISTS by_server_name ON entries (server_parent, server_name) WHERE server_parent IS NOT NULL;
     CREATE INDEX IF NOT EXISTS pins ON entries (id) WHERE pinned;
+    CREATE INDEX IF NOT EXISTS detached ON entries (space) WHERE detached;
+    CREATE INDEX IF NOT EXISTS changed ON entries (changes & 2, due_ms) WHERE changes;
+    CREATE INDEX IF NOT EXISTS by_source ON entries (source_node) WHERE changes & 2 AND source_node IS NOT NULL;
+    CREATE TABLE IF NOT EXISTS layers (
+        number INTEGER PRIMARY KEY, entry INTEGER NOT NULL, size INTEGER NOT NULL, kept INTEGER NOT NULL,
+        written INTEGER NOT NULL, extents BLOB NOT NULL, data BLOB
+    );
+    CREATE INDEX IF NOT EXISTS by_entry ON layers (entry);
     INSERT OR IGNORE INTO settings VALUES ('clock', 0);";
 
-const COLUMNS: &str =
-    "id, space, node, parent, name, kind, version, bytes, mtime_ns, revision, listed, pinned";
+/// Which of several entries with one name is shown: a local one first, and a folder before a file.
+const PRECEDENCE: &str = "(changes & 1 OR node IS NULL) DESC, changes <> 0 DESC, detached IS NOT NULL, kind";
 
-/// The discriminants are stored.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Kind {
-    Folder = 0,
-    File = 1,
-    Executable = 2,
-    Link = 3,
-}
+static SELECT: LazyLock<String> = LazyLock::new(|| format!("SELECT id, {} FROM entries", COLUMNS.join(", ")));
 
-/// How well a folder's children are known.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Listed {
-    Never,
-    Current,
-    /// Changes were missed. The old listing still serves while the server is unreachable.
-    Stale,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Entry {
-    pub id: i64,
-    /// `None` for a top folder that is no space.
-    pub space: Option<u64>,
-    /// The server's id; 0 for the root of a space.
-    pub node: u64,
-    pub parent: i64,
-    pub name: Vec<u8>,
-    pub kind: Kind,
-    pub version: u64,
-    pub bytes: u64,
-    pub mtime_ns: i64,
-    /// Counts the versions seen. The page cache is per inode, so each version needs an inode of its own.
-    revision: u64,
-    pub listed: Listed,
-    pub pinned: bool,
-}
-
-impl Entry {
-    pub fn inode(&self) -> u64 {
-        self.id as u64 | (self.revision << ID_BITS)
-    }
-
-    /// `None` for a folder.
-    pub fn file(&self) -> Option<FileVersion> {
-        let space_id = self.space.filter(|_| self.kind != Kind::Folder)?;
-        Some(FileVersion { space_id, node: self.node, version: self.version, bytes: self.bytes })
-    }
-
-    fn read(row: Row<'_>) -> Result<Self> {
-        let number = |column| row.get::<i64>(column).map(|number| number as u64);
-        Ok(Self {
-            id: row.get(0)?,
-            space: row.get::<Option<i64>>(1)?.map(|space| space as u64),
-            node: number(2)?,
-            parent: row.get(3)?,
-            name: row.get(4)?,
-            kind: match number(5)? {
-                0 => Kind::Folder,
-                2 => Kind::Executable,
-                3 => Kind::Link,
-                _ => Kind::File,
-            },
-            version: number(6)?,
-            bytes: number(7)?,
-            mtime_ns: row.get(8)?,
-            revision: number(9)?,
-            listed: match number(10)? {
-                0 => Listed::Never,
-                1 => Listed::Current,
-                _ => Listed::Stale,
-            },
-            pinned: row.get(11)?,
-        })
-    }
-}
+static INSERT: LazyLock<String> = LazyLock::new(|| {
+    format!("INSERT INTO entries ({}) VALUES ({})", COLUMNS.join(", "), ["?"; COLUMNS.len()].join(", "))
+});
 
 /// Something that the kernel may have cached and that is no longer true.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -149,52 +101,50 @@ pub enum Invalidation {
 /// The invalidations that one transaction reports at most. The kernel's entries expire soon in any case.
 pub const INVALIDATIONS_MAX: usize = 4096;
 
+/// What remains to be done after a transaction.
+#[derive(Default)]
+pub struct Effects {
+    pub invalidations: Vec<Invalidation>,
+    /// Layers whose files can be removed once the transaction is durable.
+    pub dropped_layers: Vec<u64>,
+}
+
 pub struct Store {
     db: Box<dyn Database>,
-    invalidations: Vec<Invalidation>,
+    effects: Effects,
+    /// How often each file is open for writing. Such a file keeps its version, and outlasts a deletion on the server.
+    writers: HashMap<i64, usize>,
+    read_only: HashSet<u64>,
 }
 
 impl Store {
-    /// Opens or creates the database. A damaged one is set aside.
+    /// Opens or creates the database.
     pub fn open(path: &Path) -> Result<Self> {
-        match Self::try_open(path) {
-            Err(error) if error.is_of_damaged_database() => {
-                tracing::warn!(%error, "the mount's database is damaged; starting again without pins");
-                sqlite::set_aside(path).map_err(at(path))?;
-                Self::try_open(path)
-            }
-            opened => opened,
-        }
-    }
-
-    fn try_open(path: &Path) -> Result<Self> {
         let db = sqlite::open(path)?;
         db.batch(SCHEMA)?;
-        db.execute(
-            "INSERT OR IGNORE INTO entries (id, parent, name, mtime_ns) VALUES (?, ?, x'', ?)",
-            params![ROOT, NO_PARENT, now_ns()],
-        )?;
-        Ok(Self { db, invalidations: Vec::new() })
+        let mut store =
+            Self { db, effects: Effects::default(), writers: HashMap::new(), read_only: HashSet::new() };
+        store.transaction(|store| {
+            if store.entry(ROOT)?.is_none() {
+                store.insert(Entry { mtime_ns: now_ns(), ..Entry::default() })?;
+            }
+            store.read_only =
+                store.spaces()?.iter().filter(|space| space.read_only).map(|space| space.id).collect();
+            store.recover()
+        })?;
+        Ok(store)
     }
 
-    /// Runs `work` atomically. Returns its result and what the kernel must forget.
-    pub fn transaction<T>(
-        &mut self,
-        work: impl FnOnce(&mut Self) -> Result<T>,
-    ) -> Result<(T, Vec<Invalidation>)> {
-        self.db.batch("BEGIN")?;
-        let result = work(self).and_then(|value| self.db.batch("COMMIT").map(|()| value));
+    /// Runs `work` atomically.
+    pub fn transaction<T>(&mut self, work: impl FnOnce(&mut Self) -> Result<T>) -> Result<(T, Effects)> {
+        self.db.execute("BEGIN", params![])?;
+        let result = work(self).and_then(|value| self.db.execute("COMMIT", params![]).map(|_| value));
         if result.is_err() {
             // SQLite may have rolled back already.
             self.db.batch("ROLLBACK").ok();
         }
-        let invalidations = std::mem::take(&mut self.invalidations);
-        Ok((result?, invalidations))
-    }
-
-    /// Makes the committed transactions survive a power failure. Only pins need this: the server has the rest.
-    pub fn flush(&self) -> Result<()> {
-        self.db.batch("PRAGMA wal_checkpoint(FULL)")
+        let effects = std::mem::take(&mut self.effects);
+        Ok((result?, effects))
     }
 
     pub fn setting(&self, key: &str) -> Result<Option<String>> {
@@ -206,53 +156,83 @@ impl Store {
     }
 
     pub fn entry(&self, id: i64) -> Result<Option<Entry>> {
-        self.first("id = ?", params![id])
+        self.first("WHERE id = ?", params![id])
     }
 
-    /// `None` if the entry was deleted or has a newer version.
+    /// `None` if the entry is gone or has a newer version.
     pub fn by_inode(&self, inode: u64) -> Result<Option<Entry>> {
-        let id = (inode & ((1 << ID_BITS) - 1)) as i64;
-        Ok(self.entry(id)?.filter(|entry| entry.inode() == inode))
+        Ok(self.entry(Entry::id_of(inode))?.filter(|entry| entry.inode() == inode))
     }
 
-    /// A folder hides a file of the same name.
     pub fn child(&self, parent: i64, name: &[u8]) -> Result<Option<Entry>> {
-        self.first("parent = ? AND name = ? ORDER BY kind", params![parent, name])
+        self.first(&format!("WHERE parent = ? AND name = ? ORDER BY {PRECEDENCE}"), params![parent, name])
     }
 
     /// A page of the visible children, in the order of their ids, which renames do not change.
     pub fn children(&self, parent: i64, after: i64) -> Result<Vec<Entry>> {
-        self.all(
-            "parent = ? AND id > ? AND (kind = 0 OR NOT EXISTS (
-                SELECT 1 FROM entries other INDEXED BY by_name
-                WHERE other.parent = entries.parent AND other.name = entries.name AND other.kind = 0
-            )) ORDER BY id LIMIT 256",
-            params![parent, after],
-        )
+        let condition = format!(
+            "WHERE parent = ? AND id > ? AND id = (
+                SELECT id FROM entries other INDEXED BY by_name
+                WHERE other.parent = entries.parent AND other.name = entries.name ORDER BY {PRECEDENCE}
+            ) ORDER BY id LIMIT 256"
+        );
+        self.all(&condition, params![parent, after])
     }
 
-    /// The entry and the folders above it, nearest first.
-    pub fn ancestry(&self, mut id: i64) -> Result<Vec<Entry>> {
-        let mut chain = Vec::new();
-        while let Some(entry) = self.entry(id)? {
-            id = entry.parent;
+    /// The entry and the folders that it is shown in, nearest first.
+    pub fn ancestry(&self, id: i64) -> Result<Vec<Entry>> {
+        self.chain(id, |entry| Some(entry.parent))
+    }
+
+    /// The entry and the folders that the server last had it in, nearest first.
+    pub fn server_ancestry(&self, id: i64) -> Result<Vec<Entry>> {
+        self.chain(id, |entry| entry.server.as_ref().map(|server| server.parent))
+    }
+
+    fn chain(&self, id: i64, parent: impl Fn(&Entry) -> Option<i64>) -> Result<Vec<Entry>> {
+        let (mut chain, mut next) = (Vec::new(), Some(id));
+        while let Some(id) = next.filter(|id| *id >= ROOT)
+            && let Some(entry) = self.entry(id)?
+        {
+            if chain.len() == DEPTH_MAX {
+                return plain("the mount's folders form a loop: unmount it, and mount it again");
+            }
+            next = parent(&entry);
             chain.push(entry);
         }
         Ok(chain)
     }
 
-    /// The entry's space and its path there. `None` while it is detached.
+    /// The names from the mount's top folder down to the entry. A deleted entry has its place on the server.
+    pub fn shown_names(&self, id: i64) -> Result<Vec<Vec<u8>>> {
+        let chain = self.chain(id, |entry| match &entry.server {
+            Some(server) if entry.is_deleted() => Some(server.parent),
+            Some(_) | None => Some(entry.parent),
+        })?;
+        Ok(chain.into_iter().rev().filter(|entry| entry.id != ROOT).map(|entry| entry.name).collect())
+    }
+
+    /// The entry's space and its path on the server. `None` if the server does not have it there.
     pub fn locate(&self, id: i64) -> Result<Option<(Space, Vec<u8>)>> {
-        let chain = self.ancestry(id)?;
-        let Some(depth) = chain.iter().position(|entry| entry.node == 0) else { return Ok(None) };
-        let Some(space) = chain[depth].space else { return Ok(None) };
-        let names: Vec<&[u8]> = chain[..depth].iter().rev().map(|entry| entry.name.as_slice()).collect();
-        Ok(self.space(space)?.map(|space| (space, names.join(&b'/'))))
+        let chain = self.server_ancestry(id)?;
+        if chain.iter().any(|entry| entry.server.as_ref().is_some_and(|server| server.detached.is_some())) {
+            return Ok(None);
+        }
+        let Some((space, path)) = chain.first().and_then(|entry| entry.space).zip(server_path(&chain)) else {
+            return Ok(None);
+        };
+        Ok(self.space(space)?.map(|space| (space, path)))
+    }
+
+    /// The last known path of a node, also if it was deleted since.
+    pub fn path_of_node(&self, space: u64, node: u64) -> Result<Option<Vec<u8>>> {
+        let Some(entry) = self.by_node(space, node)? else { return Ok(None) };
+        Ok(server_path(&self.server_ancestry(entry.id)?))
     }
 
     /// The entries that were pinned themselves.
     pub fn pins(&self) -> Result<Vec<Entry>> {
-        self.all("pinned", params![])
+        self.all("WHERE pinned AND parent <> ?", params![DELETED])
     }
 
     /// Whether the entry or a folder above it is pinned.
@@ -273,17 +253,74 @@ impl Store {
         Ok(())
     }
 
+    fn by_node(&self, space: u64, node: u64) -> Result<Option<Entry>> {
+        self.first("WHERE space = ?1 AND node = ?2 AND ?2 <> 0", params![space as i64, node as i64])
+    }
+
+    /// What the server has under a name. S3 can make both a file and a folder.
+    fn on_server_at(&self, parent: i64, name: &[u8]) -> Result<Vec<Entry>> {
+        self.all("WHERE server_parent = ? AND server_name = ? AND detached IS NULL", params![parent, name])
+    }
+
     fn first(&self, condition: &str, values: Params<'_>) -> Result<Option<Entry>> {
-        self.db.first(&format!("SELECT {COLUMNS} FROM entries WHERE {condition}"), values, Entry::read)
+        self.db.first(&format!("{} {condition}", *SELECT), values, Entry::read)
     }
 
     fn all(&self, condition: &str, values: Params<'_>) -> Result<Vec<Entry>> {
-        self.db.all(&format!("SELECT {COLUMNS} FROM entries WHERE {condition}"), values, Entry::read)
+        self.db.all(&format!("{} {condition}", *SELECT), values, Entry::read)
+    }
+
+    /// Stores a new entry, and returns it with its id.
+    fn insert(&self, entry: Entry) -> Result<Entry> {
+        let values = entry.values();
+        self.db.execute(&INSERT, &values.iter().map(|value| value as &dyn AsValue).collect::<Vec<_>>())?;
+        Ok(Entry { id: self.db.value("SELECT last_insert_rowid()", params![])?, ..entry })
+    }
+
+    /// Changes an entry, and returns it. Only the changed columns are written, which spares the other indexes.
+    fn update(&mut self, old: &Entry, change: impl FnOnce(&mut Entry)) -> Result<Entry> {
+        let mut new = old.clone();
+        change(&mut new);
+        let (before, after) = (old.values(), new.values());
+        let changed: Vec<usize> = (0..COLUMNS.len()).filter(|at| before[*at] != after[*at]).collect();
+        if !changed.is_empty() {
+            let columns: Vec<&str> = changed.iter().map(|at| COLUMNS[*at]).collect();
+            let mut values: Vec<&dyn AsValue> =
+                changed.iter().map(|at| &after[*at] as &dyn AsValue).collect();
+            values.push(&old.id);
+            self.db.execute(
+                &format!("UPDATE entries SET {} = ? WHERE id = ?", columns.join(" = ?, ")),
+                &values,
+            )?;
+        }
+        if (old.parent, &old.name, old.revision) != (new.parent, &new.name, new.revision) {
+            self.invalidate_name(old);
+        } else if (old.kind, old.mtime_ns) != (new.kind, new.mtime_ns) {
+            self.invalidate(Invalidation::Attributes(old.inode()));
+        }
+        Ok(new)
+    }
+
+    fn delete(&mut self, entry: &Entry) -> Result<()> {
+        self.invalidate_name(entry);
+        self.drop_layers(entry.id, |_| true)?;
+        self.db.execute("DELETE FROM entries WHERE id = ?", params![entry.id]).map(drop)
+    }
+
+    /// Programs notice new and removed names by the folder's modification time.
+    fn touch(&mut self, folder: i64) -> Result<()> {
+        if folder >= ROOT {
+            let touch = "UPDATE entries SET mtime_ns = ?, ctime_ns = NULL WHERE id = ? AND NOT changes & 8";
+            self.db.execute(touch, params![now_ns(), folder])?;
+            self.invalidate(Invalidation::Attributes(folder as u64));
+        }
+        Ok(())
     }
 
     fn invalidate(&mut self, invalidation: Invalidation) {
-        if self.invalidations.len() < INVALIDATIONS_MAX && self.invalidations.last() != Some(&invalidation) {
-            self.invalidations.push(invalidation);
+        let queued = &mut self.effects.invalidations;
+        if queued.len() < INVALIDATIONS_MAX && queued.last() != Some(&invalidation) {
+            queued.push(invalidation);
         }
     }
 
@@ -304,12 +341,20 @@ impl Store {
     }
 }
 
+/// The path that a [`Store::server_ancestry`] spells.
+fn server_path(chain: &[Entry]) -> Option<Vec<u8>> {
+    let sides: Vec<&Remote> = chain.iter().map(|entry| entry.server.as_ref()).collect::<Option<_>>()?;
+    let (root, below) = sides.split_last()?;
+    let names: Vec<&[u8]> = below.iter().rev().map(|server| server.name.as_slice()).collect();
+    (root.node == 0).then(|| names.join(&b'/'))
+}
+
 fn is_valid_name(name: &[u8]) -> bool {
     !matches!(name, b"" | b"." | b"..")
         && name.len() <= NAME_BYTES_MAX
         && !name.iter().any(|byte| matches!(byte, b'/' | 0))
 }
 
-fn now_ns() -> i64 {
+pub fn now_ns() -> i64 {
     SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_nanos() as i64)
 }

@@ -2,39 +2,41 @@
 
 use crate::{
     FileState, Status,
-    cache::ChunkCache,
-    content::{Contents, Locate},
+    cache::{ChunkCache, lock},
+    content::{Contents, FileVersion, Locate},
+    draft::Drafts,
+    follow,
     pins::PinState,
-    store::{Entry, Invalidation, Listed, Space, Store},
+    shared_store::SharedStore,
+    store::{Entry, Kind, Listed, Space, Store},
+    unsent,
+    upload::Uploads,
 };
 use holdfast_client_api::Api;
 use holdfast_client_engine::{
-    error::{Error, Result, plain},
+    error::{Error, Result},
     server::Server,
 };
 use holdfast_proto::LinkError;
 use std::{
     collections::HashMap,
     io,
-    sync::{Arc, Mutex, MutexGuard, PoisonError, Weak, mpsc::SyncSender},
+    path::PathBuf,
+    sync::{Arc, Mutex, Weak},
     time::Duration,
 };
 use tokio::{
     runtime::{Handle, RuntimeFlavor},
-    sync::{Notify, watch},
+    sync::{Notify, RwLock, watch},
     task::block_in_place,
 };
 
 /// A listing is repeated if its folder moves meanwhile. The pauses let the journal bring the new path.
 const LISTING_PAUSES_MS: [u64; 5] = [0, 50, 200, 500, 1500];
 
-pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 /// Runs long disk work without holding up the other tasks of this thread.
 pub fn block<T>(work: impl FnOnce() -> T) -> T {
-    if Handle::current().runtime_flavor() == RuntimeFlavor::MultiThread {
+    if Handle::try_current().is_ok_and(|runtime| runtime.runtime_flavor() == RuntimeFlavor::MultiThread) {
         block_in_place(work)
     } else {
         work()
@@ -55,15 +57,26 @@ pub struct Tree {
     pub followed: Notify,
     /// Carries the id of a space whose long poll must start again.
     pub restart_poll: tokio::sync::broadcast::Sender<u64>,
-    store: Mutex<Store>,
-    invalidations: SyncSender<Invalidation>,
+    /// The user's role in each space, as last listed.
+    pub roles: Mutex<HashMap<u64, String>>,
+    pub store: Arc<SharedStore>,
+    pub drafts: Drafts,
+    pub uploads: Uploads,
+    /// Counts this mount's commits. A commit holds it for writing until its result is in the store. A call for names holds
+    /// it for reading until its reply is in the store, so that no older state replaces that result.
+    pub commits: RwLock<u64>,
+    /// Where files go whose changes can no longer be uploaded.
+    pub unsent: PathBuf,
+    /// Held while a space's unsent work is saved and dropped.
+    abandoning: tokio::sync::Mutex<()>,
     /// One lock for each folder that is being listed.
     listings: Mutex<HashMap<i64, Weak<tokio::sync::Mutex<()>>>>,
 }
 
 impl Tree {
-    pub fn new(api: Api, store: Store, cache: ChunkCache, invalidations: SyncSender<Invalidation>) -> Self {
+    pub fn new(api: Api, drafts: Drafts, unsent: PathBuf) -> Self {
         let (online, is_online) = watch::channel(false);
+        let cache = drafts.cache.clone();
         Self {
             contents: Contents::new(Arc::new(api.clone()), cache.clone(), is_online),
             api,
@@ -74,24 +87,15 @@ impl Tree {
             check_connection: Notify::new(),
             followed: Notify::new(),
             restart_poll: tokio::sync::broadcast::channel(64).0,
-            store: Mutex::new(store),
-            invalidations,
+            roles: Mutex::default(),
+            store: drafts.store.clone(),
+            drafts,
+            uploads: Uploads::default(),
+            commits: RwLock::default(),
+            unsent,
+            abandoning: tokio::sync::Mutex::default(),
             listings: Mutex::default(),
         }
-    }
-
-    pub fn read<T>(&self, read: impl FnOnce(&Store) -> Result<T>) -> Result<T> {
-        read(&lock(&self.store))
-    }
-
-    /// Changes the store in one transaction, and then tells the kernel.
-    pub fn write<T>(&self, write: impl FnOnce(&mut Store) -> Result<T>) -> Result<T> {
-        let (value, invalidations) = lock(&self.store).transaction(write)?;
-        for invalidation in invalidations {
-            // If the queue is full, the kernel's entry expires by itself.
-            self.invalidations.try_send(invalidation).ok();
-        }
-        Ok(value)
     }
 
     pub fn is_online(&self) -> bool {
@@ -123,35 +127,51 @@ impl Tree {
         result
     }
 
-    pub fn status(&self) -> Status {
+    pub fn status(&self) -> Result<Status> {
         let usage = self.cache.usage();
         let problem = lock(&self.problem).clone();
-        Status {
+        let (pending_changes, pending_bytes) = self.store.read(Store::pending)?;
+        let (pending, refused_changes) = self.uploads.describe(&self.store)?;
+        Ok(Status {
             online: self.is_online(),
             cached_bytes: usage.bytes,
             pinned_bytes: usage.pinned_bytes,
             cache_limit: usage.limit,
             pending_pins: self.pins.pending(),
-            problem: problem.or_else(|| self.pins.problem()),
-        }
+            problem: problem.or_else(|| self.uploads.problem()).or_else(|| self.pins.problem()),
+            pending_changes,
+            pending_bytes,
+            pending,
+            refused_changes,
+        })
     }
 
     /// A pinned file counts as pinned once all of it is on disk.
     pub fn state_of(&self, entry: &Entry) -> Result<FileState> {
-        let is_pinned = self.read(|store| store.is_pinned(entry.id))?;
-        Ok(match (entry.file().map(|file| self.contents.is_cached(file)), is_pinned) {
-            (Some(true) | None, true) => FileState::Pinned,
-            (Some(true), false) => FileState::Cached,
-            (Some(false), _) | (None, false) => FileState::Online,
+        if entry.changes != 0 {
+            return Ok(FileState::Uploading);
+        }
+        let is_pinned = self.store.read(|store| store.is_pinned(entry.id))?;
+        let is_cached = entry.file().is_none_or(|file| self.contents.is_cached(file));
+        Ok(match (is_cached, is_pinned) {
+            (true, true) => FileState::Pinned,
+            (true, false) if entry.kind != Kind::Folder => FileState::Cached,
+            (_, _) => FileState::Online,
         })
     }
 
-    /// Follows a file through renames. A deleted file keeps its last path, where the server has its history.
-    pub fn locator(self: &Arc<Self>, id: i64) -> Locate {
-        let tree = self.clone();
+    /// Follows the source of entry `id` through renames. A deleted file keeps its last path, where the server has its history.
+    pub fn locator(&self, id: i64, file: FileVersion) -> Locate {
+        let shared = self.store.clone();
         let find = move || {
-            let found = tree.read(|store| store.locate(id)).ok().flatten();
-            found.map(|(space, path)| (space.remote, path))
+            let found = shared.read(|store| {
+                let path = match store.path_of_node(file.space_id, file.node)? {
+                    Some(path) => Some(path),
+                    None => store.entry(id)?.and_then(|entry| entry.source_path),
+                };
+                Ok(store.space(file.space_id)?.map(|space| space.remote).zip(path))
+            });
+            found.ok().flatten()
         };
         let last = Mutex::new(find());
         Arc::new(move || {
@@ -161,42 +181,72 @@ impl Tree {
         })
     }
 
-    /// Removes a space with its names, pins and cached content.
-    pub fn remove_space(&self, id: u64) -> Result<()> {
-        // Content goes first, so that a crash in between leaves the space to be removed again.
-        block(|| self.contents.forget_space(id))?;
-        self.write(|store| store.remove_space(id))?;
-        self.restart_poll.send(id).ok();
-        self.pins.wake();
-        Ok(())
+    /// Removes a space with its names, pins and cached content. Unsent work is saved first.
+    pub async fn remove_space(&self, id: u64) -> Result<()> {
+        self.abandon(id, |store| store.remove_space(id)).await
     }
 
     /// Distrusts all that is known of a space, after a restore of the server or a revocation. Pins stay.
-    pub fn reset_space(&self, id: u64) -> Result<()> {
-        block(|| self.contents.forget_space(id))?;
-        self.write(|store| {
-            store.renew_inodes(id)?;
+    ///
+    /// A restored server can use a version's number for other content, so unsent work is saved instead of uploaded.
+    /// The space is read-only until the server says otherwise.
+    pub async fn reset_space(&self, id: u64) -> Result<()> {
+        self.abandon(id, |store| {
+            store.discard_changes(id)?;
+            store.set_read_only(id, true)?;
             store.mark_stale(id)
-        })?;
+        })
+        .await
+    }
+
+    async fn abandon(&self, id: u64, forget: impl Fn(&mut Store) -> Result<()>) -> Result<()> {
+        let _alone = self.abandoning.lock().await;
+        let mut saved = Vec::new();
+        // Programs may write until the very transaction that forgets the space.
+        loop {
+            let files = self.store.write(|store| {
+                store.set_read_only(id, true)?;
+                let mut files = store.unsent(id)?;
+                files.retain(|entry| saved.binary_search(&entry.id).is_err());
+                if files.is_empty() {
+                    // Content goes first, so that a crash in between leaves the space to be removed again.
+                    block(|| self.contents.forget_space(id))?;
+                    forget(store)?;
+                }
+                Ok(files)
+            })?;
+            if files.is_empty() {
+                break;
+            }
+            if let Some(folder) = unsent::save(&self.drafts, &files, &self.unsent).await? {
+                self.uploads.report(format!(
+                    "changes that can no longer be uploaded were saved in {}",
+                    folder.display()
+                ));
+            }
+            saved.extend(files.iter().map(|entry| entry.id));
+            saved.sort_unstable();
+        }
         self.restart_poll.send(id).ok();
         self.pins.wake();
-        Ok(())
+        self.uploads.announce_progress();
+        block(|| self.drafts.remove_dropped_layers())
     }
 
     /// Resets every space if the cluster was replaced or restored. Call it between a reply and its use.
     pub async fn check_life(&self) -> Result<()> {
         let life = self.api.life().await?;
-        let known = self.read(|store| store.setting("life"))?;
+        let known = self.store.read(|store| store.setting("life"))?;
         if known.as_ref() == Some(&life.text()) {
             return Ok(());
         }
         if known.is_some_and(|known| !life.follows(&known)) {
             tracing::info!("the server was restored or replaced; listing folders again");
-            for space in self.read(Store::spaces)? {
-                self.reset_space(space.id)?;
+            for space in self.store.read(Store::spaces)? {
+                self.reset_space(space.id).await?;
             }
         }
-        self.write(|store| store.set_setting("life", &life.text()))
+        self.store.write(|store| store.set_setting("life", &life.text()))
     }
 
     /// Starts to follow a space at the end of its journal. This precedes every listing, so that no change is missed.
@@ -204,10 +254,13 @@ impl Tree {
         let changes = self.api.changes(&space.remote, 0, 0).await?;
         self.check_life().await?;
         if changes.space != space.id {
-            return self.remove_space(space.id);
+            return self.remove_space(space.id).await;
         }
-        self.write(|store| match store.same_generation(space)? {
-            Some(now) if now.position.is_none() => store.set_position(space.id, (changes.head, 0)),
+        self.store.write(|store| match store.same_generation(space)? {
+            Some(now) if now.position.is_none() => {
+                store.set_rules(space.id, &changes)?;
+                store.set_position(space.id, (changes.head, 0))
+            }
             Some(_) | None => Ok(()),
         })?;
         self.followed.notify_one();
@@ -216,7 +269,7 @@ impl Tree {
 
     /// Lists a folder unless its listing is current. A stale listing is used if the server is unavailable.
     pub async fn ensure_listed(&self, folder: &Entry) -> Result<()> {
-        if folder.listed == Listed::Current {
+        if folder.listed == Listed::Current || folder.server.is_none() && folder.space.is_some() {
             return Ok(());
         }
         match self.while_online(self.list(folder.id)).await {
@@ -261,24 +314,24 @@ impl Tree {
     /// The journal is applied meanwhile, so a page can be older than the store when it arrives. The space's cursor
     /// then goes back to where it was before the page was requested, and the changes since then are applied again.
     async fn try_listing(&self, id: i64) -> Result<bool> {
-        let folder = self.read(|store| store.entry(id))?;
+        let folder = self.store.read(|store| store.entry(id))?;
         let Some(folder) = folder.filter(|folder| folder.listed != Listed::Current) else { return Ok(true) };
-        let Some((first, _)) = self.read(|store| store.locate(id))? else { return Ok(false) };
+        let Some((first, _)) = self.store.read(|store| store.locate(id))? else { return Ok(false) };
         if first.position.is_none() {
             self.start_following(&first).await?;
         }
-        let started = self.write(|store| store.tick())?;
+        let started = self.store.write(|store| store.tick())?;
         let mut after = Vec::new();
         loop {
-            let Some((space, path)) = self.read(|store| store.locate(id))? else { return Ok(false) };
+            let no_commit = self.commits.read().await;
+            let Some((space, path)) = self.store.read(|store| store.locate(id))? else { return Ok(false) };
             let Some(position) = space.position else { return Ok(false) };
-            let Ok(path) = String::from_utf8(path) else { return plain("the folder's path is not UTF-8") };
             let page = self.api.directory(&space.remote, &path, after).await?;
             self.check_life().await?;
-            if folder.node != 0 && page.node != folder.node {
+            if folder.server.as_ref().is_some_and(|known| known.node != 0 && known.node != page.node) {
                 return Ok(false);
             }
-            let must_poll = self.write(|store| {
+            let outcome = self.store.write(|store| {
                 let Some(now) = store.same_generation(&first)? else { return Ok(None) };
                 store.add_page(space.id, id, &page.names)?;
                 let is_behind = now.position.is_some_and(|(cursor, _)| cursor > position.0);
@@ -286,11 +339,15 @@ impl Tree {
                     store.set_position(space.id, position)?;
                 }
                 let has_detached = page.after.is_none() && store.finish_listing(id, started)?;
-                Ok(Some(is_behind || has_detached))
+                Ok(Some((is_behind, has_detached)))
             })?;
-            let Some(must_poll) = must_poll else { return Ok(false) };
-            if must_poll {
+            drop(no_commit);
+            let Some((is_behind, has_detached)) = outcome else { return Ok(false) };
+            if is_behind || has_detached {
                 self.restart_poll.send(space.id).ok();
+            }
+            if has_detached {
+                follow::catch_up(self, space.id).await?;
             }
             let Some(next) = page.after else { return Ok(true) };
             after = next;

@@ -18,6 +18,15 @@ use std::{
 /// Far more than any chunk or manifest page. A longer file is damaged, and is not read to its end.
 const ENTRY_BYTES_MAX: u64 = 16 << 20;
 
+/// Disk space that neither the cache nor drafts take. The database needs it to record uploads, which free space again.
+pub(crate) const DISK_RESERVE: u64 = 32 << 20;
+
+/// The free space on the disk of `directory`. A disk that does not tell counts as empty.
+pub(crate) fn free_bytes(directory: &Path) -> u64 {
+    let disk = rustix::fs::statvfs(directory).ok().filter(|disk| disk.f_blocks > 0);
+    disk.map_or(u64::MAX, |disk| disk.f_bavail.saturating_mul(disk.f_frsize))
+}
+
 impl ChunkCache {
     pub(super) fn entries_path(&self) -> PathBuf {
         self.0.directory.join("entries")
@@ -96,21 +105,31 @@ impl ChunkCache {
         };
         self.evict_to(self.0.limit - needed);
         let path = self.entry_path(slot);
-        let mut written = self.write_file(&path, data);
-        let is_full =
-            |error: &io::Error| matches!(error.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded);
-        if written.as_ref().is_err_and(is_full) {
+        let lacks_room = || free_bytes(&self.0.directory) < DISK_RESERVE + cost(length);
+        if lacks_room() {
             // The disk filled up before the cache reached its limit.
-            let taken = {
-                let state = self.state();
-                state.index.unpinned_bytes + state.index.pinned_bytes
-            };
-            self.evict_to(taken.saturating_sub(2 * cost(length)));
-            written = self.write_file(&path, data);
+            self.evict(2 * cost(length));
+            if lacks_room() {
+                return Err(at(&path)(ErrorKind::StorageFull.into()));
+            }
         }
-        written.map_err(at(&path))?;
+        self.write_file(&path, data).map_err(at(&path))?;
         self.state().index.insert(slot, length);
         Ok(())
+    }
+
+    /// Gives up `bytes` of disk space, as far as unpinned entries have them.
+    pub(crate) fn shrink_by(&self, bytes: u64) {
+        let _disk = lock(&self.0.disk);
+        self.evict(bytes);
+    }
+
+    fn evict(&self, bytes: u64) {
+        let taken = {
+            let state = self.state();
+            state.index.unpinned_bytes + state.index.pinned_bytes
+        };
+        self.evict_to(taken.saturating_sub(bytes));
     }
 
     /// The caller holds the disk lock, or has the only handle.
@@ -160,15 +179,15 @@ fn read_verified(path: &Path, key: Key, is_use: bool) -> Result<Option<Bytes>> {
 }
 
 /// Creates a directory and its parents, for this user only.
-pub(super) fn create_directory(path: &Path) -> io::Result<()> {
+pub(crate) fn create_directory(path: &Path) -> io::Result<()> {
     DirBuilder::new().recursive(true).mode(0o700).create(path)
 }
 
-pub(super) fn list(directory: &Path) -> Result<Vec<PathBuf>> {
+pub(crate) fn list(directory: &Path) -> Result<Vec<PathBuf>> {
     let entries = fs::read_dir(directory).map_err(at(directory))?;
     entries.map(|entry| entry.map(|entry| entry.path()).map_err(at(directory))).collect()
 }
 
-pub(super) fn file_name(path: &Path) -> &str {
+pub(crate) fn file_name(path: &Path) -> &str {
     path.file_name().and_then(|name| name.to_str()).unwrap_or_default()
 }

@@ -59,7 +59,8 @@ impl Reservation {
         for (slot, length) in &self.entries {
             let path = cache.entry_path(*slot);
             fsync(&path)?;
-            directories.extend(path.ancestors().skip(1).take(3).map(Path::to_path_buf));
+            let above = path.ancestors().skip(1).take_while(|above| *above != cache.0.directory);
+            directories.extend(above.map(Path::to_path_buf));
             body.extend_from_slice(&slot.hash);
             body.extend_from_slice(&length.to_le_bytes());
         }

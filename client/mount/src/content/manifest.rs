@@ -99,7 +99,11 @@ impl Paginator {
         if !is_valid {
             return Err(LinkError::Malformed("the list of chunks does not match the file").into());
         }
-        Ok(Self { file, chunks: listed.chunks, number: 0, first: (0, 0) })
+        Ok(Self::of_chunks(file, listed.chunks))
+    }
+
+    pub fn of_chunks(file: FileVersion, chunks: Vec<(ChunkId, u32)>) -> Self {
+        Self { file, chunks, number: 0, first: (0, 0) }
     }
 }
 

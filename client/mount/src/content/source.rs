@@ -4,7 +4,7 @@ use super::{
     FileVersion, Locate, Shared,
     manifest::{Page, Paginator, Span, page_key, page_numbers},
 };
-use crate::cache::{Key, lock};
+use crate::cache::{ChunkCache, Key, lock};
 use bytes::Bytes;
 use holdfast_client_engine::{
     chunks::ZEROS,
@@ -102,18 +102,10 @@ impl Source {
         }
     }
 
-    pub async fn cached_chunk(&self, span: Span) -> Result<Option<Bytes>> {
-        if span.is_hole() {
-            return Ok(Some(HOLE.clone()));
-        }
-        let found = self.shared.cache.get(span.key(self.file)).await?;
-        found.map(|data| check_length(span, data)).transpose()
-    }
-
     pub async fn chunk(&self, span: Span) -> Result<Bytes> {
         let key = span.key(self.file);
         loop {
-            if let Some(data) = self.cached_chunk(span).await? {
+            if let Some(data) = cached_chunk(&self.shared.cache, self.file, span).await? {
                 return Ok(data);
             }
             let waiter = match self.shared.in_flight.claim(key) {
@@ -258,6 +250,13 @@ impl Source {
             result = work => result,
         }
     }
+}
+
+pub(super) async fn cached_chunk(cache: &ChunkCache, file: FileVersion, span: Span) -> Result<Option<Bytes>> {
+    if span.is_hole() {
+        return Ok(Some(HOLE.clone()));
+    }
+    cache.get(span.key(file)).await?.map(|data| check_length(span, data)).transpose()
 }
 
 /// Waits before a retry, or returns the error if there should be none.

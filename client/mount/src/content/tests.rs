@@ -1,7 +1,7 @@
 //! The content reader and the cache, against a server in memory.
 
-use super::{Contents, FileVersion, Locate, OpenContent, errno};
-use crate::cache::ChunkCache;
+use super::{Contents, FileVersion, Locate, OpenContent};
+use crate::{cache::ChunkCache, errors::errno};
 use async_trait::async_trait;
 use bytes::Bytes;
 use holdfast_client_engine::{
@@ -390,4 +390,10 @@ async fn a_retry_uses_the_new_path_of_a_renamed_file() {
     });
     fixture.check(&fixture.contents.open(file, locate), 0, 1024).await;
     assert_eq!(fixture.fetches().len(), 2);
+}
+
+impl OpenContent {
+    async fn read_cached(&self, offset: u64, length: u32) -> Result<Option<Bytes>> {
+        super::read_cached(&self.source.shared.cache, self.source.file, offset, length).await
+    }
 }

@@ -1,13 +1,16 @@
 //! Applies the server's listings and changes to the store.
 
-use super::{Entry, Invalidation, Kind, MISPLACED, REMOVED, ROOT, Store, is_valid_name, now_ns};
+use super::{Detached, Entry, Kind, Remote, Store, change, is_valid_name, now_ns};
 use holdfast_client_engine::{error::Result, params};
-use holdfast_proto::sync::{Change, Name, change};
+use holdfast_proto::{
+    LinkError,
+    sync::{self, Name, change::Change},
+};
 
 impl Store {
     /// Adds a page of a folder's listing.
     pub fn add_page(&mut self, space: u64, folder: i64, names: &[Name]) -> Result<()> {
-        if self.entry(folder)?.is_some() {
+        if self.entry(folder)?.is_some_and(|folder| folder.server.is_some()) {
             for name in names {
                 self.put(space, Some(folder), name)?;
             }
@@ -17,54 +20,45 @@ impl Store {
 
     /// Completes a listing that began at the [`tick`](Self::tick) `started`. Returns whether it lacked known children.
     pub fn finish_listing(&mut self, folder: i64, started: i64) -> Result<bool> {
-        for missing in self.all("parent = ? AND seen < ? LIMIT 1000", params![folder, started])? {
-            self.invalidate_name(&missing);
-        }
         let missing = self.db.execute(
-            "UPDATE entries SET parent = ? WHERE parent = ? AND seen < ?",
-            params![MISPLACED, folder, started],
+            "UPDATE entries SET detached = ? WHERE server_parent = ? AND seen < ? AND detached IS NULL",
+            params![Detached::Misplaced as i64, folder, started],
         )?;
         self.db.execute("UPDATE entries SET listed = 1 WHERE id = ?", params![folder])?;
         Ok(missing > 0)
     }
 
-    pub fn apply_changes(&mut self, space: u64, changes: &[Change]) -> Result<()> {
+    /// Has a folder listed again.
+    pub fn distrust_listing(&self, folder: i64) -> Result<()> {
+        let distrust = "UPDATE entries SET listed = 2 WHERE id = ? AND listed = 1 AND node IS NOT NULL";
+        self.db.execute(distrust, params![folder]).map(drop)
+    }
+
+    pub fn apply_changes(&mut self, space: u64, changes: &[sync::Change]) -> Result<()> {
         for change in changes.iter().filter_map(|change| change.change.as_ref()) {
             match change {
-                change::Change::Is(name) | change::Change::Moved(name) => {
-                    let old = self.by_node(space, name.node)?;
+                Change::Is(name) | Change::Moved(name) => {
                     let parent = self.folder_by_node(space, name.parent)?;
-                    self.put(space, parent, name)?;
-                    if !old.as_ref().is_some_and(|old| Some(old.parent) == parent && old.name == name.name) {
-                        for folder in old.map(|old| old.parent).into_iter().chain(parent) {
-                            self.touch(folder)?;
-                        }
+                    for folder in self.put(space, parent, name)? {
+                        self.touch(folder)?;
                     }
                 }
-                change::Change::Gone(node) => self.detach_node(space, *node, REMOVED)?,
-                change::Change::Passed(node) => self.detach_node(space, *node, MISPLACED)?,
-                // Changes outside the space are not reported, so nothing of the folder can be reused if it returns.
-                change::Change::Left(node) => {
-                    if let Some(entry) = self.by_node(space, *node)? {
-                        self.delete(&entry)?;
-                    }
+                Change::Gone(node) => self.detach_node(space, *node, Detached::Removed)?,
+                Change::Passed(node) => self.detach_node(space, *node, Detached::Misplaced)?,
+                Change::Left(node) => {
+                    // Changes outside the space are not reported, so its listings are outdated if it returns.
+                    self.db.execute(
+                        "WITH RECURSIVE below (id) AS (
+                            SELECT id FROM entries WHERE space = ? AND node = ? AND node <> 0
+                            UNION SELECT entries.id FROM entries JOIN below ON entries.server_parent = below.id
+                        ) UPDATE entries SET listed = 2 WHERE listed = 1 AND id IN below",
+                        params![space as i64, *node as i64],
+                    )?;
+                    self.detach_node(space, *node, Detached::Removed)?;
                 }
             }
         }
         Ok(())
-    }
-
-    /// Whether a pin was moved to an unknown folder.
-    pub fn has_misplaced_pins(&self, space: u64) -> Result<bool> {
-        if self.first("parent = ? AND +space = ?", params![MISPLACED, space as i64])?.is_none() {
-            return Ok(false);
-        }
-        for pin in self.pins()?.iter().filter(|pin| pin.space == Some(space)) {
-            if self.ancestry(pin.id)?.last().is_some_and(|top| top.parent == MISPLACED) {
-                return Ok(true);
-            }
-        }
-        Ok(false)
     }
 
     /// Takes the folders and the known files from a page of the whole tree, which attaches misplaced entries.
@@ -78,145 +72,185 @@ impl Store {
         Ok(())
     }
 
-    /// Deletes the detached entries, and returns whether there were any. Call it only at the end of the journal.
-    pub fn sweep(&mut self, space: u64) -> Result<bool> {
-        let deleted = self.db.execute(
-            "WITH RECURSIVE below (id) AS (
-                SELECT id FROM entries WHERE parent IN (?, ?) AND +space = ?
-                UNION ALL SELECT entries.id FROM entries JOIN below ON entries.parent = below.id
-            ) DELETE FROM entries WHERE id IN below",
-            params![REMOVED, MISPLACED, space as i64],
-        )?;
-        Ok(deleted > 0)
-    }
-
     /// Records the present state of a node. `parent` is `None` if its folder is unknown.
-    fn put(&mut self, space: u64, parent: Option<i64>, name: &Name) -> Result<()> {
+    /// Returns the folders that gained or lost the name.
+    fn put(&mut self, space: u64, parent: Option<i64>, name: &Name) -> Result<Vec<i64>> {
         if name.node == 0 {
-            return Ok(());
+            return Ok(Vec::new());
         }
-        if !is_valid_name(&name.name) {
-            return self.detach_node(space, name.node, REMOVED);
-        }
-        let Some(parent) = parent else { return self.detach_node(space, name.node, MISPLACED) };
-        let (kind, version, bytes, mtime_ns) = describe(name);
-        let is_folder = kind == Kind::Folder;
+        let is_valid = is_valid_name(&name.name);
+        let Some(parent) = parent.filter(|_| is_valid) else {
+            let why = if is_valid { Detached::Misplaced } else { Detached::Removed };
+            return self.detach_node(space, name.node, why).map(|()| Vec::new());
+        };
+        let server = remote(parent, name);
+        let is_folder = server.kind == Kind::Folder;
         let mut old = self.by_node(space, name.node)?;
         // A restored server can give a node's number to something else.
         if let Some(other) = old.take_if(|old| (old.kind == Kind::Folder) != is_folder) {
-            self.delete(&other)?;
+            self.remove_from_server(space, &[other.id])?;
         }
-        for other in self.all("parent = ? AND name = ?", params![parent, name.name])? {
-            if other.node == name.node {
+        for other in self.on_server_at(parent, &name.name)? {
+            if old.as_ref().is_some_and(|old| old.id == other.id) {
                 continue;
             }
+            self.invalidate_name(&other);
             if (other.kind == Kind::Folder) == is_folder {
-                self.detach(&other, MISPLACED)?;
-            } else if is_folder {
-                self.invalidate_name(&other);
+                self.detach(&other, Detached::Misplaced)?;
             }
         }
+        let Some(mut old) = old else { return self.insert_remote(space, server).map(|_| vec![parent]) };
+        if is_folder && old.server.as_ref().is_some_and(|known| known.parent != parent) {
+            self.prevent_cycle(space, old.id, parent)?;
+            old = self.entry(old.id)?.unwrap_or(old);
+        }
         let seen = self.clock()?;
-        let Some(old) = old else {
-            let (space, node, mtime_ns) = (space as i64, name.node as i64, mtime_ns.unwrap_or_else(now_ns));
-            self.db.execute(
-                "INSERT INTO entries (space, node, parent, name, kind, version, bytes, mtime_ns, seen)
-                 VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)",
-                params![
-                    space,
-                    node,
-                    parent,
-                    name.name,
-                    kind as i64,
-                    version as i64,
-                    bytes as i64,
-                    mtime_ns,
-                    seen
-                ],
-            )?;
-            return Ok(());
+        let stored = self.update(&old, |entry| (entry.server, entry.seen) = (Some(server), seen))?;
+        let new = self.follow_server(&stored)?;
+        Ok(if (old.parent, &old.name) == (new.parent, &new.name) {
+            Vec::new()
+        } else {
+            vec![old.parent, new.parent]
+        })
+    }
+
+    pub(super) fn insert_remote(&self, space: u64, server: Remote) -> Result<Entry> {
+        self.insert(Entry {
+            space: Some(space),
+            parent: server.parent,
+            name: server.name.clone(),
+            kind: server.kind,
+            bytes: server.bytes,
+            mtime_ns: server.mtime_ns.unwrap_or_else(now_ns),
+            seen: self.clock()?,
+            source: server.source(),
+            base_version: server.version,
+            server: Some(server),
+            ..Entry::default()
+        })
+    }
+
+    /// Shows the entry as the server has it, except for what was changed here.
+    pub(super) fn follow_server(&mut self, entry: &Entry) -> Result<Entry> {
+        let Some(server) = entry.server.as_ref().filter(|_| !entry.is_root()) else {
+            return Ok(entry.clone());
         };
-        if is_folder && old.parent != parent {
-            self.prevent_cycle(old.id, parent)?;
+        if entry.kind == Kind::Folder && !entry.has(change::PLACE) && entry.parent != server.parent {
+            self.undo_moves_into(entry, server.parent)?;
         }
-        let is_new =
-            old.version != version || old.bytes != bytes || (old.kind == Kind::Link) != (kind == Kind::Link);
-        let mtime_ns = mtime_ns.unwrap_or(old.mtime_ns);
-        if is_new || old.parent != parent || old.name != name.name {
-            self.invalidate_name(&old);
+        let is_in_use = entry.has(change::CONTENT) || self.is_being_written(entry.id);
+        let keeps_content = is_in_use || entry.is_deleted() && entry.has(change::PLACE);
+        let is_other_type = (entry.kind == Kind::Link) != (server.kind == Kind::Link);
+        self.update(entry, |entry| {
+            if !entry.has(change::PLACE) {
+                (entry.parent, entry.name) = (server.parent, server.name.clone());
+            }
+            if !keeps_content && (entry.source != server.source() || is_other_type) {
+                (entry.source, entry.source_path) = (server.source(), None);
+                (entry.kind, entry.bytes, entry.base_version) = (server.kind, server.bytes, server.version);
+                entry.revision += 1;
+                entry.changes &= !(change::TIME | change::EXECUTABLE);
+                entry.posix.ctime_ns = None;
+            }
+            if !entry.has(change::EXECUTABLE) && !is_other_type {
+                entry.kind = server.kind;
+            }
+            if !keeps_content && !entry.has(change::TIME) {
+                entry.mtime_ns = server.mtime_ns.unwrap_or(entry.mtime_ns);
+            }
+        })
+    }
+
+    /// Makes room for showing `folder` in `parent`: local moves that put `parent` inside it are undone.
+    fn undo_moves_into(&mut self, folder: &Entry, parent: i64) -> Result<()> {
+        loop {
+            let chain = self.ancestry(parent)?;
+            let Some(depth) = chain.iter().position(|above| above.id == folder.id) else { return Ok(()) };
+            let is_local = |entry: &&Entry| entry.has(change::PLACE) || entry.server.is_none();
+            let Some(moved) = chain[..depth].iter().find(is_local).or(chain[..depth].last()) else {
+                return Ok(());
+            };
+            // The folder's old parent is outside of it, and so is a safe place if the server has none to offer.
+            let home = match &moved.server {
+                Some(server) if !self.ancestry(server.parent)?.iter().any(|above| above.id == folder.id) => {
+                    Some(server.clone())
+                }
+                Some(_) | None => None,
+            };
+            let outside = match folder.space.map(|space| self.space(space)).transpose()?.flatten() {
+                Some(space) if folder.is_deleted() => space.root,
+                Some(_) | None => folder.parent,
+            };
+            let home = home.filter(|server| {
+                self.ancestry(server.parent).is_ok_and(|chain| chain.iter().all(|above| above.id != moved.id))
+            });
+            self.update(moved, |entry| match home {
+                Some(server) => {
+                    (entry.parent, entry.name) = (server.parent, server.name);
+                    entry.changes &= !change::PLACE;
+                }
+                None => {
+                    entry.parent = outside;
+                    entry.changes |= change::PLACE;
+                }
+            })?;
         }
-        if !is_new && (old.kind != kind || old.mtime_ns != mtime_ns) {
-            self.invalidate(Invalidation::Attributes(old.inode()));
-        }
-        self.db.execute(
-            "UPDATE entries SET parent = ?, name = ?, kind = ?, version = ?, bytes = ?, mtime_ns = ?, seen = ?,
-             revision = revision + ? WHERE id = ?",
-            params![parent, name.name, kind as i64, version as i64, bytes as i64, mtime_ns, seen, is_new, old.id],
-        )?;
-        Ok(())
     }
 
     /// A folder can seem to move below itself if the move that took its new parent out of it has not arrived yet.
-    fn prevent_cycle(&mut self, folder: i64, new_parent: i64) -> Result<()> {
+    fn prevent_cycle(&mut self, space: u64, folder: i64, new_parent: i64) -> Result<()> {
         if folder == new_parent {
-            return Err(holdfast_proto::LinkError::Malformed("a folder is listed inside itself").into());
+            return Err(LinkError::Malformed("a folder is listed inside itself").into());
         }
-        match self.ancestry(new_parent)?.iter().find(|above| above.parent == folder) {
-            Some(child) => self.detach(child, MISPLACED),
-            None => Ok(()),
-        }
-    }
-
-    /// Programs notice new and removed names by the folder's modification time.
-    pub(super) fn touch(&mut self, folder: i64) -> Result<()> {
-        if folder >= ROOT {
-            self.db.execute("UPDATE entries SET mtime_ns = ? WHERE id = ?", params![now_ns(), folder])?;
-            self.invalidate(Invalidation::Attributes(folder as u64));
-        }
-        Ok(())
-    }
-
-    fn by_node(&self, space: u64, node: u64) -> Result<Option<Entry>> {
-        self.first("space = ?1 AND node = ?2 AND ?2 <> 0", params![space as i64, node as i64])
+        let is_child = |above: &Entry| above.server.as_ref().is_some_and(|server| server.parent == folder);
+        let child = self.server_ancestry(new_parent)?.into_iter().find(is_child);
+        let Some((child, space)) = child.zip(self.space(space)?) else { return Ok(()) };
+        let child = self.update(&child, |child| {
+            if let Some(server) = &mut child.server {
+                (server.parent, server.detached) = (space.root, Some(Detached::Misplaced));
+            }
+        })?;
+        self.follow_server(&child).map(drop)
     }
 
     /// Node 0 is the space's root.
     fn folder_by_node(&self, space: u64, node: u64) -> Result<Option<i64>> {
-        let folder = self.first("space = ? AND node = ? AND kind = 0", params![space as i64, node as i64])?;
-        Ok(folder.map(|folder| folder.id))
+        let find = "SELECT id FROM entries WHERE space = ? AND node = ? AND kind = 0";
+        self.db.first(find, params![space as i64, node as i64], |row| row.get(0))
     }
 
-    fn detach_node(&mut self, space: u64, node: u64, reason: i64) -> Result<()> {
-        let Some(entry) = self.by_node(space, node)? else { return Ok(()) };
-        self.touch(entry.parent)?;
-        self.detach(&entry, reason)
+    fn detach_node(&mut self, space: u64, node: u64, why: Detached) -> Result<()> {
+        self.by_node(space, node)?.map_or(Ok(()), |entry| self.detach(&entry, why))
     }
 
-    fn detach(&mut self, entry: &Entry, reason: i64) -> Result<()> {
-        self.invalidate_name(entry);
-        self.db.execute("UPDATE entries SET parent = ? WHERE id = ?", params![reason, entry.id]).map(drop)
-    }
-
-    fn delete(&mut self, entry: &Entry) -> Result<()> {
-        self.invalidate_name(entry);
-        self.db.execute(
-            "WITH RECURSIVE below (id) AS (
-                SELECT ? UNION ALL SELECT entries.id FROM entries JOIN below ON entries.parent = below.id
-            ) DELETE FROM entries WHERE id IN below",
-            params![entry.id],
-        )?;
-        self.touch(entry.parent)
+    fn detach(&mut self, entry: &Entry, why: Detached) -> Result<()> {
+        self.db
+            .execute("UPDATE entries SET detached = ? WHERE id = ?", params![why as i64, entry.id])
+            .map(drop)
     }
 }
 
-/// The kind, version, size and modification time.
-fn describe(name: &Name) -> (Kind, u64, u64, Option<i64>) {
-    let Some(file) = &name.file else { return (Kind::Folder, 0, 0, name.mtime_ns) };
+fn remote(parent: i64, name: &Name) -> Remote {
+    let folder = Remote {
+        node: name.node,
+        parent,
+        name: name.name.clone(),
+        mtime_ns: name.mtime_ns,
+        ..Remote::default()
+    };
+    let Some(file) = &name.file else { return folder };
     let kind = match (file.link, file.executable) {
         (true, _) => Kind::Link,
         (false, true) => Kind::Executable,
         (false, false) => Kind::File,
     };
     let stored_ns = (file.modified_ms as i64).saturating_mul(1_000_000);
-    (kind, file.version, file.bytes, Some(file.mtime_ns.unwrap_or(stored_ns)))
+    Remote {
+        kind,
+        version: file.version,
+        bytes: file.bytes,
+        mtime_ns: Some(file.mtime_ns.unwrap_or(stored_ns)),
+        content: file.content.as_deref().and_then(|hash| hash.try_into().ok()),
+        ..folder
+    }
 }

@@ -1,7 +1,8 @@
 //! The spaces in the store, their top-level names and their journal positions.
 
-use super::{NAME_BYTES_MAX, ROOT, Store, is_valid_name, now_ns};
+use super::{Entry, Listed, NAME_BYTES_MAX, ROOT, Remote, Store, is_valid_name, now_ns};
 use holdfast_client_engine::{error::Result, params, sql::Row};
+use holdfast_proto::sync::Changes;
 
 /// A journal cursor and the server's mark for it.
 pub type Position = (u64, u64);
@@ -29,9 +30,13 @@ pub struct Space {
     /// Whether a folder was ever opened, so that the journal is read.
     pub followed: bool,
     pub position: Option<Position>,
+    pub read_only: bool,
+    /// Whether an edit replaces a conflicting version, which stays in the history.
+    pub last_writer: bool,
 }
 
-const SELECT: &str = "SELECT id, remote, label, root, generation, followed, cursor, mark FROM spaces";
+const SELECT: &str =
+    "SELECT id, remote, label, root, generation, followed, cursor, mark, read_only, last_writer FROM spaces";
 
 fn read(row: Row<'_>) -> Result<Space> {
     let mark = row.get::<i64>(7)? as u64;
@@ -43,6 +48,8 @@ fn read(row: Row<'_>) -> Result<Space> {
         generation: row.get(4)?,
         followed: row.get(5)?,
         position: row.get::<Option<i64>>(6)?.map(|cursor| (cursor as u64, mark)),
+        read_only: row.get(8)?,
+        last_writer: row.get(9)?,
     })
 }
 
@@ -68,15 +75,37 @@ impl Store {
         Ok(())
     }
 
+    /// Takes the user's role and the conflict strategy from a reply.
+    pub fn set_rules(&mut self, space: u64, changes: &Changes) -> Result<()> {
+        self.db.execute(
+            "UPDATE spaces SET last_writer = ?1 WHERE id = ?2 AND last_writer <> ?1",
+            params![changes.versioned && changes.conflicts == "last-writer", space as i64],
+        )?;
+        self.set_read_only(space, changes.read_only)
+    }
+
+    pub fn set_read_only(&mut self, space: u64, read_only: bool) -> Result<()> {
+        let update = "UPDATE spaces SET read_only = ?1 WHERE id = ?2 AND read_only <> ?1";
+        self.db.execute(update, params![read_only, space as i64])?;
+        if read_only {
+            self.read_only.insert(space);
+        } else {
+            self.read_only.remove(&space);
+        }
+        Ok(())
+    }
+
     /// Makes a space the mount's top folder.
     pub fn set_top_space(&mut self, target: &Target) -> Result<()> {
         if self.space(target.id)?.is_some() {
             return Ok(());
         }
-        self.db.execute(
-            "UPDATE entries SET space = ?, listed = 0 WHERE id = ?",
-            params![target.id as i64, ROOT],
-        )?;
+        if let Some(top) = self.entry(ROOT)? {
+            self.update(&top, |top| {
+                (top.space, top.server, top.listed) =
+                    (Some(target.id), Some(Remote::default()), Listed::Never);
+            })?;
+        }
         self.insert_space(target, ROOT)
     }
 
@@ -95,12 +124,10 @@ impl Store {
             changed = true;
             let Some(known) = known else {
                 let name = self.free_name(target, None)?;
-                self.db.execute(
-                    "INSERT INTO entries (space, parent, name, mtime_ns) VALUES (?, ?, ?, ?)",
-                    params![target.id as i64, ROOT, name, now_ns()],
-                )?;
-                let root = self.db.value("SELECT last_insert_rowid()", params![])?;
-                self.insert_space(target, root)?;
+                let (space, server, mtime_ns) = (Some(target.id), Some(Remote::default()), now_ns());
+                let root =
+                    self.insert(Entry { space, parent: ROOT, name, mtime_ns, server, ..Entry::default() })?;
+                self.insert_space(target, root.id)?;
                 continue;
             };
             self.db.execute(
@@ -111,8 +138,7 @@ impl Store {
                 && let Some(root) = self.entry(known.root)?
             {
                 let name = self.free_name(target, Some(root.id))?;
-                self.invalidate_name(&root);
-                self.db.execute("UPDATE entries SET name = ? WHERE id = ?", params![name, root.id])?;
+                self.update(&root, |root| root.name = name)?;
             }
         }
         if changed {
@@ -122,14 +148,21 @@ impl Store {
         Ok(changed)
     }
 
-    /// Deletes a space with all its names and pins.
+    /// Deletes a space with all its names, pins and unsent changes.
     pub fn remove_space(&mut self, id: u64) -> Result<()> {
         let Some(space) = self.space(id)? else { return Ok(()) };
-        for entry in self.all("parent = ? AND +space = ? LIMIT 1000", params![ROOT, id as i64])? {
+        for entry in self.unsent(id)? {
+            self.drop_layers(entry.id, |_| true)?;
+        }
+        self.read_only.remove(&id);
+        for entry in self.all("WHERE parent = ? AND +space = ? LIMIT 1000", params![ROOT, id as i64])? {
             self.invalidate_name(&entry);
         }
         if space.root == ROOT {
-            self.db.execute("UPDATE entries SET space = NULL, pinned = 0 WHERE id = ?", params![ROOT])?;
+            self.db.execute(
+                "UPDATE entries SET space = NULL, node = NULL, pinned = 0 WHERE id = ?",
+                params![ROOT],
+            )?;
         }
         self.db.execute("DELETE FROM entries WHERE space = ?", params![id as i64])?;
         self.db.execute("DELETE FROM spaces WHERE id = ?", params![id as i64])?;
@@ -143,15 +176,11 @@ impl Store {
             "UPDATE spaces SET generation = ?, cursor = NULL WHERE id = ?",
             params![generation, space as i64],
         )?;
-        self.db
-            .execute("UPDATE entries SET listed = 2 WHERE space = ? AND listed = 1", params![space as i64])?;
+        self.db.execute(
+            "UPDATE entries SET listed = 2 WHERE space = ? AND listed = 1 AND node IS NOT NULL",
+            params![space as i64],
+        )?;
         Ok(())
-    }
-
-    /// Gives every file a new inode. A restored server can use a version's number for other content.
-    pub fn renew_inodes(&mut self, space: u64) -> Result<()> {
-        let renew = "UPDATE entries SET revision = revision + 1 WHERE space = ? AND kind <> 0";
-        self.db.execute(renew, params![space as i64]).map(drop)
     }
 
     fn insert_space(&self, target: &Target, root: i64) -> Result<()> {

@@ -1,3 +1,5 @@
+mod simulation;
+
 use super::*;
 use holdfast_proto::sync::{self, Name, change::Change};
 
@@ -69,6 +71,7 @@ fn a_listing_drops_missing_names_and_keeps_those_added_meanwhile() {
     apply(&mut store, vec![Change::Is(file(3, 0, "new", 1))]);
     store.add_page(SPACE, ROOT, &[file(2, 0, "kept", 1)]).unwrap();
     assert!(store.finish_listing(ROOT, started).unwrap());
+    store.sweep(SPACE).unwrap();
     assert_eq!(top(&store), ["kept", "new"]);
 }
 
@@ -88,7 +91,7 @@ fn a_pin_that_moved_to_an_unknown_folder_is_found_in_the_tree() {
     let pin = get(&store, "f").id;
     store.set_pinned(pin, true).unwrap();
     apply(&mut store, vec![Change::Is(file(3, 2, "f", 1))]);
-    assert!(store.has_misplaced_pins(SPACE).unwrap());
+    assert!(store.has_misplaced_work(SPACE).unwrap());
     store.add_tree_page(SPACE, &[folder(1, 0, "a"), folder(2, 1, "b"), file(3, 2, "f", 1)]).unwrap();
     assert_eq!(store.locate(pin).unwrap().unwrap().1, b"a/b/f");
 }

@@ -1,0 +1,90 @@
+//! Uploads the chunks of one file that the server lacks.
+
+use crate::Api;
+use bytes::Bytes;
+use holdfast_client_engine::{
+    chunks,
+    error::Result,
+    server::{Server, reference},
+    staging::{StagedFrom, Staging, segments},
+};
+use holdfast_core::ids::ChunkId;
+use holdfast_proto::sync::{NamedVersion, Put};
+use std::{collections::HashSet, time::UNIX_EPOCH};
+
+type Chunk = (ChunkId, u32);
+
+pub trait ChunkSource {
+    /// The bytes of the chunk at `offset`, verified against its id.
+    fn read_chunk(&self, offset: u64, chunk: Chunk) -> impl Future<Output = Result<Bytes>> + Send;
+}
+
+/// A file on its way to a space.
+pub struct Outgoing<'a, S> {
+    pub api: &'a Api,
+    pub space: &'a str,
+    pub source: &'a S,
+    /// The size of the version that it replaces.
+    pub bytes_before: u64,
+}
+
+impl<S: ChunkSource> Outgoing<'_, S> {
+    /// Sends the chunks that `versions` do not have. Returns a `Put` that has only the file's chunks or segments.
+    ///
+    /// # Errors
+    /// The source's, the network's and the server's.
+    pub async fn send(self, chunks: &[Chunk], versions: &[NamedVersion]) -> Result<Put> {
+        if !StagedFrom::default().has(chunks::size(chunks), versions.is_empty()) {
+            self.send_chunks((0, chunks), versions, 0).await?;
+            return Ok(Put { chunks: chunks.iter().map(reference).collect(), ..Put::default() });
+        }
+        let mut staging = Staging::new(chunks, self.bytes_before);
+        let now_ns = || UNIX_EPOCH.elapsed().unwrap_or_default().as_nanos() as i64;
+        while let Some(segment) = staging.next(self.api, self.space, now_ns()).await? {
+            self.send_chunks((segment.range.start, segment.chunks), &segment.near(versions), segment.behind)
+                .await?;
+            self.api.stage(self.space, segment.chunks).await?;
+        }
+        Ok(Put { segments: segments(chunks), ..Put::default() })
+    }
+
+    /// Sends chunks that begin at an offset. The server refuses if it has no room for them and `coming` further bytes.
+    async fn send_chunks(
+        &self,
+        chunks: (u64, &[Chunk]),
+        versions: &[NamedVersion],
+        coming: u64,
+    ) -> Result<()> {
+        match self.send_missing(chunks, versions, coming).await {
+            // An upload that broke over TCP continues over QUIC.
+            Err(error) if error.is_broken_link() => self.send_missing(chunks, versions, coming).await,
+            done => done,
+        }
+    }
+
+    async fn send_missing(
+        &self,
+        (mut offset, chunks): (u64, &[Chunk]),
+        versions: &[NamedVersion],
+        coming: u64,
+    ) -> Result<()> {
+        let ids: Vec<_> = chunks.iter().map(|(id, _)| *id).collect();
+        let known = self.api.have(self.space, &ids, versions).await?;
+        let (mut missing, mut seen) = (Vec::new(), HashSet::new());
+        for (chunk, is_known) in chunks.iter().zip(known) {
+            if !is_known && seen.insert(chunk.0) {
+                missing.push((offset, *chunk));
+            }
+            offset += u64::from(chunk.1);
+        }
+        if missing.is_empty() {
+            return Ok(());
+        }
+        let bytes: u64 = missing.iter().map(|(_, (_, length))| u64::from(*length)).sum();
+        let mut sending = self.api.upload(self.space, bytes + coming).await?;
+        for (offset, chunk) in missing {
+            sending.chunk(chunk.0, self.source.read_chunk(offset, chunk).await?).await?;
+        }
+        sending.finish().await
+    }
+}

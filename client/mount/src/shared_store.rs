@@ -1,0 +1,107 @@
+//! The store as threads share it: its transactions, and making them durable.
+
+use crate::{
+    cache::lock,
+    errors::refuse,
+    store::{Invalidation, Store},
+};
+use holdfast_client_engine::error::{Result, at};
+use std::{
+    fs::File,
+    path::{Path, PathBuf},
+    sync::{
+        Mutex,
+        atomic::{AtomicU64, Ordering::SeqCst},
+        mpsc::SyncSender,
+    },
+};
+use tokio::sync::Notify;
+
+pub struct SharedStore {
+    store: Mutex<Store>,
+    invalidations: Option<SyncSender<Invalidation>>,
+    /// Signals a change that a program made.
+    pub changed: Notify,
+    /// Layers that the store no longer has, and whose files are still there.
+    dropped_layers: Mutex<Vec<u64>>,
+    /// SQLite's write-ahead log. Syncing it here keeps the store available meanwhile.
+    log: File,
+    log_path: PathBuf,
+    transactions: AtomicU64,
+    /// How many transactions are durable. `None` after a failed fsync, which is never retried.
+    durable: Mutex<Option<u64>>,
+}
+
+impl SharedStore {
+    pub fn open(path: &Path, invalidations: Option<SyncSender<Invalidation>>) -> Result<Self> {
+        let store = Store::open(path)?;
+        let mut log_path = path.as_os_str().to_owned();
+        log_path.push("-wal");
+        let log = File::open(&log_path).map_err(at(&log_path))?;
+        Ok(Self {
+            store: Mutex::new(store),
+            invalidations,
+            changed: Notify::new(),
+            dropped_layers: Mutex::default(),
+            log,
+            log_path: log_path.into(),
+            transactions: AtomicU64::new(1),
+            durable: Mutex::new(Some(0)),
+        })
+    }
+
+    pub fn read<T>(&self, read: impl FnOnce(&Store) -> Result<T>) -> Result<T> {
+        read(&lock(&self.store))
+    }
+
+    /// Changes the store in one transaction, and then tells the kernel.
+    pub fn write<T>(&self, write: impl FnOnce(&mut Store) -> Result<T>) -> Result<T> {
+        let (value, invalidations) = self.transaction(write)?;
+        if let Some(kernel) = &self.invalidations {
+            for invalidation in invalidations {
+                // If the queue is full, the kernel's entry expires by itself.
+                kernel.try_send(invalidation).ok();
+            }
+        }
+        Ok(value)
+    }
+
+    /// Makes a program's change in one transaction. The kernel knows of it already.
+    pub fn change<T>(&self, change: impl FnOnce(&mut Store) -> Result<T>) -> Result<T> {
+        let (value, _) = self.transaction(change)?;
+        self.changed.notify_one();
+        Ok(value)
+    }
+
+    fn transaction<T>(&self, work: impl FnOnce(&mut Store) -> Result<T>) -> Result<(T, Vec<Invalidation>)> {
+        let mut store = lock(&self.store);
+        let (value, effects) = store.transaction(work)?;
+        self.transactions.fetch_add(1, SeqCst);
+        lock(&self.dropped_layers).extend(effects.dropped_layers);
+        Ok((value, effects.invalidations))
+    }
+
+    /// Makes the transactions so far survive a power failure. Concurrent callers share an fsync. Blocks.
+    pub fn sync(&self) -> Result<()> {
+        let wanted = self.transactions.load(SeqCst);
+        let mut durable = lock(&self.durable);
+        match *durable {
+            None => refuse(libc::EIO),
+            Some(count) if count >= wanted => Ok(()),
+            Some(_) => {
+                let (count, synced) = (self.transactions.load(SeqCst), self.log.sync_data());
+                *durable = synced.is_ok().then_some(count);
+                synced.map_err(at(&self.log_path))
+            }
+        }
+    }
+
+    pub fn has_dropped_layers(&self) -> bool {
+        !lock(&self.dropped_layers).is_empty()
+    }
+
+    /// Their files can be removed after a [`sync`](Self::sync).
+    pub fn take_dropped_layers(&self) -> Vec<u64> {
+        std::mem::take(&mut lock(&self.dropped_layers))
+    }
+}

@@ -1,0 +1,241 @@
+//! Uploads local changes in the background.
+//!
+//! `prepare` sends the chunks of files, several at once, so that a large file holds up no other change. `commit` then
+//! makes them and all changes of names visible, in one commit for each space at a time.
+
+mod commit;
+mod prepare;
+mod progress;
+
+pub use progress::Uploads;
+
+use crate::{
+    store::{Entry, PARKED, Store, clock_ms, now_ns},
+    tree::{Tree, block},
+};
+use commit::Committer;
+use holdfast_client_engine::{error::Result, ignored::Ignored};
+use prepare::Prepared;
+use std::{
+    collections::{BTreeMap, HashMap, HashSet},
+    sync::Arc,
+    time::Duration,
+};
+use tokio::{task::JoinSet, time::sleep};
+
+/// The server's limit on the changes in one commit.
+const BATCH_MAX: usize = 512;
+
+/// Smaller files share an upload.
+const SMALL_BYTES_MAX: u64 = 1 << 20;
+const GROUP_BYTES_MAX: u64 = 8 << 20;
+
+/// Uploads at once, and how many of them may be of files that take long.
+const TASKS_MAX: usize = 4;
+const LARGE_TASKS_MAX: usize = 2;
+const LARGE_BYTES_MIN: u64 = 32 << 20;
+
+/// The least pause between two rounds, which makes the commits of a busy mount few and large.
+const PACE: Duration = Duration::from_millis(50);
+
+const RETRY: Duration = Duration::from_secs(1);
+
+/// How long the lock and temporary files of editors rest. Most are gone before that.
+const TEMPORARY_DELAY_MS: i64 = 30_000;
+
+/// Whether the task had a large file, and the result for each of its files. `None` for one that is being changed.
+type Finished = (bool, Vec<(i64, Result<Option<Prepared>>)>);
+
+struct Uploader {
+    tree: Arc<Tree>,
+    tasks: JoinSet<Finished>,
+    large_tasks: usize,
+    preparing: HashSet<i64>,
+    prepared: HashMap<i64, Prepared>,
+    committer: Committer,
+    temporary_names: Ignored,
+}
+
+/// Returns only if a task has panicked.
+pub async fn run(tree: Arc<Tree>) {
+    let mut uploader = Uploader {
+        tree: tree.clone(),
+        tasks: JoinSet::new(),
+        large_tasks: 0,
+        preparing: HashSet::new(),
+        prepared: HashMap::new(),
+        committer: Committer::default(),
+        temporary_names: Ignored::new(Vec::new()),
+    };
+    loop {
+        let round = uploader.round().await;
+        let freed = block(|| tree.drafts.remove_dropped_layers());
+        let result = round.and_then(|has_more| freed.map(|()| has_more));
+        let fault = result.as_ref().err().filter(|error| !error.is_broken_link());
+        tree.uploads.set_fault(fault.map(|error| format!("cannot upload changes: {error}")));
+        let has_room = uploader.has_room();
+        let pause = async {
+            match result {
+                Ok(true) => {}
+                Ok(false) => wait_until_due(&tree, has_room).await,
+                Err(error) => {
+                    tracing::debug!(%error, "cannot upload changes");
+                    sleep(if error.is_broken_link() { RETRY / 5 } else { RETRY }).await;
+                }
+            }
+        };
+        let mut finished = tokio::select! {
+            () = pause => None,
+            Some(finished) = uploader.tasks.join_next() => Some(finished),
+        };
+        while let Some(task) = finished.take().or_else(|| uploader.tasks.try_join_next()) {
+            let Ok(task) = task else { return };
+            uploader.finish_task(task).await;
+        }
+    }
+}
+
+async fn wait_until_due(tree: &Tree, has_room: bool) {
+    let due = async {
+        loop {
+            sleep(PACE).await;
+            if !tree.is_online() {
+                // Deleting a draft must free its disk space also while offline.
+                tokio::time::timeout(RETRY, tree.online.subscribe().wait_for(|online| *online))
+                    .await
+                    .map(drop)
+                    .ok();
+                return;
+            }
+            let next = tree.store.read(|store| {
+                Ok(store.next_due(false)?.min(if has_room { store.next_due(true)? } else { PARKED }))
+            });
+            let left = next.unwrap_or(0).saturating_sub(clock_ms());
+            if left <= 0 || tree.store.has_dropped_layers() {
+                return;
+            }
+            if left > PACE.as_millis() as i64 {
+                let left = Duration::from_millis(left.min(3_600_000) as u64) - PACE;
+                tokio::time::timeout(left, tree.store.changed.notified()).await.ok();
+            }
+        }
+    };
+    tokio::select! {
+        () = due => {}
+        () = tree.uploads.hurried() => {}
+    }
+}
+
+impl Uploader {
+    fn has_room(&self) -> bool {
+        self.tasks.len() < TASKS_MAX && self.prepared.len() + self.preparing.len() < 2 * BATCH_MAX
+    }
+
+    /// Starts uploads and makes commits. Returns whether there is more to commit.
+    async fn round(&mut self) -> Result<bool> {
+        if !self.tree.is_online() {
+            return Ok(false);
+        }
+        self.committer.recognize_lost_commits(&self.tree).await?;
+        self.start_tasks()?;
+        let mut spaces: BTreeMap<u64, Vec<i64>> = BTreeMap::new();
+        let mut files: Vec<(&i64, &Prepared)> = self.prepared.iter().collect();
+        files.sort_unstable_by_key(|(id, _)| **id);
+        for (id, prepared) in files {
+            spaces.entry(prepared.space).or_default().push(*id);
+        }
+        for entry in self.tree.store.read(|store| store.due(false, BATCH_MAX))? {
+            spaces.entry(entry.space.unwrap_or_default()).or_default().push(entry.id);
+        }
+        let (mut has_more, mut failure) = (false, None);
+        for (space, ids) in spaces {
+            match self.committer.commit(&self.tree, space, &ids, &mut self.prepared).await {
+                Ok(is_partial) => has_more |= is_partial,
+                Err(error) => failure = Some(error),
+            }
+        }
+        failure.map_or(Ok(has_more), Err)
+    }
+
+    fn start_tasks(&mut self) -> Result<()> {
+        if !self.has_room() {
+            return Ok(());
+        }
+        let tree = self.tree.clone();
+        let mut groups: Vec<(u64, Vec<Entry>)> = Vec::new();
+        let mut large_tasks = self.large_tasks;
+        tree.store.write(|store| {
+            // The group that still takes small files, in each space.
+            let mut open: HashMap<Option<u64>, usize> = HashMap::new();
+            for entry in store.due(true, BATCH_MAX)? {
+                let is_large = entry.bytes >= LARGE_BYTES_MIN;
+                let is_busy = self.preparing.contains(&entry.id) || self.prepared.contains_key(&entry.id);
+                if is_busy || is_large && large_tasks == LARGE_TASKS_MAX {
+                    store.set_due(entry.id, clock_ms() + RETRY.as_millis() as i64 / 4)?;
+                    continue;
+                }
+                if let Some(due_ms) = self.delay_of(store, &entry)? {
+                    store.set_due(entry.id, due_ms)?;
+                    continue;
+                }
+                // A refused file goes alone, so that it does not take others with it.
+                let shares = entry.bytes <= SMALL_BYTES_MAX && !tree.uploads.has_failed(entry.id);
+                let fitting =
+                    open.get(&entry.space).copied().filter(|at| shares && groups[*at].0 < GROUP_BYTES_MAX);
+                if fitting.is_none() && self.tasks.len() + groups.len() == TASKS_MAX {
+                    continue;
+                }
+                let at = fitting.unwrap_or_else(|| {
+                    groups.push((0, Vec::new()));
+                    groups.len() - 1
+                });
+                if shares {
+                    open.insert(entry.space, at);
+                }
+                // Any further change schedules it again.
+                store.set_due(entry.id, PARKED)?;
+                large_tasks += usize::from(is_large);
+                groups[at].0 += entry.bytes;
+                groups[at].1.push(entry);
+            }
+            Ok(())
+        })?;
+        self.large_tasks = large_tasks;
+        for (bytes, entries) in groups {
+            self.preparing.extend(entries.iter().map(|entry| entry.id));
+            let tree = tree.clone();
+            self.tasks.spawn(async move { (bytes >= LARGE_BYTES_MIN, prepare::run(&tree, entries).await) });
+        }
+        Ok(())
+    }
+
+    /// The later due time of a file that was refused, or that has the name of a temporary file.
+    fn delay_of(&self, store: &Store, entry: &Entry) -> Result<Option<i64>> {
+        if let Some(retry_ms) = self.tree.uploads.retry_time(entry.id) {
+            return Ok(Some(retry_ms));
+        }
+        let changed_ns = entry.posix.ctime_ns.unwrap_or_default();
+        let age_ms = (now_ns() - changed_ns) / 1_000_000;
+        let waits = (0..TEMPORARY_DELAY_MS).contains(&age_ms)
+            && !self.tree.uploads.is_hurried(changed_ns)
+            && self.temporary_names.has(&store.shown_names(entry.id)?, false);
+        Ok(waits.then(|| clock_ms() + TEMPORARY_DELAY_MS - age_ms))
+    }
+
+    async fn finish_task(&mut self, (is_large, files): Finished) {
+        self.large_tasks -= usize::from(is_large);
+        for (id, result) in files {
+            self.preparing.remove(&id);
+            match result {
+                Ok(prepared) => self.prepared.extend(prepared.map(|prepared| (id, prepared))),
+                Err(error) => {
+                    while let Err(error) = prepare::handle_failure(&self.tree, id, &error).await {
+                        // Without a due time, the file would wait for its next change.
+                        self.tree.uploads.set_fault(Some(format!("cannot upload changes: {error}")));
+                        sleep(RETRY).await;
+                    }
+                }
+            }
+        }
+    }
+}

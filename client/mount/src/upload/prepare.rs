@@ -1,0 +1,234 @@
+//! Freezes files, cuts them into chunks, and sends the chunks that the server lacks.
+
+use super::{SMALL_BYTES_MAX, progress::shown_path};
+use crate::{
+    content::OpenContent,
+    draft::{
+        Draft, Frozen,
+        cut::{Below, Chunk, Cutter},
+    },
+    errors::refuse,
+    store::{Entry, Snapshot, change, clock_ms},
+    tree::Tree,
+    unsent,
+};
+use bytes::Bytes;
+use holdfast_client_api::{ChunkSource, Outgoing};
+use holdfast_client_engine::{
+    chunks,
+    error::{Error, Result, plain},
+    server::{Server, reference},
+};
+use holdfast_core::{ids::ChunkId, manifest::content_of};
+use holdfast_proto::{
+    LinkError,
+    sync::{NamedVersion, Put, VersionOf, failure::Code},
+};
+use std::{collections::HashMap, io, sync::Arc};
+
+/// How often a file's source must be missing before the file is given up. It may only have been renamed.
+const MISSING_SOURCE_ATTEMPTS: u32 = 4;
+
+const RETRY_MS: i64 = 500;
+
+/// A file whose chunks are all on the server.
+pub struct Prepared {
+    pub space: u64,
+    pub snapshot: Snapshot,
+    /// It has only the chunks or the segments.
+    pub put: Put,
+    pub chunks: Vec<Chunk>,
+    /// Keeps the layer frozen.
+    pub draft: Arc<Draft>,
+}
+
+/// A frozen file with the means to read it.
+struct Reader<'a> {
+    tree: &'a Tree,
+    space: u64,
+    draft: Arc<Draft>,
+    frozen: Frozen,
+    source: Option<OpenContent>,
+}
+
+/// Prepares files of one space.
+pub async fn run(tree: &Tree, entries: Vec<Entry>) -> Vec<(i64, Result<Option<Prepared>>)> {
+    // The chunks of small files go in one upload, without asking first whether the server has them.
+    let mut shared = HashMap::new();
+    let mut results = Vec::with_capacity(entries.len());
+    for entry in &entries {
+        results.push((entry.id, tree.while_online(prepare(tree, entry, &mut shared)).await));
+    }
+    let space = entries.first().and_then(|entry| entry.space).unwrap_or_default();
+    if !shared.is_empty()
+        && let Err(error) = tree.while_online(send_shared(tree, space, shared)).await
+    {
+        for (_, result) in results.iter_mut().filter(|(_, result)| matches!(result, Ok(Some(_)))) {
+            *result = Err(copy_of(&error));
+        }
+    }
+    results
+}
+
+async fn prepare(
+    tree: &Tree,
+    entry: &Entry,
+    shared: &mut HashMap<ChunkId, Bytes>,
+) -> Result<Option<Prepared>> {
+    let draft = tree.drafts.get(entry)?;
+    let Some((frozen, space)) = draft.freeze(&tree.drafts).await?.zip(entry.space) else { return Ok(None) };
+    let source = frozen.source.filter(|_| frozen.kept() > 0);
+    let source = source.map(|file| tree.contents.open(file, tree.locator(entry.id, file)));
+    let reader = Reader { tree, space, draft, frozen, source };
+    let bytes = reader.frozen.size();
+    let chunks = reader.cut().await?;
+    let put = if bytes <= SMALL_BYTES_MAX {
+        let mut offset = 0;
+        for chunk in &chunks {
+            shared.insert(chunk.0, reader.read_chunk(offset, *chunk).await?);
+            offset += u64::from(chunk.1);
+        }
+        Put { chunks: chunks.iter().map(reference).collect(), ..Put::default() }
+    } else {
+        reader.send(&chunks).await?
+    };
+    let layer = reader.frozen.layer.as_ref().map_or(0, |layer| layer.number);
+    let snapshot =
+        Snapshot { inode: entry.inode(), layer, bytes, content: content_of(chunks.iter().copied()) };
+    Ok(Some(Prepared { space, snapshot, put, chunks, draft: reader.draft }))
+}
+
+async fn send_shared(tree: &Tree, space: u64, chunks: HashMap<ChunkId, Bytes>) -> Result<()> {
+    let bytes = chunks.values().map(|data| data.len() as u64).sum();
+    let mut sending = tree.api.upload(&remote_name(tree, space)?, bytes).await?;
+    for (id, data) in chunks {
+        sending.chunk(id, data).await?;
+    }
+    sending.finish().await
+}
+
+fn remote_name(tree: &Tree, space: u64) -> Result<String> {
+    tree.store
+        .read(|store| store.space(space))?
+        .map_or_else(|| refuse(libc::ESTALE), |space| Ok(space.remote))
+}
+
+impl Reader<'_> {
+    async fn cut(&self) -> Result<Vec<Chunk>> {
+        let old = match &self.source {
+            Some(source) => source.chunks().await?,
+            None => Vec::new(),
+        };
+        let (mut cutter, mut chunks) = (Cutter::new(&self.frozen, self, old), Vec::new());
+        // A file that does not fit would only evict everything else.
+        let mut room = self.tree.cache.unpinned_capacity() / 2;
+        while let Some((chunk, data)) = cutter.next().await? {
+            chunks.push(chunk);
+            if let Some((data, left)) = data.zip(room.checked_sub(chunk.1.into())) {
+                room = left;
+                self.tree.contents.add_chunk(self.space, chunk.0, data).await;
+            }
+        }
+        Ok(chunks)
+    }
+
+    async fn send(&self, chunks: &[Chunk]) -> Result<Put> {
+        let (entry, _) = self.draft.entry(&self.tree.drafts)?;
+        let mut sources =
+            Vec::from_iter(entry.server.iter().filter_map(|server| server.source()).chain(entry.source));
+        sources.dedup();
+        let mut versions = Vec::new();
+        for source in sources {
+            let path = self.tree.store.read(|store| store.path_of_node(self.space, source.node))?;
+            let of = Some(VersionOf { node: source.node, version: source.version });
+            versions.extend(path.or_else(|| entry.source_path.clone()).map(|path| NamedVersion {
+                path,
+                of,
+                near: None,
+            }));
+        }
+        let (space, bytes_before) =
+            (&remote_name(self.tree, self.space)?, entry.server.map_or(0, |server| server.bytes));
+        Outgoing { api: &self.tree.api, space, source: self, bytes_before }.send(chunks, &versions).await
+    }
+}
+
+impl Below for Reader<'_> {
+    async fn read(&self, offset: u64, length: u32) -> Result<Bytes> {
+        let Some(source) = &self.source else { return Ok(Bytes::new()) };
+        source.read_alone(offset, length).await.map_err(|error| match error.code() {
+            Some(Code::NotFound) => Error::Changed("the file".to_owned()),
+            Some(_) | None => error,
+        })
+    }
+}
+
+impl ChunkSource for Reader<'_> {
+    async fn read_chunk(&self, offset: u64, chunk: Chunk) -> Result<Bytes> {
+        // Deleting a file cancels its upload.
+        if offset > 0 && !self.draft.entry(&self.tree.drafts)?.1 {
+            return refuse(libc::ENOENT);
+        }
+        let data = self.frozen.read(self, offset, chunk.1).await?;
+        if (ChunkId::of(&data), chunks::size(&[chunk])) != (chunk.0, data.len() as u64) {
+            return Err(Error::Damaged("the local copy of the file".to_owned()));
+        }
+        Ok(data.into())
+    }
+}
+
+/// Schedules the next attempt for a file that could not be prepared, or gives it up.
+pub async fn handle_failure(tree: &Tree, id: i64, error: &Error) -> Result<()> {
+    let Some(entry) = tree.store.read(|store| store.entry(id))?.filter(|entry| entry.has(change::CONTENT))
+    else {
+        return Ok(());
+    };
+    tracing::debug!(id, %error, "cannot upload a file");
+    let is_source_missing = matches!(error, Error::Changed(_)) || error.code() == Some(Code::NotFound);
+    let due_ms = if error.is_broken_link() || error.code() == Some(Code::Busy) {
+        clock_ms() + RETRY_MS
+    } else if !is_source_missing && error.code().is_some_and(|code| code != Code::Internal) {
+        tree.uploads.fail(id, error)
+    } else if tree.uploads.count_attempt(id) < MISSING_SOURCE_ATTEMPTS {
+        clock_ms() + RETRY_MS
+    } else if is_source_missing && entry.source.is_some() {
+        match give_up(tree, &entry).await {
+            Ok(()) => return Ok(()),
+            Err(error) => tree.uploads.fail(id, &error),
+        }
+    } else {
+        tree.uploads.fail(id, error)
+    };
+    tree.store.write(|store| store.set_due(id, due_ms))
+}
+
+/// Saves what there is of a file whose source is no longer on the server, and shows the server's file again.
+async fn give_up(tree: &Tree, entry: &Entry) -> Result<()> {
+    let Some(folder) = unsent::save(&tree.drafts, std::slice::from_ref(entry), &tree.unsent).await? else {
+        return plain("the version that the file was edited from is no longer on the server");
+    };
+    let path = tree.store.write(|store| {
+        let path = shown_path(store, entry.id)?;
+        if let Some(now) = store.by_inode(entry.inode())?.filter(|now| now.has(change::CONTENT)) {
+            store.revert(&now, !0)?;
+        }
+        Ok(path)
+    })?;
+    tree.uploads.succeed(entry.id);
+    tree.uploads.report(format!(
+        "the version that {path} was edited from is no longer on the server: the edit was saved in {}",
+        folder.display()
+    ));
+    tree.uploads.announce_progress();
+    Ok(())
+}
+
+fn copy_of(error: &Error) -> Error {
+    if let Error::Link(LinkError::Refused(failure)) = error {
+        LinkError::Refused(failure.clone()).into()
+    } else if error.is_broken_link() {
+        LinkError::Io(io::Error::other(error.to_string())).into()
+    } else {
+        Error::Plain(error.to_string())
+    }
+}
