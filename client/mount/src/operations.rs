@@ -386,7 +386,7 @@ impl Operations {
         // The name of a file that is still being written reaches the server with its content.
         let mut ids = self.tree.store.read(|store| {
             let children = store.moved_children(id)?.into_iter();
-            let is_ready = |child: &Entry| child.is_deleted() || !store.is_being_written(child.id);
+            let is_ready = |child: &Entry| child.server.is_some() || !store.is_being_written(child.id);
             Ok(children.filter(is_ready).map(|child| child.id).collect::<Vec<_>>())
         })?;
         ids.push(id);

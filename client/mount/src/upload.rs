@@ -136,7 +136,6 @@ impl Uploader {
         if !self.tree.is_online() {
             return Ok(false);
         }
-        self.committer.recognize_lost_commits(&self.tree).await?;
         self.start_tasks()?;
         let mut spaces: BTreeMap<u64, Vec<i64>> = BTreeMap::new();
         let mut files: Vec<(&i64, &Prepared)> = self.prepared.iter().collect();

@@ -99,13 +99,17 @@ impl Store {
                 self.detach(&other, Detached::Misplaced)?;
             }
         }
-        let Some(mut old) = old else { return self.insert_remote(space, server).map(|_| vec![parent]) };
+        let Some(mut old) = old else {
+            let new = self.insert_remote(space, server)?;
+            return self.recognize_sent(new, true).map(|_| vec![parent]);
+        };
         if is_folder && old.server.as_ref().is_some_and(|known| known.parent != parent) {
             self.prevent_cycle(space, old.id, parent)?;
             old = self.entry(old.id)?.unwrap_or(old);
         }
         let seen = self.clock()?;
         let stored = self.update(&old, |entry| (entry.server, entry.seen) = (Some(server), seen))?;
+        let stored = self.recognize_sent(stored, false)?;
         let new = self.follow_server(&stored)?;
         Ok(if (old.parent, &old.name) == (new.parent, &new.name) {
             Vec::new()

@@ -114,42 +114,28 @@ impl Store {
         exchanged.map(drop)
     }
 
-    /// Recognizes what the server has from commits whose replies were lost. Call it at the end of the journal.
-    pub fn recognize_sent(&mut self, space: u64) -> Result<()> {
-        // A file is found only after its folder.
-        loop {
-            let mut has_merged = false;
-            let uncertain = "INDEXED BY changed WHERE changes AND space = ? AND sent_parent IS NOT NULL";
-            for Entry { id, .. } in self.all(uncertain, params![space as i64])? {
-                let Some(mut entry) = self.entry(id)? else { continue };
-                let Some(sent) = entry.sent.clone() else { continue };
-                let is_ours = |other: &Entry| {
-                    let content = other.server.as_ref().and_then(|server| server.content);
-                    (other.kind == Kind::Folder) == sent.content.is_none() && content == sent.content
-                };
-                if entry.server.is_none() {
-                    let twins = self.on_server_at(sent.parent, &sent.name)?;
-                    let is_free = |twin: &&Entry| twin.changes == 0 && !self.is_being_written(twin.id);
-                    let Some(twin) = twins.iter().filter(is_free).find(|twin| is_ours(twin)) else {
-                        continue;
-                    };
-                    entry = self.merge(&entry, twin)?;
-                    has_merged = true;
-                } else if !is_ours(&entry) {
-                    continue;
-                }
-                // Writing the layers again over their own result changes nothing, so that result can be the source.
-                self.update(&entry, |entry| {
-                    if let Some(server) = &entry.server {
-                        (entry.base_version, entry.source, entry.sent) =
-                            (server.version, server.source(), None);
-                    }
-                })?;
+    /// Recognizes a state from the server as the result of a commit whose reply was lost. Returns the entry that has it.
+    pub(super) fn recognize_sent(&mut self, reported: Entry, is_new: bool) -> Result<Entry> {
+        let Some(server) = reported.server.clone() else { return Ok(reported) };
+        let is_result = |entry: &Entry| {
+            let is_same_type = (entry.kind == Kind::Folder) == (server.kind == Kind::Folder);
+            is_same_type && entry.sent.as_ref().is_some_and(|sent| sent.content == server.content)
+        };
+        let sender = if is_new {
+            let same_place = "WHERE sent_parent = ? AND sent_name = ? AND node IS NULL";
+            let sender = self.first(same_place, params![server.parent, server.name])?.filter(is_result);
+            sender.map(|sender| self.merge(&sender, &reported)).transpose()?
+        } else {
+            Some(reported.clone()).filter(is_result)
+        };
+        let Some(sender) = sender else { return Ok(reported) };
+        self.update(&sender, |entry| {
+            (entry.base_version, entry.sent) = (server.version, None);
+            // Writing the layers again over their own result changes nothing, so that result can be the source.
+            if !entry.is_deleted() {
+                (entry.source, entry.source_path) = (server.source(), None);
             }
-            if !has_merged {
-                return Ok(());
-            }
-        }
+        })
     }
 
     /// Drops every unsent change of a space, and gives each file a new inode.

@@ -1,7 +1,7 @@
 //! Stores what a commit is about to do, and what it did.
 
 use super::{Action, Entry, Kind, Remote, Step, Store, change, entry::Sent};
-use holdfast_client_engine::error::Result;
+use holdfast_client_engine::{error::Result, params};
 use holdfast_proto::sync::Outcome;
 
 impl Entry {
@@ -25,9 +25,17 @@ impl Store {
             && let Some(entry) = self.entry(step.id)?
         {
             let Remote { parent, name, content, .. } = step.result.clone();
+            let earlier = "UPDATE entries SET sent_parent = NULL WHERE sent_parent = ? AND sent_name = ? AND id <> ?";
+            self.db.execute(earlier, params![parent, name, entry.id])?;
             self.update(&entry, |entry| entry.sent = Some(Sent { parent, name, content }))?;
         }
         Ok(())
+    }
+
+    /// Records that the server has refused a commit, so that nothing is mistaken for its result.
+    pub fn record_refusal(&self, steps: &[Step]) -> Result<()> {
+        let forget = "UPDATE entries SET sent_parent = NULL WHERE id = ? AND node IS NULL";
+        steps.iter().try_for_each(|step| self.db.execute(forget, params![step.id]).map(drop))
     }
 
     /// Records a step that the server has made. Programs may have changed the entry since it was planned.

@@ -4,7 +4,7 @@ use super::{BATCH_MAX, prepare::Prepared, progress::shown_path};
 use crate::{
     content::FileVersion,
     follow,
-    store::{Action, Kind, Plan, Planning, Space, Step, Store, change, clock_ms},
+    store::{Action, Kind, Plan, Planning, Space, Step, change, clock_ms},
     tree::{Tree, block},
 };
 use holdfast_client_engine::{
@@ -31,33 +31,9 @@ const WAIT_MS: (i64, i64) = (50, 5000);
 pub struct Committer {
     /// A refusal does not say which change caused it, so commits shrink until one change is left.
     steps_max: HashMap<u64, usize>,
-    /// Whether the commits of the last process were looked for.
-    has_started: bool,
-    /// Spaces with a commit that may or may not have been made.
-    uncertain: Vec<u64>,
 }
 
 impl Committer {
-    /// Finds the results of commits whose replies were lost. They may have replaced the sources of drafts.
-    pub async fn recognize_lost_commits(&mut self, tree: &Tree) -> Result<()> {
-        if !self.has_started {
-            for space in tree.store.read(Store::spaces)? {
-                if tree.store.read(|store| store.unsent(space.id))?.iter().any(|entry| entry.sent.is_some()) {
-                    self.uncertain.push(space.id);
-                }
-            }
-            self.has_started = true;
-        }
-        while let Some(&space) = self.uncertain.last() {
-            match tree.while_online(follow::catch_up(tree, space)).await {
-                Err(error) if error.is_lost_access() => {}
-                caught_up => caught_up.and_then(|_| tree.store.write(|store| store.recognize_sent(space)))?,
-            }
-            self.uncertain.pop();
-        }
-        Ok(())
-    }
-
     /// Commits the changes of these entries, as far as possible. Returns whether another commit should follow at once.
     pub async fn commit(
         &mut self,
@@ -86,10 +62,12 @@ impl Committer {
         // What is sent must be recognizable after a power failure.
         block(|| tree.store.sync())?;
         *commits += 1;
-        self.uncertain.push(space.id);
         let outcomes = match tree.while_online(tree.api.commit(&space.remote, changes)).await {
             Ok(outcomes) => outcomes,
             Err(error) => {
+                if !error.is_passing() && error.code().is_some() {
+                    tree.store.write(|store| store.record_refusal(&steps))?;
+                }
                 drop(commits);
                 tracing::debug!(%error, changes = steps.len(), "a commit failed");
                 return self
@@ -111,7 +89,6 @@ impl Committer {
         })?;
         drop(commits);
         if is_recorded {
-            self.uncertain.pop();
             self.steps_max.insert(space.id, (steps_max * 2).min(BATCH_MAX));
             finish(tree, space.id, &steps, &outcomes, prepared).await?;
         }

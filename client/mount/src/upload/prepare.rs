@@ -8,6 +8,7 @@ use crate::{
         cut::{Below, Chunk, Cutter},
     },
     errors::refuse,
+    follow,
     store::{Entry, Snapshot, change, clock_ms},
     tree::Tree,
     unsent,
@@ -193,7 +194,8 @@ pub async fn handle_failure(tree: &Tree, id: i64, error: &Error) -> Result<()> {
         clock_ms() + RETRY_MS
     } else if is_source_missing && entry.source.is_some() {
         match give_up(tree, &entry).await {
-            Ok(()) => return Ok(()),
+            Ok(true) => return Ok(()),
+            Ok(false) => clock_ms() + RETRY_MS,
             Err(error) => tree.uploads.fail(id, &error),
         }
     } else {
@@ -203,7 +205,20 @@ pub async fn handle_failure(tree: &Tree, id: i64, error: &Error) -> Result<()> {
 }
 
 /// Saves what there is of a file whose source is no longer on the server, and shows the server's file again.
-async fn give_up(tree: &Tree, entry: &Entry) -> Result<()> {
+/// Returns false if the journal has brought another source, or another path to it.
+async fn give_up(tree: &Tree, entry: &Entry) -> Result<bool> {
+    let Some(file) = entry.file() else { return Ok(false) };
+    tree.while_online(follow::catch_up(tree, file.space_id)).await?;
+    if let Some((space, path)) = tree.locator(entry.id, file)() {
+        let of = VersionOf { node: file.node, version: file.version };
+        match tree.while_online(tree.api.manifest(&space, &path, Some(of))).await {
+            Err(error) if error.code() == Some(Code::NotFound) => {}
+            other => return other.map(|_| false),
+        }
+    }
+    if tree.store.read(|store| store.entry(entry.id))?.and_then(|now| now.file()) != Some(file) {
+        return Ok(false);
+    }
     let Some(folder) = unsent::save(&tree.drafts, std::slice::from_ref(entry), &tree.unsent).await? else {
         return plain("the version that the file was edited from is no longer on the server");
     };
@@ -220,7 +235,7 @@ async fn give_up(tree: &Tree, entry: &Entry) -> Result<()> {
         folder.display()
     ));
     tree.uploads.announce_progress();
-    Ok(())
+    Ok(true)
 }
 
 fn copy_of(error: &Error) -> Error {

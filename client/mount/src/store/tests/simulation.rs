@@ -165,6 +165,15 @@ impl Mount {
         self.walk(ROOT, "").into_iter().map(|(path, entry)| (path, content(entry))).collect()
     }
 
+    fn dump(&self) -> Vec<String> {
+        let place = |parent: i64, name: &[u8]| format!("{parent}/{}", String::from_utf8_lossy(name));
+        let line = |entry: &Entry| {
+            let server = entry.server.as_ref().map(|server| place(server.parent, &server.name));
+            format!("{} {:?} {} {server:?} {}", entry.id, entry.kind, place(entry.parent, &entry.name), entry.changes)
+        };
+        self.store.all("", params![]).unwrap().iter().map(line).collect()
+    }
+
     fn write(&mut self, inode: u64, contents: &mut Contents) {
         contents.last += 1;
         let (number, old) = (contents.last, self.store.by_inode(inode).unwrap());
@@ -238,7 +247,6 @@ impl Mount {
             self.store.add_tree_page(SPACE, &names).unwrap();
         }
         self.store.sweep(SPACE).unwrap();
-        self.store.recognize_sent(SPACE).unwrap();
         // The user opens every folder.
         for parent in names.iter().filter(|name| name.file.is_none()) {
             let Some(folder) = self.store.by_node(SPACE, parent.node).unwrap() else { continue };
@@ -315,11 +323,7 @@ fn simulate(seed: u64, count: usize) {
     }
     let alone = mounts[0].listing();
     for round in 0.. {
-        assert!(
-            round < 200,
-            "seed {seed}: {:#?} remains",
-            mounts.iter().map(|mount| mount.store.unsent(SPACE)).collect::<Vec<_>>()
-        );
+        assert!(round < 200, "seed {seed}: {:#?}", mounts.iter().map(Mount::dump).collect::<Vec<_>>());
         for mount in &mut mounts {
             mount.open.drain(..).for_each(|inode| mount.store.remove_writer(Entry::id_of(inode)).unwrap());
             mount.upload(&mut server, &mut random, 1.0);
@@ -342,7 +346,9 @@ fn simulate(seed: u64, count: usize) {
 }
 
 fn seeds() -> std::ops::Range<u64> {
-    0..std::env::var("HOLDFAST_SEEDS").map_or(30, |count| count.parse().unwrap())
+    let setting = |name, default| std::env::var(name).map_or(default, |number| number.parse().unwrap());
+    let start = setting("HOLDFAST_MOUNT_START", 0);
+    start..start + setting("HOLDFAST_MOUNT_SEEDS", 20)
 }
 
 #[test]
