@@ -34,7 +34,11 @@ use std::{
         Arc, Mutex, Weak,
         atomic::{AtomicU64, Ordering::SeqCst},
     },
+    time::{Duration, Instant},
 };
+
+/// A file that was not written for this long is taken to be between two changes.
+pub const IDLE: Duration = Duration::from_secs(5);
 
 /// The drafts of a mount. A draft is in memory while its file is open or being uploaded.
 pub struct Drafts {
@@ -88,6 +92,20 @@ impl Drafts {
     /// The draft of an inode, if it is in memory.
     pub fn loaded(&self, inode: u64) -> Option<Arc<Draft>> {
         lock(&self.loaded).get(&inode).and_then(Weak::upgrade)
+    }
+
+    /// Saves the writes to files that are still open, and makes further ones fail.
+    pub async fn close_all(&self) {
+        let drafts: Vec<Arc<Draft>> = lock(&self.loaded).values().filter_map(Weak::upgrade).collect();
+        for draft in drafts {
+            let mut layers = draft.layers.lock().await;
+            if layers.closed.is_none()
+                && let Err(error) = draft.save_locked(self, &mut layers)
+            {
+                tracing::warn!(%error, "cannot save a file that is still open");
+            }
+            layers.closed.get_or_insert(libc::ENOTCONN);
+        }
     }
 
     /// Fails with `ENOSPC` unless the disk has room for `bytes`, for which the cache gives way.
@@ -148,6 +166,7 @@ struct Layers {
     frozen: Option<Arc<Layer>>,
     /// Whether the top layer has changed since it was saved.
     is_unsaved: bool,
+    last_change: Option<Instant>,
     /// The uploader waits for the top layer to be saved.
     is_awaited: bool,
     /// The error number of all further writes.
@@ -287,7 +306,7 @@ impl Draft {
         change(top)?;
         lock(&self.view).unsaved = Some((top.size, now_ns()));
         layers.top = new.or(layers.top.take());
-        layers.is_unsaved = true;
+        (layers.is_unsaved, layers.last_change) = (true, Some(Instant::now()));
         Ok(first_of)
     }
 
@@ -355,8 +374,13 @@ impl Draft {
         let mut guard = self.layers.lock().await;
         let layers = &mut *guard;
         if layers.is_unsaved && layers.frozen.is_none() {
-            layers.is_awaited = true;
-            return Ok(None);
+            let is_idle = layers.last_change.is_some_and(|change| change.elapsed() >= IDLE);
+            // Saved data must not wait for a save that may never come. A file that has none is not complete yet.
+            if !is_idle || lock(&self.view).entry.bytes == 0 {
+                layers.is_awaited = true;
+                return Ok(None);
+            }
+            self.save_locked(drafts, layers)?;
         }
         if !layers.is_unsaved && layers.closed.is_none() {
             self.merge_layers(drafts, layers)?;
@@ -389,11 +413,11 @@ impl Draft {
     }
 
     /// Drops the frozen layer, once the store has recorded its commit.
-    pub async fn finish_upload(&self, drafts: &Drafts, uploaded: FileVersion) -> Result<()> {
+    pub async fn finish_upload(&self, drafts: &Drafts, uploaded: FileVersion, layer: u64) -> Result<()> {
         let mut layers = self.layers.lock().await;
         // A file that was deleted meanwhile keeps its source.
         if self.entry(drafts)?.0.file() == Some(uploaded) {
-            layers.frozen = None;
+            layers.frozen.take_if(|frozen| frozen.number <= layer);
         }
         Ok(())
     }

@@ -85,11 +85,18 @@ pub async fn run(
     let (directory, state, tree) = blocking(move || {
         let directory = mount_point::prepare(&settings.directory)?;
         let state = State::lock(&settings.state)?;
-        let drafts = state.open(settings.cache_bytes, &settings.unsent, Some(invalidate))?;
+        let (drafts, damaged) = state.open(settings.cache_bytes, &settings.unsent, Some(invalidate))?;
         if !settings.read_only {
             state.mark_writable()?;
         }
-        Ok((directory, state, Arc::new(Tree::new(api, drafts, settings.unsent))))
+        let tree = Tree::new(api, drafts, settings.unsent);
+        if let Some(folder) = damaged {
+            tree.uploads.report(format!(
+                "the mount's database was damaged, and was moved to {} with any unsent data",
+                folder.display()
+            ));
+        }
+        Ok((directory, state, Arc::new(tree)))
     })
     .await?;
     raise_file_limit();
@@ -100,7 +107,7 @@ pub async fn run(
     }
     let mut tasks = spawn_tasks(&tree, selection, &state.path)?;
 
-    let adapter = Adapter::new(Operations::new(tree, state.path.clone(), options.fsync_to_server));
+    let adapter = Adapter::new(Operations::new(tree.clone(), state.path.clone(), options.fsync_to_server));
     let path = directory.clone();
     let session = blocking(move || mount_point::mount(adapter, &path, &options)).await?;
     let notifier = session.notifier();
@@ -113,18 +120,22 @@ pub async fn run(
     if result.is_ok() {
         ready();
         result = tokio::select! {
-            outcome = &mut ended => return match outcome {
-                Ok(outcome) => outcome.map_err(at(&directory)),
-                Err(_) => plain("the file system stopped unexpectedly: mount it again"),
-            },
+            outcome = &mut ended => {
+                tree.drafts.close_all().await;
+                return match outcome {
+                    Ok(outcome) => outcome.map_err(at(&directory)),
+                    Err(_) => plain("the file system stopped unexpectedly: mount it again"),
+                };
+            }
             _ = tasks.join_next() => plain("a background task of the mount failed: mount it again"),
             () = &mut stop => Ok(()),
         };
     }
-    blocking(move || unmount(&directory, true)).await?;
+    let unmounted = blocking(move || unmount(&directory, true)).await;
     // Files that are still open keep the session alive.
     tokio::time::timeout(EXIT_WAIT / 2, ended).await.ok();
-    result
+    tree.drafts.close_all().await;
+    unmounted.and(result)
 }
 
 /// The tasks end when the set is dropped.

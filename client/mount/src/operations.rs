@@ -23,7 +23,11 @@ use std::{
         Arc, Mutex,
         atomic::{AtomicU64, Ordering::Relaxed},
     },
+    time::Duration,
 };
+use tokio::time::Instant;
+
+const HURRY_INTERVAL: Duration = Duration::from_millis(25);
 
 /// The longest target of a symbolic link that Linux accepts.
 const LINK_BYTES_MAX: u32 = 4095;
@@ -134,8 +138,10 @@ impl Operations {
     ) -> Result<(FileAttr, u64)> {
         let folder = self.listed_folder(parent, 0).await?;
         self.tree.drafts.make_room(0)?;
-        let entry = self.tree.store.change(|store| {
-            store.create(folder.id, name, kind, attributes).inspect(|entry| store.add_writer(entry.id))
+        let entry = self.tree.store.change(|store| store.create(folder.id, name, kind, attributes))?;
+        self.tree.store.change(|store| {
+            store.add_writer(entry.id);
+            Ok(())
         })?;
         let handle = self.add_writer(&entry, true).await?;
         Ok((self.getattr(entry.inode())?, handle))
@@ -384,12 +390,16 @@ impl Operations {
         }
         let id = Entry::id_of(inode);
         // The name of a file that is still being written reaches the server with its content.
-        let mut ids = self.tree.store.read(|store| {
-            let children = store.moved_children(id)?.into_iter();
-            let is_ready = |child: &Entry| child.server.is_some() || !store.is_being_written(child.id);
-            Ok(children.filter(is_ready).map(|child| child.id).collect::<Vec<_>>())
+        let children = self.tree.store.read(|store| {
+            let mut children = store.moved_children(id)?;
+            children.retain(|child| child.server.is_some() || !store.is_being_written(child.id));
+            Ok(children)
         })?;
-        ids.push(id);
+        // A file that replaces another is uploaded whole, and the caller cannot save it while it waits here.
+        for draft in children.iter().filter_map(|child| self.tree.drafts.loaded(child.inode())) {
+            draft.save(&self.tree.drafts, true).await?;
+        }
+        let ids: Vec<i64> = children.iter().map(|child| child.id).chain([id]).collect();
         self.wait_for_server(&ids, None, |entry, _| entry.has(change::PLACE)).await
     }
 
@@ -402,7 +412,7 @@ impl Operations {
     ) -> Result<()> {
         let (tree, started_ms) = (&self.tree, clock_ms());
         let mut progress = tree.uploads.subscribe();
-        let mut pending = ids.to_vec();
+        let (mut pending, mut next_hurry) = (ids.to_vec(), Instant::now());
         loop {
             if let Some(failure) =
                 pending.iter().filter_map(|id| tree.uploads.failure(*id)).find(|at| at.at_ms >= started_ms)
@@ -426,6 +436,9 @@ impl Operations {
             if pending.is_empty() {
                 return Ok(());
             }
+            // A round that could not commit must not start the next one at once.
+            tokio::time::sleep_until(next_hurry).await;
+            next_hurry = Instant::now() + HURRY_INTERVAL;
             tree.uploads.hurry(&tree.store, &pending)?;
             tree.while_online(async { Ok(progress.changed().await.is_ok()) }).await?;
         }

@@ -62,18 +62,20 @@ impl State {
         }
     }
 
-    /// Opens the store, the cache and the drafts. A damaged store is moved to `unsent`, with the drafts that it describes.
+    /// Opens the store, the cache and the drafts. A damaged store is moved with its drafts to a folder below `unsent`,
+    /// which is returned.
     pub fn open(
         &self,
         cache_bytes: u64,
         unsent: &Path,
         kernel: Option<SyncSender<Invalidation>>,
-    ) -> Result<Drafts> {
+    ) -> Result<(Drafts, Option<PathBuf>)> {
+        let mut damaged = None;
         let database = self.path.join(DATABASE);
         let store = match SharedStore::open(&database, kernel.clone()) {
             Err(error) if error.is_of_damaged_database() => {
-                let folder = self.set_aside(unsent)?;
-                tracing::warn!(%error, folder = %folder.display(), "the mount's database is damaged; starting again");
+                tracing::warn!(%error, "the mount's database is damaged; starting again");
+                damaged = Some(self.set_aside(unsent)?);
                 SharedStore::open(&database, kernel)?
             }
             opened => opened?,
@@ -86,7 +88,7 @@ impl State {
         let drafts =
             Drafts::open(self.path.join(DRAFTS), Arc::new(store), ChunkCache::open(&cache, cache_bytes)?)?;
         sync_directory(&self.path).map_err(at(&self.path))?;
-        Ok(drafts)
+        Ok((drafts, damaged))
     }
 
     pub fn mark_writable(&self) -> Result<()> {
@@ -130,7 +132,7 @@ pub async fn save_unsent(state: &Path, unsent: &Path) -> Result<Option<PathBuf>>
     let mut folder = None;
     if state.join(DATABASE).exists() {
         let (path, target) = (state.to_owned(), unsent.to_owned());
-        let (_state, drafts) = blocking(move || {
+        let (_state, (drafts, damaged)) = blocking(move || {
             let state = State::lock(&path)?;
             state.open(u64::MAX, &target, None).map(|drafts| (state, drafts))
         })
@@ -139,7 +141,7 @@ pub async fn save_unsent(state: &Path, unsent: &Path) -> Result<Option<PathBuf>>
         for space in drafts.store.read(Store::spaces)? {
             entries.extend(drafts.store.read(|store| store.unsent(space.id))?);
         }
-        folder = unsent::save(&drafts, &entries, unsent).await?;
+        folder = unsent::save(&drafts, &entries, unsent).await?.or(damaged);
     }
     match fs::remove_file(state.join(WRITABLE)) {
         Err(error) if error.kind() != ErrorKind::NotFound => Err(at(state)(error)),

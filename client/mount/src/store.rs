@@ -254,7 +254,7 @@ impl Store {
         Ok(())
     }
 
-    fn by_node(&self, space: u64, node: u64) -> Result<Option<Entry>> {
+    pub fn by_node(&self, space: u64, node: u64) -> Result<Option<Entry>> {
         self.first("WHERE space = ?1 AND node = ?2 AND ?2 <> 0", params![space as i64, node as i64])
     }
 

@@ -201,7 +201,7 @@ impl Tree {
 
     async fn abandon(&self, id: u64, forget: impl Fn(&mut Store) -> Result<()>) -> Result<()> {
         let _alone = self.abandoning.lock().await;
-        let mut saved = Vec::new();
+        let (mut saved, mut closed) = (Vec::new(), Vec::new());
         // Programs may write until the very transaction that forgets the space.
         loop {
             let files = self.store.write(|store| {
@@ -218,6 +218,8 @@ impl Tree {
             if files.is_empty() {
                 break;
             }
+            // Saving closes these drafts, which lasts only while they are in memory.
+            closed.extend(files.iter().filter_map(|entry| self.drafts.get(entry).ok()));
             if let Some(folder) = unsent::save(&self.drafts, &files, &self.unsent).await? {
                 self.uploads.report(format!(
                     "changes that can no longer be uploaded were saved in {}",

@@ -7,7 +7,7 @@ use crate::{
     store::{Entry, Kind, change},
     tree::block,
 };
-use holdfast_client_engine::error::{Result, at};
+use holdfast_client_engine::error::{Error, Result, at};
 use holdfast_client_platform::fs::sync_directory;
 use holdfast_client_sync::with_suffix;
 use std::{
@@ -32,15 +32,21 @@ pub async fn save(drafts: &Drafts, entries: &[Entry], unsent: &Path) -> Result<O
         entries.iter().filter(|entry| entry.kind.has_content() && !entry.is_deleted()).collect();
     // No file is written through a link.
     files.sort_by_key(|entry| entry.kind == Kind::Link);
-    let mut folder: Option<PathBuf> = None;
+    let mut folder = Incomplete(None);
     for entry in files {
-        let draft = drafts.get(entry)?;
+        let draft = match drafts.get(entry) {
+            Err(Error::File(path, cause)) if cause.kind() == ErrorKind::NotFound => {
+                tracing::warn!(path, "the unsent data of a file was removed from the disk");
+                continue;
+            }
+            draft => draft?,
+        };
         if !draft.close_for_writing().await && !entry.has(change::CONTENT) {
             continue;
         }
-        let top = match &folder {
+        let top = match &folder.0 {
             Some(top) => top,
-            None => folder.insert(new_folder(unsent)?),
+            None => folder.0.insert(new_folder(unsent)?),
         };
         let names = drafts.store.read(|store| store.shown_names(entry.id))?;
         let parents = names.iter().rev().skip(1).rev();
@@ -48,11 +54,21 @@ pub async fn save(drafts: &Drafts, entries: &[Entry], unsent: &Path) -> Result<O
         create_directory(&directory).map_err(at(&directory))?;
         save_file(drafts, &draft, entry, &directory).await?;
     }
-    if let Some(top) = &folder {
+    if let Some(top) = &folder.0 {
         block(|| rustix::fs::syncfs(File::open(top)?).map_err(Into::into)).map_err(at(top))?;
-        tracing::warn!(folder = %top.display(), "saved changes that can no longer be uploaded");
     }
-    Ok(folder)
+    Ok(folder.0.take())
+}
+
+/// Removes the folder of a save that failed or was cancelled. The drafts are still there, and the save is repeated.
+struct Incomplete(Option<PathBuf>);
+
+impl Drop for Incomplete {
+    fn drop(&mut self) {
+        if let Some(folder) = &self.0 {
+            fs::remove_dir_all(folder).ok();
+        }
+    }
 }
 
 async fn save_file(drafts: &Drafts, draft: &Draft, entry: &Entry, directory: &Path) -> Result<()> {

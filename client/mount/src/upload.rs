@@ -10,6 +10,7 @@ mod progress;
 pub use progress::Uploads;
 
 use crate::{
+    draft::IDLE,
     store::{Entry, PARKED, Store, clock_ms, now_ns},
     tree::{Tree, block},
 };
@@ -226,7 +227,14 @@ impl Uploader {
         for (id, result) in files {
             self.preparing.remove(&id);
             match result {
-                Ok(prepared) => self.prepared.extend(prepared.map(|prepared| (id, prepared))),
+                Ok(Some(prepared)) => drop(self.prepared.insert(id, prepared)),
+                Ok(None) => {
+                    // If this fails, the file's next save schedules it.
+                    self.tree
+                        .store
+                        .write(|store| store.unpark(id, clock_ms() + IDLE.as_millis() as i64))
+                        .ok();
+                }
                 Err(error) => {
                     while let Err(error) = prepare::handle_failure(&self.tree, id, &error).await {
                         // Without a due time, the file would wait for its next change.

@@ -38,7 +38,7 @@ impl Store {
         })?;
         if let Some((space, server)) = entry.space.zip(entry.server.clone()) {
             let theirs = self.insert_remote(space, server)?;
-            self.update(&theirs, |theirs| theirs.pinned = entry.pinned)?;
+            self.update(&theirs, |theirs| (theirs.pinned, theirs.posix) = (entry.pinned, entry.posix))?;
         }
         Ok(local)
     }

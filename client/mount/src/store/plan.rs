@@ -123,7 +123,9 @@ impl Planner<'_> {
             self.met_cycle = true;
             return Ok(false);
         }
-        if self.planning.refused.contains(&id) {
+        if self.planning.refused.contains(&id)
+            && self.store.entry(id)?.is_some_and(|entry| !entry.is_deleted())
+        {
             self.met_refused = Some(id);
             return Ok(false);
         }
@@ -219,6 +221,12 @@ impl Planner<'_> {
                 }
                 is_edited = true;
                 break;
+            }
+            // A child that left may have passed its place on the server to a deleted file.
+            let is_inside =
+                |child: &Entry| self.server(child).is_some_and(|server| server.parent == entry.id);
+            if !is_edited && self.store.all(first, params![entry.id])?.iter().any(is_inside) {
+                return Ok(Outcome::Again);
             }
         } else if !is_edited {
             let built_on = "INDEXED BY by_source WHERE changes & 2 AND source_node = ? AND +space = ?";
@@ -380,6 +388,9 @@ impl Planner<'_> {
             // The server clears a folder's time when its names change, and a new folder has no node yet.
             let moved = self.store.moved_children(entry.id)?;
             if entry.server.is_none() || moved.iter().any(|child| !self.finished.contains(&child.id)) {
+                let refused =
+                    moved.iter().map(|child| child.id).find(|id| self.planning.refused.contains(id));
+                self.met_refused = self.met_refused.or(refused);
                 return Ok(Outcome::Waiting);
             }
             let touch = Change::TouchDirectory(sync::TouchDirectory { node: server.node, path, mtime_ns });

@@ -57,6 +57,12 @@ impl Store {
         self.db.execute("UPDATE entries SET due_ms = ? WHERE id = ?", params![due_ms, id]).map(drop)
     }
 
+    pub fn unpark(&self, id: i64, due_ms: i64) -> Result<()> {
+        self.db
+            .execute("UPDATE entries SET due_ms = min(due_ms, ?) WHERE id = ?", params![due_ms, id])
+            .map(drop)
+    }
+
     pub fn make_all_due(&self) -> Result<()> {
         let all = "UPDATE entries INDEXED BY changed SET due_ms = 0, since_ms = 0 WHERE changes";
         self.db.execute(all, params![]).map(drop)

@@ -25,7 +25,8 @@ impl Store {
             && let Some(entry) = self.entry(step.id)?
         {
             let Remote { parent, name, content, .. } = step.result.clone();
-            let earlier = "UPDATE entries SET sent_parent = NULL WHERE sent_parent = ? AND sent_name = ? AND id <> ?";
+            let earlier =
+                "UPDATE entries SET sent_parent = NULL WHERE sent_parent = ? AND sent_name = ? AND id <> ?";
             self.db.execute(earlier, params![parent, name, entry.id])?;
             self.update(&entry, |entry| entry.sent = Some(Sent { parent, name, content }))?;
         }

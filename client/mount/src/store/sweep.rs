@@ -44,7 +44,7 @@ impl Store {
 
     /// Records that the server no longer has these entries and all below them.
     ///
-    /// An edit wins over a deletion: an edited or open file stays, and so do the folders above unsent work. They lose
+    /// An edit wins over a deletion: an edited, renamed or open file stays, and so do the folders above unsent work. They lose
     /// their server side, so the uploader creates them again if it needs them.
     pub(super) fn remove_from_server(&mut self, space: u64, tops: &[i64]) -> Result<()> {
         let (mut gone, mut queue) = (HashSet::new(), tops.to_vec());
@@ -56,7 +56,8 @@ impl Store {
         }
         let mut kept = HashSet::new();
         for entry in self.unsent(space)?.into_iter().filter(|entry| !entry.is_deleted()) {
-            let is_in_use = entry.has(change::CONTENT) || self.is_being_written(entry.id);
+            let is_in_use = entry.kind.has_content() && entry.has(change::CONTENT | change::PLACE)
+                || self.is_being_written(entry.id);
             if is_in_use
                 && let Some(source) = entry.source
                 && self.by_node(space, source.node)?.is_some_and(|holder| gone.contains(&holder.id))

@@ -92,7 +92,9 @@ impl Committer {
             self.steps_max.insert(space.id, (steps_max * 2).min(BATCH_MAX));
             finish(tree, space.id, &steps, &outcomes, prepared).await?;
         }
-        Ok(planned > steps.len() || planned == steps_max)
+        Ok(planned > steps.len()
+            || planned == steps_max
+            || prepared.values().any(|file| file.space == space.id))
     }
 
     async fn handle_failure(
@@ -225,7 +227,7 @@ async fn finish(
             let version = outcome.version.unwrap_or_default();
             let file = FileVersion { space_id, node: outcome.node, version, bytes: snapshot.bytes };
             tree.contents.add_manifest(file, chunks).await;
-            draft.finish_upload(&tree.drafts, file).await?;
+            draft.finish_upload(&tree.drafts, file, snapshot.layer).await?;
         }
     }
     tree.pins.wake();
@@ -242,7 +244,7 @@ fn prepare_again(tree: &Tree, steps: &[Step], prepared: &mut HashMap<i64, Prepar
 }
 
 /// Lists the folders that an entry's change depends on, from the root down.
-async fn list_again(tree: &Tree, id: i64) -> Result<()> {
+pub async fn list_again(tree: &Tree, id: i64) -> Result<()> {
     let (mut folders, shown) =
         tree.store.read(|store| Ok((store.server_ancestry(id)?, store.ancestry(id)?)))?;
     folders.extend(shown);
@@ -252,6 +254,9 @@ async fn list_again(tree: &Tree, id: i64) -> Result<()> {
         if let Some(folder) = tree.store.read(|store| store.entry(folder.id))?
             && let Err(error) = tree.ensure_listed(&folder).await
         {
+            if error.is_passing() {
+                return Err(error);
+            }
             tracing::debug!(%error, "cannot list a folder again");
         }
     }
@@ -272,6 +277,10 @@ fn refuse_step(
         Action::Remove => (!0, "deleting"),
         Action::Describe | Action::Touch => (change::EXECUTABLE | change::TIME, "changing the attributes of"),
     };
+    if undone == 0 {
+        // Dropping a draft takes a lock that comes before the store's.
+        prepared.remove(&step.id);
+    }
     tree.store.write(|store| {
         let Some(entry) = store.entry(step.id)? else { return Ok(()) };
         if undone != 0 {
@@ -283,11 +292,10 @@ fn refuse_step(
             tree.uploads.report(format!("{what} {path} was undone: {error}"));
             Ok(())
         } else if error.locked_by().is_some() && entry.server.is_some() && !entry.is_deleted() {
-            store.keep_as_copy(&entry, label)
+            store.keep_as_copy(&entry, label)?;
+            store.set_due(entry.id, 0)
         } else {
-            store.set_due(entry.id, tree.uploads.fail(entry.id, error))?;
-            prepared.remove(&entry.id);
-            Ok(())
+            store.set_due(entry.id, tree.uploads.fail(entry.id, error))
         }
     })
 }

@@ -1,6 +1,6 @@
 //! Freezes files, cuts them into chunks, and sends the chunks that the server lacks.
 
-use super::{SMALL_BYTES_MAX, progress::shown_path};
+use super::{SMALL_BYTES_MAX, commit::list_again, progress::shown_path};
 use crate::{
     content::OpenContent,
     draft::{
@@ -208,6 +208,10 @@ pub async fn handle_failure(tree: &Tree, id: i64, error: &Error) -> Result<()> {
 /// Returns false if the journal has brought another source, or another path to it.
 async fn give_up(tree: &Tree, entry: &Entry) -> Result<bool> {
     let Some(file) = entry.file() else { return Ok(false) };
+    // While this lives, a program that opens the file cannot write to it after it was saved.
+    let _draft = tree.drafts.get(entry)?;
+    let holder = tree.store.read(|store| store.by_node(file.space_id, file.node))?;
+    list_again(tree, holder.map_or(entry.id, |holder| holder.id)).await?;
     tree.while_online(follow::catch_up(tree, file.space_id)).await?;
     if let Some((space, path)) = tree.locator(entry.id, file)() {
         let of = VersionOf { node: file.node, version: file.version };

@@ -19,7 +19,7 @@ use tokio::sync::{Notify, watch};
 
 /// The pause after a refusal. It doubles with every further one.
 const RETRY_MS: i64 = 15_000;
-const RETRY_MS_MAX: i64 = 300_000;
+const RETRY_MS_MAX: i64 = 60_000;
 
 /// How long `hf status` reports a change that was undone or saved elsewhere.
 const NOTICE_MS: i64 = 3_600_000;

@@ -169,7 +169,13 @@ impl Mount {
         let place = |parent: i64, name: &[u8]| format!("{parent}/{}", String::from_utf8_lossy(name));
         let line = |entry: &Entry| {
             let server = entry.server.as_ref().map(|server| place(server.parent, &server.name));
-            format!("{} {:?} {} {server:?} {}", entry.id, entry.kind, place(entry.parent, &entry.name), entry.changes)
+            format!(
+                "{} {:?} {} {server:?} {}",
+                entry.id,
+                entry.kind,
+                place(entry.parent, &entry.name),
+                entry.changes
+            )
         };
         self.store.all("", params![]).unwrap().iter().map(line).collect()
     }
