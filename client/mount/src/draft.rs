@@ -235,8 +235,8 @@ impl Draft {
         }
         let mut entry = view.entry.clone();
         if let Some((bytes, mtime_ns)) = view.unsaved {
-            (entry.bytes, entry.mtime_ns, entry.posix.ctime_ns) =
-                (bytes, mtime_ns, entry.posix.ctime_ns.max(Some(mtime_ns)));
+            entry.bytes = bytes;
+            entry.set_write_time(mtime_ns);
         }
         Ok((entry, exists))
     }

@@ -72,6 +72,7 @@ const SCHEMA: &str = "
     CREATE INDEX IF NOT EXISTS by_parent ON entries (parent);
     CREATE INDEX IF NOT EXISTS by_server_name ON entries (server_parent, server_name) WHERE server_parent IS NOT NULL;
     CREATE INDEX IF NOT EXISTS by_sent_name ON entries (sent_parent, sent_name) WHERE sent_parent IS NOT NULL;
+    CREATE INDEX IF NOT EXISTS local ON entries (space) WHERE node IS NULL AND changes = 0;
     CREATE INDEX IF NOT EXISTS pins ON entries (id) WHERE pinned;
     CREATE INDEX IF NOT EXISTS detached ON entries (space) WHERE detached;
     CREATE INDEX IF NOT EXISTS changed ON entries (changes & 2, due_ms) WHERE changes;

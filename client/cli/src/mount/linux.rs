@@ -59,7 +59,11 @@ pub async fn mount(home: &Home, directory: &Path, space: Option<&str>, options: 
     let (shown, state) = (mount.directory.display(), mounts::state_directory(home, &mount.directory));
     if let Some(known) = &known {
         if known.space.as_deref() != space {
-            return plain(format!("{shown} is the mount of {}: run \"hf unmount\" first", known.contents()));
+            let same = known.space.as_ref().map(|space| format!(" {space}")).unwrap_or_default();
+            return plain(format!(
+                "{shown} is the mount of {}: start it with \"hf mount {shown}{same}\", or run \"hf unmount\" first",
+                known.contents()
+            ));
         }
         if fuse::is_mounted(&mount.directory) && matches!(fuse::status(&state), Ok(Some(_))) {
             if options.foreground {

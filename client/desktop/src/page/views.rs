@@ -107,6 +107,7 @@ fn mount_choice(mount: &MountChoice) -> Markup {
                 b { "Files on demand" }
             }
             p.muted { "Shows all your spaces and shares in one folder. Files are downloaded when you open them, and your changes are uploaded." }
+            p.muted { "To save disk space, untick the spaces above: a ticked space is also downloaded in full." }
             div.settings {
                 label for="mount-folder" { "Empty or new folder on this computer" }
                 input id="mount-folder" name="mount-folder" type="text" value=(mount.folder) spellcheck="false";

@@ -151,9 +151,12 @@ impl Store {
             }
             if !keeps_content && (entry.source != server.source() || is_other_type) {
                 (entry.source, entry.source_path) = (server.source(), None);
-                (entry.kind, entry.bytes, entry.base_version) = (server.kind, server.bytes, server.version);
+                (entry.bytes, entry.base_version) = (server.bytes, server.version);
                 entry.revision += 1;
-                entry.changes &= !(change::TIME | change::EXECUTABLE);
+                entry.changes &= !change::TIME;
+                if is_other_type {
+                    (entry.kind, entry.changes) = (server.kind, entry.changes & !change::EXECUTABLE);
+                }
                 entry.posix.ctime_ns = None;
             }
             if !entry.has(change::EXECUTABLE) && !is_other_type {

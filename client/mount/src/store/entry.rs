@@ -236,6 +236,13 @@ impl Entry {
         self.space.is_none() || self.server.as_ref().is_some_and(|server| server.node == 0)
     }
 
+    pub fn set_write_time(&mut self, mtime_ns: i64) {
+        // A time that a program has set is stored already, with its own change time.
+        if mtime_ns != self.mtime_ns {
+            (self.mtime_ns, self.posix.ctime_ns) = (mtime_ns, self.posix.ctime_ns.max(Some(mtime_ns)));
+        }
+    }
+
     pub fn is_at(&self, server: &Remote) -> bool {
         self.parent == server.parent && self.name == server.name
     }

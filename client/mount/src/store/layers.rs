@@ -68,7 +68,7 @@ impl Store {
         let saved = self.update(&entry, |entry| {
             entry.bytes = top.size;
             if let Some(mtime_ns) = mtime_ns {
-                (entry.mtime_ns, entry.posix.ctime_ns) = (mtime_ns, Some(super::now_ns()));
+                entry.set_write_time(mtime_ns);
                 entry.mark(change::CONTENT, is_being_written);
             }
         });

@@ -75,7 +75,10 @@ impl Store {
             return refuse(libc::EPERM);
         }
         // After a role was lowered, deleting is how a user gives up a refused change.
-        if entry.changes == 0 {
+        if self.is_read_only(&entry) && entry.has(change::CONTENT) && !is_folder && entry.server.is_some() {
+            return self.revert(&entry, !0);
+        }
+        if entry.server.is_some() {
             self.require_writable(&entry)?;
         }
         self.unlink(&entry, is_folder)?;

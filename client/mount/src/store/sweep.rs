@@ -39,6 +39,7 @@ impl Store {
         if !ids.is_empty() {
             self.remove_from_server(space, &ids)?;
         }
+        self.remove_leftovers(space)?;
         Ok(!ids.is_empty())
     }
 
@@ -85,7 +86,7 @@ impl Store {
         for folder in folders.difference(&gone) {
             self.touch(*folder)?;
         }
-        self.remove_leftovers(space)
+        Ok(())
     }
 
     /// Deletes an entry with what exists only on this computer below it.
@@ -104,7 +105,7 @@ impl Store {
     pub(super) fn remove_leftovers(&mut self, space: u64) -> Result<()> {
         loop {
             let mut leftovers = self.all(
-                "WHERE space = ? AND node IS NULL AND changes = 0 AND kind <= ?
+                "INDEXED BY local WHERE space = ? AND node IS NULL AND changes = 0 AND kind <= ?
                  AND NOT EXISTS (SELECT 1 FROM entries child WHERE child.parent = entries.id)",
                 params![space as i64, Kind::Link as i64],
             )?;

@@ -289,7 +289,13 @@ fn refuse_step(
             // A program that waits in `fsync` learns of it.
             tree.uploads.fail(entry.id, error);
             tree.uploads.lift_delay(entry.id);
-            tree.uploads.report(format!("{what} {path} was undone: {error}"));
+            let why = match (step.action, error.code()) {
+                (Action::Remove, Some(Code::Overtaken)) if entry.kind == Kind::Folder => {
+                    "it holds names that the mount cannot show".to_owned()
+                }
+                (_, _) => error.to_string(),
+            };
+            tree.uploads.report(format!("{what} {path} was undone: {why}"));
             Ok(())
         } else if error.locked_by().is_some() && entry.server.is_some() && !entry.is_deleted() {
             store.keep_as_copy(&entry, label)?;

@@ -44,7 +44,8 @@ pub struct Uploads {
     attempts: Mutex<HashMap<i64, u32>>,
     /// What keeps the uploader from working at all.
     fault: Mutex<Option<String>>,
-    notice: Mutex<Option<(i64, String)>>,
+    /// The time and the text of the last notice, and how many came shortly before it.
+    notice: Mutex<Option<(i64, String, u64)>>,
     /// Changes up to this time have no delay, in nanoseconds since 1970.
     hurried_ns: AtomicI64,
     hurry: Notify,
@@ -158,12 +159,19 @@ impl Uploads {
     /// Tells the user of something that needs no retry.
     pub fn report(&self, notice: String) {
         tracing::warn!("{notice}");
-        *lock(&self.notice) = Some((clock_ms(), notice));
+        let (mut last, now) = (lock(&self.notice), clock_ms());
+        let earlier = last.take().filter(|last| now < last.0 + NOTICE_MS).map_or(0, |last| last.2 + 1);
+        *last = Some((now, notice, earlier));
     }
 
     pub fn problem(&self) -> Option<String> {
-        let notice = lock(&self.notice).clone().filter(|(at_ms, _)| clock_ms() < at_ms + NOTICE_MS);
-        lock(&self.fault).clone().or(notice.map(|(_, text)| text))
+        let notice = lock(&self.notice).clone().filter(|(at_ms, ..)| clock_ms() < at_ms + NOTICE_MS);
+        let describe = |(at_ms, text, earlier): (i64, String, u64)| {
+            let more =
+                if earlier == 0 { String::new() } else { format!("; {earlier} more in the mount's log") };
+            format!("{text} ({} min ago{more})", (clock_ms() - at_ms) / 60_000)
+        };
+        lock(&self.fault).clone().or(notice.map(describe))
     }
 
     /// The first pending changes, and the number of refused ones.
