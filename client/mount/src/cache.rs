@@ -24,7 +24,7 @@ use std::{
 use tokio::sync::Semaphore;
 
 /// The kernel reads a chunk in many small pieces. Memory serves all but the first.
-const MEMORY_BYTES_MAX: u64 = 16 << 20;
+const MEMORY_BYTES_MAX: u64 = 48 << 20;
 
 /// Entries that wait for the disk. Beyond this, fetches slow down to the disk's speed.
 const WRITES_MAX: usize = 12;

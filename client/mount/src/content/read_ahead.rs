@@ -3,7 +3,7 @@
 use super::source::Source;
 use holdfast_client_engine::error::Result;
 use std::ops::Range;
-use tokio::task::JoinSet;
+use tokio::{sync::oneshot, task::JoinSet};
 
 /// Sequential bytes before read-ahead starts. The kernel's own read-ahead of a random read stays below this.
 const SEQUENTIAL_BYTES_MIN: u64 = 384 << 10;
@@ -16,7 +16,7 @@ const BATCH_BYTES_MIN: u64 = 1 << 20;
 /// A fetch of 32 MiB or more uses TCP, which takes less CPU than QUIC. A batch's first chunk may be cached already.
 const BATCH_BYTES_MAX: u64 = 34 << 20;
 
-/// Batches ahead of the reader. They wait on the disk, not in memory.
+/// Batches ahead of the reader. A slow reader finds them on the disk.
 const BATCHES_AHEAD: u64 = 3;
 
 #[derive(Default)]
@@ -26,6 +26,8 @@ pub(super) struct ReadAhead {
     sequential_bytes: u64,
     requested_to: u64,
     tasks: JoinSet<()>,
+    /// Closes when the last batch has ended.
+    last_batch: Option<oneshot::Receiver<()>>,
 }
 
 impl ReadAhead {
@@ -54,13 +56,18 @@ impl ReadAhead {
             let Ok(permit) = source.shared.read_ahead_permits.clone().try_acquire_owned() else { return };
             let ahead = self.requested_to..self.requested_to.saturating_add(batch).min(source.file.bytes);
             self.requested_to = ahead.end;
-            let source = source.clone();
+            let (source, (running, ended)) = (source.clone(), oneshot::channel());
+            // Large batches take turns, so that chunks arrive in order and are still in memory when they are read.
+            let before = self.last_batch.replace(ended).filter(|_| batch == BATCH_BYTES_MAX);
             self.tasks.spawn(async move {
+                if let Some(before) = before {
+                    before.await.ok();
+                }
                 // The reader fetches what is missing, and reports the error if it lasts.
                 if let Err(error) = fetch_range(&source, ahead).await {
                     tracing::debug!(%error, "read-ahead failed");
                 }
-                drop(permit);
+                drop((permit, running));
             });
         }
     }
