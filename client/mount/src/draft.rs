@@ -327,6 +327,10 @@ impl Draft {
         Ok(())
     }
 
+    pub fn has_set_id(&self) -> bool {
+        lock(&self.view).entry.posix.mode.is_some_and(|mode| mode & (libc::S_ISUID | libc::S_ISGID) != 0)
+    }
+
     /// Whether [`save`](Self::save) may take long.
     pub fn is_slow_to_save(&self) -> bool {
         let is_slow =

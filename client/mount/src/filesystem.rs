@@ -108,9 +108,13 @@ impl Adapter {
 impl Filesystem for Adapter {
     fn init(&mut self, _: &Request, config: &mut KernelConfig) -> io::Result<()> {
         // Older kernels lack these, and are only slower.
-        for capability in
-            [InitFlags::FUSE_PARALLEL_DIROPS, InitFlags::FUSE_CACHE_SYMLINKS, InitFlags::FUSE_ATOMIC_O_TRUNC]
-        {
+        for capability in [
+            InitFlags::FUSE_PARALLEL_DIROPS,
+            InitFlags::FUSE_CACHE_SYMLINKS,
+            InitFlags::FUSE_ATOMIC_O_TRUNC,
+            // Otherwise the kernel asks for an extended attribute before every write.
+            InitFlags::FUSE_HANDLE_KILLPRIV_V2,
+        ] {
             config.add_capabilities(capability).ok();
         }
         config.set_max_background(BACKGROUND_REQUESTS).ok();
@@ -166,7 +170,7 @@ impl Filesystem for Adapter {
         _: Option<SystemTime>,
         _: Option<SystemTime>,
         _: Option<BsdFileFlags>,
-        _: bool,
+        drops_set_id: bool,
         reply: ReplyAttr,
     ) {
         let now = now_ns();
@@ -174,7 +178,8 @@ impl Filesystem for Adapter {
             TimeOrNow::SpecificTime(time) => nanoseconds(time),
             TimeOrNow::Now => now,
         };
-        let attributes = Attributes { mode, uid, gid, atime_ns: atime.map(time), mtime_ns: mtime.map(time) };
+        let attributes =
+            Attributes { mode, uid, gid, atime_ns: atime.map(time), mtime_ns: mtime.map(time), drops_set_id };
         let handle = handle.map(|handle| handle.0);
         self.run(|files| async move {
             send_attributes(files.setattr(inode.0, handle, size, attributes).await, reply)
@@ -303,7 +308,14 @@ impl Filesystem for Adapter {
         });
     }
 
-    fn open(&self, request: &Request, inode: INodeNo, flags: OpenFlags, _: bool, reply: ReplyOpen) {
+    fn open(
+        &self,
+        request: &Request,
+        inode: INodeNo,
+        flags: OpenFlags,
+        drops_set_id: bool,
+        reply: ReplyOpen,
+    ) {
         let (is_writer, truncates) =
             (flags.acc_mode() != OpenAccMode::O_RDONLY, flags.0 & libc::O_TRUNC != 0);
         let caller = request.pid();
@@ -311,7 +323,13 @@ impl Filesystem for Adapter {
             if is_writer || truncates { OPEN_FLAGS } else { OPEN_FLAGS | FopenFlags::FOPEN_NOFLUSH };
         self.run(|files| async move {
             match files.open(inode.0, is_writer, truncates, caller).await {
-                Ok(handle) => reply.opened(FileHandle(handle), open_flags),
+                Ok(handle) => {
+                    // The mount is `nosuid`, so the bits are harmless if this fails.
+                    if drops_set_id && let Err(error) = files.drop_set_id(handle).await {
+                        tracing::debug!(%error, "cannot drop the set-ID bits");
+                    }
+                    reply.opened(FileHandle(handle), open_flags);
+                }
                 Err(error) => reply.error(errno(error)),
             }
         });
@@ -341,14 +359,20 @@ impl Filesystem for Adapter {
         handle: FileHandle,
         offset: u64,
         data: &[u8],
-        _: WriteFlags,
+        flags: WriteFlags,
         _: OpenFlags,
         _: Option<LockOwner>,
         reply: ReplyWrite,
     ) {
         let data = data.to_vec();
         self.run(|files| async move {
-            match files.write(handle.0, offset, &data).await {
+            let written = async {
+                if flags.contains(WriteFlags::FUSE_WRITE_KILL_SUIDGID) {
+                    files.drop_set_id(handle.0).await?;
+                }
+                files.write(handle.0, offset, &data).await
+            };
+            match written.await {
                 Ok(()) => reply.written(data.len() as u32),
                 Err(error) => reply.error(errno(error)),
             }

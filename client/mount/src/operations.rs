@@ -139,10 +139,7 @@ impl Operations {
         let folder = self.listed_folder(parent, 0).await?;
         self.tree.drafts.make_room(0)?;
         let entry = self.tree.store.change(|store| store.create(folder.id, name, kind, attributes))?;
-        self.tree.store.change(|store| {
-            store.add_writer(entry.id);
-            Ok(())
-        })?;
+        self.tree.store.add_writer(entry.id);
         let handle = self.add_writer(&entry, true).await?;
         Ok((self.getattr(entry.inode())?, handle))
     }
@@ -351,6 +348,16 @@ impl Operations {
         let first_of = handle.draft.write(&self.tree.drafts, offset, bytes).await?;
         self.complete_small_source(&handle, first_of);
         Ok(())
+    }
+
+    pub async fn drop_set_id(&self, handle: u64) -> Result<()> {
+        let draft = &self.handle(handle)?.draft;
+        if !draft.has_set_id() {
+            return Ok(());
+        }
+        draft
+            .set_attributes(&self.tree.drafts, Attributes { drops_set_id: true, ..Attributes::default() })
+            .await
     }
 
     pub async fn resize(&self, handle: &Handle, size: u64, only_grow: bool) -> Result<()> {

@@ -73,6 +73,10 @@ impl SharedStore {
         Ok(value)
     }
 
+    pub fn add_writer(&self, id: i64) {
+        lock(&self.store).add_writer(id);
+    }
+
     fn transaction<T>(&self, work: impl FnOnce(&mut Store) -> Result<T>) -> Result<(T, Vec<Invalidation>)> {
         let mut store = lock(&self.store);
         let (value, effects) = store.transaction(work)?;

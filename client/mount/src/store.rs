@@ -45,10 +45,11 @@ const DEPTH_MAX: usize = 4096;
 
 /// Commits are written to the log without an fsync: see [`SharedStore::sync`](crate::shared_store::SharedStore::sync).
 const SCHEMA: &str = "
+    PRAGMA page_size = 2048;
     PRAGMA locking_mode = EXCLUSIVE;
     PRAGMA journal_mode = WAL;
     PRAGMA synchronous = NORMAL;
-    PRAGMA wal_autocheckpoint = 4000;
+    PRAGMA wal_autocheckpoint = 8000;
     PRAGMA cache_size = -8192;
     CREATE TABLE IF NOT EXISTS settings (key TEXT PRIMARY KEY, value NOT NULL);
     CREATE TABLE IF NOT EXISTS spaces (

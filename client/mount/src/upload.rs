@@ -20,7 +20,7 @@ use prepare::Prepared;
 use std::{
     collections::{BTreeMap, HashMap, HashSet},
     sync::Arc,
-    time::Duration,
+    time::{Duration, Instant},
 };
 use tokio::{task::JoinSet, time::sleep};
 
@@ -39,6 +39,10 @@ const LARGE_BYTES_MIN: u64 = 32 << 20;
 /// The least pause between two rounds, which makes the commits of a busy mount few and large.
 const PACE: Duration = Duration::from_millis(50);
 
+/// While this many changes are pending, programs are busy, and the pause is longer.
+const BUSY_CHANGES: usize = 32;
+const BUSY_PACE: Duration = Duration::from_millis(250);
+
 const RETRY: Duration = Duration::from_secs(1);
 
 /// How long the lock and temporary files of editors rest. Most are gone before that.
@@ -51,6 +55,7 @@ struct Uploader {
     tree: Arc<Tree>,
     tasks: JoinSet<Finished>,
     large_tasks: usize,
+    last_start: Instant,
     preparing: HashSet<i64>,
     prepared: HashMap<i64, Prepared>,
     committer: Committer,
@@ -63,6 +68,7 @@ pub async fn run(tree: Arc<Tree>) {
         tree: tree.clone(),
         tasks: JoinSet::new(),
         large_tasks: 0,
+        last_start: Instant::now(),
         preparing: HashSet::new(),
         prepared: HashMap::new(),
         committer: Committer::default(),
@@ -99,7 +105,11 @@ pub async fn run(tree: Arc<Tree>) {
 async fn wait_until_due(tree: &Tree, has_room: bool) {
     let due = async {
         loop {
-            sleep(PACE).await;
+            let is_busy = tree
+                .store
+                .read(|store| store.first_pending(BUSY_CHANGES))
+                .is_ok_and(|ids| ids.len() == BUSY_CHANGES);
+            sleep(if is_busy { BUSY_PACE } else { PACE }).await;
             if !tree.is_online() {
                 // Deleting a draft must free its disk space also while offline.
                 tokio::time::timeout(RETRY, tree.online.subscribe().wait_for(|online| *online))
@@ -137,7 +147,11 @@ impl Uploader {
         if !self.tree.is_online() {
             return Ok(false);
         }
-        self.start_tasks()?;
+        // Starting the next uploads whenever one ends would make them many and small.
+        if self.prepared.is_empty() || self.last_start.elapsed() >= BUSY_PACE {
+            self.last_start = Instant::now();
+            self.start_tasks()?;
+        }
         let mut spaces: BTreeMap<u64, Vec<i64>> = BTreeMap::new();
         let mut files: Vec<(&i64, &Prepared)> = self.prepared.iter().collect();
         files.sort_unstable_by_key(|(id, _)| **id);

@@ -13,6 +13,8 @@ pub struct Attributes {
     pub gid: Option<u32>,
     pub atime_ns: Option<i64>,
     pub mtime_ns: Option<i64>,
+    /// The change drops the set-user-ID and set-group-ID bits.
+    pub drops_set_id: bool,
 }
 
 impl Attributes {
@@ -25,6 +27,11 @@ impl Attributes {
             atime_ns: self.atime_ns.or(old.atime_ns).or(Some(entry.mtime_ns)),
             ctime_ns: Some(now_ns()),
         };
+        if self.drops_set_id && entry.kind != Kind::Folder {
+            // Without the group's executable bit, the set-group-ID bit grants nothing and stays.
+            let bits = |mode| libc::S_ISUID | if mode & libc::S_IXGRP == 0 { 0 } else { libc::S_ISGID };
+            entry.posix.mode = entry.posix.mode.map(|mode| mode & !bits(mode));
+        }
         entry.mtime_ns = self.mtime_ns.unwrap_or(entry.mtime_ns);
         if let (Some(mode), Kind::File | Kind::Executable) = (self.mode, entry.kind) {
             entry.kind = if mode & 0o100 == 0 { Kind::File } else { Kind::Executable };

@@ -219,7 +219,7 @@ pub fn visible(settings: &Settings) {
         let (mount, mut slowest) = (Mount::start(&fixture, client), Duration::ZERO);
         for number in 0..VISIBLE_FILES {
             let name = format!("run-{run}-{number}");
-            let (path, remote) = (mount.path(&name), format!("{SPACE}/{name}"));
+            let (path, remote) = (mount.path(&name), format!("{SPACE}:{name}"));
             // The mount and the kernel may now cache that the file does not exist.
             assert!(content_of(&path).is_none());
             let version = |step: u64| Some(noise((run << 32) + 2 * number as u64 + step, BLOCK));
