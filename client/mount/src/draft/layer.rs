@@ -45,8 +45,15 @@ impl Layer {
 
     pub fn load(saved: SavedLayer, path: PathBuf) -> io::Result<Self> {
         let number = |bytes: &[u8]| bytes.try_into().map_or(0, u64::from_le_bytes);
-        let extents =
+        let extents: BTreeMap<u64, u64> =
             saved.extents.chunks_exact(16).map(|pair| (number(&pair[..8]), number(&pair[8..]))).collect();
+        let bounds = extents.iter().flat_map(|(start, end)| [*start, *end]).chain([saved.size]);
+        if !bounds.is_sorted() || saved.kept > saved.size {
+            return Err(io::Error::new(
+                io::ErrorKind::InvalidData,
+                "the record of the written ranges is damaged",
+            ));
+        }
         let is_linked = saved.data.is_none();
         let data = match saved.data {
             Some(bytes) => Data::Inline(bytes),
