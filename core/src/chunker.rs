@@ -4,7 +4,7 @@
 //! The same bytes must be cut the same way for ever, or deduplication silently ends. A profile is therefore named by a
 //! number that every bucket records, golden cut points are kept in the tests, and the crate is pinned exactly.
 //!
-//! The search uses the crate's tables in a loop without bounds checks. Tests compare it with the crate's own search.
+//! The search uses the crate's tables in loops without bounds checks. Tests compare it with the crate's own search.
 
 use crate::limits::CHUNK_BYTES_MAX;
 use fastcdc::v2020::{MASKS, get_gear_with_seed};
@@ -117,10 +117,59 @@ impl BodyChunker {
     }
 }
 
-/// Rolls the gear hash over `bytes`, two at a time, and returns the first position where it matches `mask`.
+/// Stripes of a block, which are hashed side by side. One hash alone leaves the processor waiting for each step.
+const STRIPES: usize = 4;
+
+/// Pairs of bytes in a stripe. Longer stripes need fewer warm-ups, and waste more in the block that has the boundary.
+const STRIPE_PAIRS: usize = 512;
+
+/// The hash has 64 bits and shifts by one for each byte, so it depends only on the last 32 pairs.
+const WARM_UP_PAIRS: usize = 32;
+
+type Block = [[[u8; 2]; STRIPE_PAIRS]; STRIPES];
+type Table = [u64; 256];
+
+/// The first position in `bytes` where the gear hash matches `mask`. Without one, `state` becomes the hash at the end.
 fn find_boundary(bytes: &[u8], mask: u64, state: &mut u64) -> Option<usize> {
     let (gear, shifted_gear) = get_gear_with_seed(0);
-    let (gear, shifted_gear) = (&gear[..256], &shifted_gear[..256]);
+    let gear: &Table = gear.first_chunk().expect("an entry for each byte");
+    let shifted_gear: &Table = shifted_gear.first_chunk().expect("an entry for each byte");
+    let mut skipped = 0;
+    for block in bytes.as_chunks::<2>().0.as_chunks::<STRIPE_PAIRS>().0.as_chunks::<STRIPES>().0 {
+        let Some(hash) = skip_block(block, gear, shifted_gear, mask, *state) else { break };
+        *state = hash;
+        skipped += size_of::<Block>();
+    }
+    search(&bytes[skipped..], gear, shifted_gear, mask, state).map(|at| skipped + at)
+}
+
+/// The hash at the end of `block`, or `None` if the block has a boundary.
+fn skip_block(block: &Block, gear: &Table, shifted_gear: &Table, mask: u64, state: u64) -> Option<u64> {
+    let mut hashes = [state; STRIPES];
+    for (hash, before) in hashes[1..].iter_mut().zip(block) {
+        for [first, second] in &before[STRIPE_PAIRS - WARM_UP_PAIRS..] {
+            let pair = shifted_gear[usize::from(*first)].wrapping_add(gear[usize::from(*second)]);
+            *hash = (*hash << 2).wrapping_add(pair);
+        }
+    }
+    for at in 0..STRIPE_PAIRS {
+        for (hash, stripe) in hashes.iter_mut().zip(block) {
+            let [first, second] = &stripe[at];
+            *hash = (*hash << 2).wrapping_add(shifted_gear[usize::from(*first)]);
+            if *hash & (mask << 1) == 0 {
+                return None;
+            }
+            *hash = hash.wrapping_add(gear[usize::from(*second)]);
+            if *hash & mask == 0 {
+                return None;
+            }
+        }
+    }
+    Some(hashes[STRIPES - 1])
+}
+
+/// [`find_boundary`] with a single hash, which takes two bytes at a time.
+fn search(bytes: &[u8], gear: &Table, shifted_gear: &Table, mask: u64, state: &mut u64) -> Option<usize> {
     let mut hash = *state;
     for (pair, [first, second]) in bytes.as_chunks().0.iter().enumerate() {
         hash = (hash << 2).wrapping_add(shifted_gear[usize::from(*first)]);
@@ -192,6 +241,24 @@ mod tests {
                 );
             }
         }
+    }
+
+    #[test]
+    fn a_block_is_skipped_exactly_when_it_has_no_boundary() {
+        let (gear, shifted_gear) = get_gear_with_seed(0);
+        let gear: &Table = gear.first_chunk().expect("a table");
+        let shifted_gear: &Table = shifted_gear.first_chunk().expect("a table");
+        // With this mask, about every third block has no boundary.
+        let (bytes, mask, mut skipped) = (noise(6, 4 << 20), MASKS[12], 0);
+        for (state, block) in (1..).zip(bytes.chunks_exact(size_of::<Block>())) {
+            let mut hash = state;
+            let expected = search(block, gear, shifted_gear, mask, &mut hash).is_none().then_some(hash);
+            let stripes = block.as_chunks::<2>().0.as_chunks::<STRIPE_PAIRS>().0;
+            let block = stripes.first_chunk().expect("a whole block");
+            assert_eq!(skip_block(block, gear, shifted_gear, mask, state), expected);
+            skipped += usize::from(expected.is_some());
+        }
+        assert!((100..900).contains(&skipped), "{skipped} blocks");
     }
 
     const GOLDEN_NOISE: [usize; 7] =
