@@ -145,7 +145,7 @@ lint-web: web/node_modules/.package-lock.json
 
 lint-scripts: setup-test
 	@shellcheck --external-sources $(SHELL_SCRIPTS)
-	@export PYTHONPATH="$(PYTHON_TOOLS)" && "$(PYTHON_TOOLS)/bin/ruff" check --no-cache --quiet deploy/tests server/e2e/fixtures && \
+	@export PYTHONPATH="$(PYTHON_TOOLS)" && "$(PYTHON_TOOLS)/bin/ruff" check --no-cache --quiet deploy/tests server/e2e/fixtures chaos-tests/peers && \
 		python3 -m mypy --strict --no-error-summary --cache-dir target/mypy deploy/tests && \
 		python3 -m mypy --strict --no-error-summary --ignore-missing-imports --cache-dir target/mypy-fixtures server/e2e/fixtures
 

@@ -122,8 +122,8 @@ pub async fn write(sink: &mut (impl AsyncWrite + Unpin), frame: &Frame) -> io::R
     start.extend_from_slice(&(frame.payload.len() as u32).to_le_bytes());
     start.extend_from_slice(&frame.call.to_le_bytes());
     start.extend_from_slice(&frame.head);
-    sink.write_all(&start).await?;
-    sink.write_all(&frame.payload).await
+    // One vectored write. A header that left by itself would cost a system call, a packet and a wake-up of the peer.
+    sink.write_all_buf(&mut Buf::chain(start.as_slice(), &frame.payload[..])).await
 }
 
 #[cfg(test)]

@@ -76,6 +76,10 @@ fn buffered(stream: TcpStream) -> BufReader<TcpStream> {
     BufReader::with_capacity(128 << 10, stream)
 }
 
+/// Encrypted bytes that a connection gathers for one system call. The TLS library's default is 64 KiB. Each write also ends
+/// in a short packet and wakes the peer. Only a connection that is sending holds this memory.
+const WRITE_BYTES: usize = 256 << 10;
+
 /// Explains a failed connection or TLS handshake to an operator.
 pub(crate) fn explain(error: &io::Error) -> String {
     use rustls::CertificateError::{
@@ -117,7 +121,8 @@ impl Transport for Tcp {
             let stream = TcpStream::connect(address).await.map_err(say)?;
             prepare(&stream).map_err(say)?;
             let (connector, name) = tls.connector(target).map_err(|error| error.to_string())?;
-            let stream = connector.connect(name, buffered(stream)).await.map_err(say)?;
+            let mut stream = connector.connect(name, buffered(stream)).await.map_err(say)?;
+            stream.get_mut().1.set_buffer_limit(Some(WRITE_BYTES));
             let (source, sink) = tokio::io::split(stream);
             Ok((Box::new(source) as Source, Box::new(sink) as Sink))
         })
@@ -148,7 +153,8 @@ impl Acceptor for TcpAcceptor {
             let arrival: Arrival = Box::pin(async move {
                 prepare(&stream)?;
                 let shaken = timeout(HANDSHAKE, acceptor.accept(buffered(stream))).await;
-                let stream = shaken.map_err(io::Error::other)??;
+                let mut stream = shaken.map_err(io::Error::other)??;
+                stream.get_mut().1.set_buffer_limit(Some(WRITE_BYTES));
                 let caller = caller_of(stream.get_ref().1.peer_certificates())?;
                 let (source, sink) = tokio::io::split(stream);
                 Ok((Box::new(source) as Source, Box::new(sink) as Sink, caller))

@@ -189,5 +189,6 @@ pub fn drive(
         bytes: 0,
         seconds: start.elapsed().as_secs_f64(),
         cpu_s: process::cpu_s(&system.pids) - cpu_before,
+        timed_out: false,
     })
 }

@@ -6,6 +6,8 @@ mod backup;
 mod chart;
 mod data;
 mod disk;
+mod hosts;
+mod link;
 mod load;
 mod memory;
 mod options;
@@ -18,6 +20,7 @@ mod sandbox;
 mod sync;
 mod sync_systems;
 mod systems;
+mod tls;
 mod zipf;
 
 use clap::Parser;
@@ -33,16 +36,18 @@ fn main() -> ExitCode {
 }
 
 fn run(options: Options) -> io::Result<ExitCode> {
+    let file_bytes = options.file_mib * data::MIB;
     if options.list {
-        print!("{}", rows::list());
+        print!("{}", rows::list(file_bytes));
         return Ok(ExitCode::SUCCESS);
     }
-    let rows = rows::select(&options.rows, options.baseline.is_some()).map_err(io::Error::other)?;
+    let rows =
+        rows::select(&options.rows, options.baseline.is_some(), file_bytes).map_err(io::Error::other)?;
     let config = Config::new(&options, &rows)?;
     let Some(scratch) = &options.sandbox else { return sandbox::run_self() };
     sandbox::exit_with_parent();
 
-    let mut report = Report::new(&config);
+    let mut report = Report::new(&config, &rows);
     print!("{}", report.heading());
     let mut runner = runner::Runner::new(&config, scratch);
     let mut exit_code = ExitCode::SUCCESS;

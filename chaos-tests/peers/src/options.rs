@@ -1,6 +1,6 @@
 //! The command line, and the validated configuration that is made from it.
 
-use crate::rows::Row;
+use crate::{link::LinkSettings, rows::Row};
 use clap::Parser;
 use std::{
     env, io,
@@ -11,7 +11,8 @@ use std::{
 /// Compare Holdfast with MinIO, SeaweedFS and Syncthing, and print a Markdown table of ratios
 ///
 /// HOLDFAST_BIN_DIR selects the directory of `holdfast` and `hf`; the default is the directory of this program. Other
-/// settings, such as HOLDFAST_SIMD, reach the servers. Data goes to TMPDIR, which needs 30 GB.
+/// settings, such as HOLDFAST_SIMD, reach the servers, and HF_ variables, such as HF_TRANSPORT, reach `hf`. Data goes to
+/// TMPDIR, which needs 30 GB.
 #[derive(Parser)]
 #[command(name = "holdfast-bench-peers")]
 pub struct Options {
@@ -24,6 +25,9 @@ pub struct Options {
     /// Compare with the Holdfast binaries in DIR instead of the peers
     #[arg(long, value_name = "DIR")]
     pub baseline: Option<PathBuf>,
+    /// Set a variable for the baseline's `hf` only, to compare two settings of one build; can be repeated
+    #[arg(long, value_name = "NAME=VALUE", requires = "baseline", value_parser = parse_variable)]
+    baseline_env: Vec<(String, String)>,
     /// Measure only this build, for profiling
     #[arg(long)]
     only_holdfast: bool,
@@ -33,6 +37,9 @@ pub struct Options {
     /// Length of a run; a PUT run also ends after 320 MiB for each second [default: 3]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=3600))]
     seconds: Option<u64>,
+    /// Size of the large file of the sync rows
+    #[arg(long, value_name = "N", default_value_t = 1024, value_parser = clap::value_parser!(u64).range(1..=65_536))]
+    pub file_mib: u64,
     /// Smoke test: small data sets, and by default one run of one second
     #[arg(long)]
     quick: bool,
@@ -45,6 +52,13 @@ pub struct Options {
     /// The temporary directory. Only the copy of this program that runs in the sandbox gets it.
     #[arg(long, hide = true)]
     pub sandbox: Option<PathBuf>,
+    #[command(flatten)]
+    link: LinkSettings,
+}
+
+fn parse_variable(text: &str) -> Result<(String, String), &'static str> {
+    let (name, value) = text.split_once('=').filter(|(name, _)| !name.is_empty()).ok_or("use NAME=VALUE")?;
+    Ok((name.to_owned(), value.to_owned()))
 }
 
 /// What this build is compared with.
@@ -63,6 +77,9 @@ pub struct Config {
     pub repeats: u32,
     pub duration: Duration,
     pub quick: bool,
+    pub link: LinkSettings,
+    /// Variables that only the baseline's `hf` gets.
+    pub baseline_env: Vec<(String, String)>,
 }
 
 /// `--quick` divides data sets by this.
@@ -106,6 +123,8 @@ impl Config {
             repeats: options.repeats.unwrap_or(repeats),
             duration: Duration::from_secs(options.seconds.unwrap_or(seconds)),
             quick: options.quick,
+            link: options.link.clone(),
+            baseline_env: options.baseline_env.clone(),
         })
     }
 

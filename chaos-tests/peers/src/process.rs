@@ -31,8 +31,16 @@ impl Daemon {
         self.child.id()
     }
 
+    /// Waits until the process has printed a line that starts with `ready`.
+    pub fn wait_until_ready(&mut self) -> io::Result<()> {
+        let log = self.log.clone();
+        let is_ready =
+            || fs::read_to_string(&log).is_ok_and(|text| text.lines().any(|line| line.starts_with("ready")));
+        wait_until("a process to be ready", Duration::from_millis(50), std::slice::from_mut(self), is_ready)
+    }
+
     /// Fails with the end of the log if the process has exited.
-    fn check_running(&mut self) -> io::Result<()> {
+    pub fn check_running(&mut self) -> io::Result<()> {
         let Some(status) = self.child.try_wait()? else { return Ok(()) };
         let log = fs::read_to_string(&self.log).unwrap_or_default();
         let lines: Vec<_> = log.lines().collect();

@@ -4,7 +4,7 @@ use crate::{
     chart::{self, Bar},
     options::{Against, Config},
     process,
-    rows::Row,
+    rows::{Row, Work},
 };
 use serde_json::{Value, json};
 use std::{path::Path, process::Command};
@@ -17,6 +17,8 @@ pub struct Sample {
     pub seconds: f64,
     /// CPU time of all the system's processes.
     pub cpu_s: f64,
+    /// The run was stopped at its time limit. The counts are its progress until then.
+    pub timed_out: bool,
 }
 
 #[derive(Clone, Copy)]
@@ -59,6 +61,34 @@ pub enum Outcome {
     },
 }
 
+impl Outcome {
+    /// Adds the baseline's note to this build's note.
+    pub fn with_baseline(mut self, baseline: Self) -> Self {
+        if let (Self::Note { text, figures }, Self::Note { text: their_text, figures: their_figures }) =
+            (&mut self, baseline)
+        {
+            text.push_str(&format!("\nBaseline: {their_text}"));
+            figures["baseline"] = their_figures;
+        }
+        self
+    }
+}
+
+impl Side {
+    fn timeouts(&self) -> usize {
+        self.samples.iter().filter(|sample| sample.timed_out).count()
+    }
+}
+
+/// The lowest and the highest value in parentheses, if there are several.
+fn spread(mut values: Vec<f64>) -> String {
+    values.sort_by(f64::total_cmp);
+    match values[..] {
+        [low, .., high] => format!(" ({} to {})", number(low), number(high)),
+        [] | [_] => String::new(),
+    }
+}
+
 pub fn median(mut values: Vec<f64>) -> f64 {
     values.sort_by(f64::total_cmp);
     (values[(values.len() - 1) / 2] + values[values.len() / 2]) / 2.0
@@ -83,6 +113,11 @@ impl Unit {
         }
     }
 
+    /// How many times faster the figure `ours` is.
+    fn ratio(self, ours: f64, theirs: f64) -> f64 {
+        if matches!(self, Self::Latency) { theirs / ours } else { ours / theirs }
+    }
+
     fn cpu(self, sample: &Sample) -> f64 {
         match self {
             Self::Throughput => sample.cpu_s * 1e9 / sample.bytes as f64,
@@ -101,14 +136,24 @@ impl Comparison {
         median(self.figures(side))
     }
 
+    fn cpu_figures(&self, side: &Side) -> Vec<f64> {
+        side.samples.iter().map(|sample| self.unit.cpu(sample)).collect()
+    }
+
     fn cpu(&self, side: &Side) -> f64 {
-        median(side.samples.iter().map(|sample| self.unit.cpu(sample)).collect())
+        median(self.cpu_figures(side))
     }
 
     /// How many times faster this build is.
     fn ratio(&self) -> Option<f64> {
-        let (ours, theirs) = (self.figure(&self.sides[0]), self.figure(self.sides.get(1)?));
-        Some(if matches!(self.unit, Unit::Latency) { theirs / ours } else { ours / theirs })
+        Some(self.unit.ratio(self.figure(&self.sides[0]), self.figure(self.sides.get(1)?)))
+    }
+
+    /// The ratio of each run of this build to the run that followed it.
+    fn run_ratios(&self) -> Vec<f64> {
+        let theirs = self.sides.get(1).map(|side| self.figures(side)).unwrap_or_default();
+        let pairs = self.figures(&self.sides[0]).into_iter().zip(theirs);
+        pairs.map(|(ours, theirs)| self.unit.ratio(ours, theirs)).collect()
     }
 
     fn meets_target(&self) -> Option<bool> {
@@ -119,8 +164,14 @@ impl Comparison {
 
     fn table_row(&self, title: &str) -> String {
         let (unit, cpu_unit) = self.unit.names();
-        let cells =
-            |side| format!("{} {unit} | {} {cpu_unit}", number(self.figure(side)), number(self.cpu(side)));
+        let cells = |side: &Side| {
+            let (figure, range) = (number(self.figure(side)), spread(self.figures(side)));
+            let timeouts = match side.timeouts() {
+                0 => String::new(),
+                count => format!(", {count} of {} runs unfinished", side.samples.len()),
+            };
+            format!("{figure} {unit}{range}{timeouts} | {} {cpu_unit}", number(self.cpu(side)))
+        };
         let hits = self.hit_ratio.map(|ratio| format!(" ({:.0} % hits)", ratio * 100.0)).unwrap_or_default();
         let ours = format!("| {title}{hits} | {} |", cells(&self.sides[0]));
         let (Some(other), Some(ratio)) = (self.sides.get(1), self.ratio()) else { return ours + "\n" };
@@ -128,7 +179,8 @@ impl Comparison {
             let cpu = if target.no_more_cpu { " at no more CPU" } else { "" };
             format!("{}x{cpu}: {}", target.ratio, if is_met { "met" } else { "missed" })
         });
-        format!("{ours} {} | {} | **{ratio:.2}x** | {target} |\n", other.label, cells(other))
+        let range = spread(self.run_ratios());
+        format!("{ours} {} | {} | **{ratio:.2}x**{range} | {target} |\n", other.label, cells(other))
     }
 
     fn table_header(&self) -> &'static str {
@@ -141,13 +193,23 @@ impl Comparison {
     }
 
     fn json(&self) -> Value {
-        let side = |side: &Side| json!({"system": side.label, "median": self.figure(side), "cpu": self.cpu(side), "runs": self.figures(side)});
+        let side = |side: &Side| {
+            json!({
+                "system": side.label,
+                "median": self.figure(side),
+                "cpu": self.cpu(side),
+                "runs": self.figures(side),
+                "cpu_runs": self.cpu_figures(side),
+                "unfinished_runs": side.timeouts(),
+            })
+        };
         json!({
             "unit": self.unit.names().0,
             "cpu_unit": self.unit.names().1,
             "holdfast": side(&self.sides[0]),
             "against": self.sides.get(1).map(side),
             "ratio": self.ratio(),
+            "run_ratios": self.run_ratios(),
             "target": self.target.map(|target| target.ratio),
             "target_met": self.meets_target(),
             "hit_ratio": self.hit_ratio,
@@ -172,7 +234,7 @@ pub struct Report {
 }
 
 impl Report {
-    pub fn new(config: &Config) -> Self {
+    pub fn new(config: &Config, rows: &[Row]) -> Self {
         let (against, chart_title) = match &config.against {
             Against::Peers(bin) => (peer_versions(bin), "Holdfast's speed relative to its peers"),
             Against::Baseline(bin) => {
@@ -182,9 +244,18 @@ impl Report {
         };
         let (runs, seconds) = (config.repeats, config.duration.as_secs());
         let mut method = format!(
-            "Runs for each row and system: {runs}, of up to {seconds} s for S3 rows. Figures are medians. CPU is the \
-             time of all processes of a system. Holdfast's read cache is on only in rows that say so."
+            "Runs for each row and system: {runs}, of up to {seconds} s for S3 rows. The systems take turns. Figures \
+             are medians, with the lowest and highest run in parentheses. CPU is the time of all processes of a \
+             system. Holdfast's read cache is on only in rows that say so."
         );
+        if rows.iter().any(|row| matches!(row.work, Work::SlowSync(_))) {
+            method += &format!(" {}", config.link.describe());
+        }
+        for (owner, variables) in [("hf", &client_variables()), ("The baseline's hf", &config.baseline_env)] {
+            for (name, value) in variables {
+                method += &format!(" {owner} has {name}={value}.");
+            }
+        }
         if config.quick {
             method += " This is a smoke test with data sets that are smaller than the rows say.";
         }
@@ -237,6 +308,16 @@ impl Report {
     }
 }
 
+/// The HF_ variables whose value is a short word or number. Other programs use the prefix too, for tokens and URLs.
+fn client_variables() -> Vec<(String, String)> {
+    let is_plain = |value: &str| {
+        (1..=16).contains(&value.len()) && value.chars().all(|c| c.is_ascii_alphanumeric() || c == '.')
+    };
+    let all = std::env::vars_os()
+        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
+    all.filter(|(name, value)| name.starts_with("HF_") && is_plain(value)).collect()
+}
+
 /// The model, the usable cores, the widest x86 vector extension and the level that `HOLDFAST_SIMD` forces.
 fn processor() -> String {
     let lscpu = process::output(Command::new("lscpu").env("LC_ALL", "C")).unwrap_or_default();
@@ -270,7 +351,8 @@ mod tests {
 
     /// Runs that each move 1 GB in one operation.
     fn side(label: &'static str, seconds: &[f64], cpu_s: f64) -> Side {
-        let sample = |&seconds: &f64| Sample { operations: 1, bytes: 1_000_000_000, seconds, cpu_s };
+        let sample =
+            |&seconds: &f64| Sample { operations: 1, bytes: 1_000_000_000, seconds, cpu_s, timed_out: false };
         Side { label, samples: seconds.iter().map(sample).collect() }
     }
 
@@ -287,7 +369,23 @@ mod tests {
         let sides = vec![side("Holdfast", &[2.0, 100.0, 1.0], 3.0), side("MinIO", &[4.0], 2.5)];
         assert_eq!(
             row(Unit::Throughput, sides, Some((1.3, false))),
-            "| work | 500 MB/s | 3.00 s/GB | MinIO | 250 MB/s | 2.50 s/GB | **2.00x** | 1.3x: met |\n"
+            "| work | 500 MB/s (10.0 to 1000) | 3.00 s/GB | MinIO | 250 MB/s | 2.50 s/GB | **2.00x** | 1.3x: met |\n"
+        );
+    }
+
+    #[test]
+    fn the_spread_of_a_ratio_compares_consecutive_runs() {
+        let sides = vec![side("Holdfast", &[1.0, 2.0], 1.0), side("MinIO", &[2.0, 6.0], 1.0)];
+        assert!(row(Unit::Throughput, sides, None).ends_with("**2.25x** (2.00 to 3.00) | none |\n"));
+    }
+
+    #[test]
+    fn runs_that_reached_the_time_limit_are_marked() {
+        let mut ours = side("Holdfast", &[4.0, 5.0], 1.0);
+        ours.samples[1].timed_out = true;
+        assert!(
+            row(Unit::Throughput, vec![ours], None)
+                .contains("225 MB/s (200 to 250), 1 of 2 runs unfinished |")
         );
     }
 

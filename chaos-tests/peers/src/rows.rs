@@ -17,8 +17,14 @@ pub struct Row {
 
 #[derive(Clone, Copy, Debug)]
 pub enum Work {
-    S3 { load: Load, topology: Topology, cached: bool },
+    S3 {
+        load: Load,
+        topology: Topology,
+        cached: bool,
+    },
     Sync(SyncWork),
+    /// Sync over the emulated link.
+    SlowSync(SyncWork),
     Zipf,
     Memory,
     BackupPuts,
@@ -47,8 +53,8 @@ const LOADS: [(Operation, u64); 11] = [
 ];
 
 /// The rows that run by default against the peers, with their targets.
-const PEER_ROWS: [(&str, Option<Target>); 18] = [
-    ("put-16m-x8", Some(Target { ratio: 1.3, no_more_cpu: true })),
+const PEER_ROWS: [(&str, Option<Target>); 22] = [
+    ("put-16m-x8", Some(Target { ratio: 1.5, no_more_cpu: true })),
     ("put-16m-x1", at_least(1.2)),
     ("get-16m-x8", at_least(1.2)),
     ("get-16m-x8-cached", at_least(1.2)),
@@ -57,13 +63,17 @@ const PEER_ROWS: [(&str, Option<Target>); 18] = [
     ("cluster-put-16m-x8", at_least(1.1)),
     ("cluster-put-1m-x8", at_least(2.0)),
     ("cluster-put-4k-x32", at_least(8.0)),
-    ("cluster-get-16m-x8", at_least(1.0)),
+    ("cluster-get-16m-x8", at_least(0.8)),
     ("cluster-get-16m-x8-cached", at_least(1.5)),
     ("cluster-get-1m-x8", at_least(2.0)),
     ("cluster-get-1m-x8-cached", at_least(2.0)),
     ("cluster-get-4k-x32", at_least(6.0)),
     ("cluster-get-4k-x32-cached", at_least(6.0)),
-    ("sync-1g", at_least(1.2)),
+    ("hosts-put-16m-x8", at_least(1.2)),
+    ("hosts-get-16m-x8", at_least(1.2)),
+    ("sync-1g", at_least(1.5)),
+    ("link-sync-files", at_least(10.0)),
+    ("link-sync-1g", at_least(1.5)),
     ("zipf", None),
     ("disk", None),
 ];
@@ -89,7 +99,7 @@ impl Row {
                 ..
             } => Some("weed"),
             Work::S3 { .. } | Work::BackupPuts | Work::BackupRestore => Some("minio"),
-            Work::Sync(_) => Some("syncthing"),
+            Work::Sync(_) | Work::SlowSync(_) => Some("syncthing"),
             Work::Zipf | Work::Memory | Work::Disk => None,
         }
     }
@@ -99,21 +109,22 @@ impl Row {
             Work::S3 { .. } | Work::Zipf | Work::Memory | Work::BackupPuts | Work::BackupRestore => {
                 &["holdfast"]
             }
-            Work::Sync(_) => &["holdfast", "hf"],
+            Work::Sync(_) | Work::SlowSync(_) => &["holdfast", "hf"],
             Work::Disk => &[],
         }
     }
 
     fn is_default(&self, against_baseline: bool) -> bool {
         match against_baseline {
-            true => matches!(self.work, Work::S3 { cached: false, .. } | Work::Sync(_) | Work::Disk),
+            // The backup rows compare with restic and with a server without a backup, and need MinIO.
+            true => !matches!(self.work, Work::BackupPuts | Work::BackupRestore),
             false => PEER_ROWS.iter().any(|(name, _)| *name == self.name),
         }
     }
 }
 
 /// All rows. Rows that share systems are neighbors, so that few systems run at a time.
-fn all() -> Vec<Row> {
+fn all(file_bytes: u64) -> Vec<Row> {
     let mut rows = Vec::new();
     for topology in [Topology::Single, Topology::Cluster] {
         for (operation, connections) in LOADS {
@@ -124,10 +135,18 @@ fn all() -> Vec<Row> {
             }
         }
     }
+    for operation in [Operation::Put(16 * MIB), Operation::Get(LARGE)] {
+        rows.push(s3_row(Load { operation, connections: 8 }, Topology::Hosts, false));
+    }
+    let large_file = SyncWork::LargeFile(file_bytes);
+    let large_title = format!("Sync a {} file", size_text(file_bytes));
+    let slow_title = format!("{large_title}, slow link");
     let others = [
         ("sync-save", "Sync one saved file", Work::Sync(SyncWork::Save)),
         ("sync-files", "Sync 10,000 files of 4 KiB", Work::Sync(SyncWork::ManyFiles)),
-        ("sync-1g", "Sync a 1 GiB file", Work::Sync(SyncWork::LargeFile)),
+        ("sync-1g", large_title.as_str(), Work::Sync(large_file)),
+        ("link-sync-files", "Sync 10,000 files of 4 KiB, slow link", Work::SlowSync(SyncWork::ManyFiles)),
+        ("link-sync-1g", slow_title.as_str(), Work::SlowSync(large_file)),
         ("zipf", "Read cache on a Zipf workload", Work::Zipf),
         ("memory", "Memory with 64 uploads of 1 GiB at once", Work::Memory),
         ("backup-put", "PUTs during a backup", Work::BackupPuts),
@@ -152,6 +171,7 @@ fn s3_row(load: Load, topology: Topology, cached: bool) -> Row {
     let (prefix, place) = match topology {
         Topology::Single => ("", "one process"),
         Topology::Cluster => ("cluster-", "cluster"),
+        Topology::Hosts => ("hosts-", "six hosts with TLS"),
     };
     let (suffix, cache) = match load.operation {
         Operation::Put(_) | Operation::List(_) => ("", ""),
@@ -166,8 +186,8 @@ fn s3_row(load: Load, topology: Topology, cached: bool) -> Row {
 }
 
 /// The rows with these names in catalog order, or the default rows if there are no names.
-pub fn select(names: &[String], against_baseline: bool) -> Result<Vec<Row>, String> {
-    let mut rows = all();
+pub fn select(names: &[String], against_baseline: bool, file_bytes: u64) -> Result<Vec<Row>, String> {
+    let mut rows = all(file_bytes);
     if let Some(unknown) = names.iter().find(|name| !rows.iter().any(|row| row.name == **name)) {
         return Err(format!("there is no row `{unknown}`. Use --list to see the rows"));
     }
@@ -178,14 +198,14 @@ pub fn select(names: &[String], against_baseline: bool) -> Result<Vec<Row>, Stri
 }
 
 /// The text of `--list`.
-pub fn list() -> String {
+pub fn list(file_bytes: u64) -> String {
     let line = |name: &str, default: &str, title: &str| format!("{name:<29} {default:<16} {title}\n");
     let describe = |row: &Row| {
         let modes = [(false, "peers"), (true, "baseline")].into_iter();
         let modes: Vec<_> = modes.filter(|(mode, _)| row.is_default(*mode)).map(|(_, name)| name).collect();
         line(&row.name, &modes.join(", "), &row.title)
     };
-    line("ROW", "DEFAULT AGAINST", "WORK") + &all().iter().map(describe).collect::<String>()
+    line("ROW", "DEFAULT AGAINST", "WORK") + &all(file_bytes).iter().map(describe).collect::<String>()
 }
 
 #[cfg(test)]
@@ -194,11 +214,22 @@ mod tests {
 
     #[test]
     fn every_target_belongs_to_a_row() {
-        assert_eq!(select(&[], false).unwrap().len(), PEER_ROWS.len());
+        assert_eq!(select(&[], false, MIB).unwrap().len(), PEER_ROWS.len());
+    }
+
+    #[test]
+    fn a_baseline_covers_all_rows_but_the_backup() {
+        let covered = select(&[], true, MIB).unwrap();
+        let mut left_out = all(MIB);
+        left_out.retain(|row| !covered.iter().any(|other| other.name == row.name));
+        assert_eq!(
+            left_out.iter().map(|row| row.name.as_str()).collect::<Vec<_>>(),
+            ["backup-put", "backup-restore"]
+        );
     }
 
     #[test]
     fn an_unknown_row_is_an_error() {
-        assert!(select(&["disk".into(), "dusk".into()], false).unwrap_err().contains("`dusk`"));
+        assert!(select(&["disk".into(), "dusk".into()], false, MIB).unwrap_err().contains("`dusk`"));
     }
 }

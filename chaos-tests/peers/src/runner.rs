@@ -4,6 +4,7 @@ use crate::{
     backup,
     data::MIB,
     disk,
+    link::Sites,
     load::Load,
     memory,
     options::{Against, Config},
@@ -50,14 +51,10 @@ impl<'a> Runner<'a> {
         match row.work {
             Work::S3 { load, cached, .. } => self.s3(row, load, cached).map(Outcome::Comparison),
             Work::Sync(work) => self.sync(row, work).map(Outcome::Comparison),
-            Work::Zipf => {
-                let tuning = Tuning::ReadCacheMib(zipf::cache_mib(config));
-                zipf::measure(&mut self.this_build(Topology::Single, tuning).start(self.scratch)?, config)
-            }
-            Work::Memory => {
-                let spec = self.this_build(Topology::Single, Tuning::FixedBudgets);
-                memory::measure(&spec.start(self.scratch)?, config)
-            }
+            Work::SlowSync(work) => self.slow_sync(row, work).map(Outcome::Comparison),
+            Work::Zipf => self
+                .note(Tuning::ReadCacheMib(zipf::cache_mib(config)), |system| zipf::measure(system, config)),
+            Work::Memory => self.note(Tuning::FixedBudgets, |system| memory::measure(system, config)),
             Work::BackupPuts => backup::puts::measure(self.scratch, config),
             Work::BackupRestore => backup::restore::measure(self.scratch, config),
             Work::Disk => disk::measure(self.scratch, config),
@@ -66,6 +63,20 @@ impl<'a> Runner<'a> {
 
     fn this_build(&self, topology: Topology, tuning: Tuning) -> Spec {
         Spec::Holdfast { bin: self.config.build.clone(), is_baseline: false, topology, tuning }
+    }
+
+    /// Measures a single host of this build, and then one of the baseline if there is one.
+    fn note(
+        &self,
+        tuning: Tuning,
+        measure: impl Fn(&mut System) -> io::Result<Outcome>,
+    ) -> io::Result<Outcome> {
+        let topology = Topology::Single;
+        let ours = measure(&mut self.this_build(topology, tuning).start(self.scratch)?)?;
+        let Against::Baseline(bin) = &self.config.against else { return Ok(ours) };
+        let baseline = Spec::Holdfast { bin: bin.clone(), is_baseline: true, topology, tuning };
+        let theirs = baseline.start(self.scratch).and_then(|mut system| measure(&mut system));
+        Ok(ours.with_baseline(theirs.map_err(blame(baseline.label()))?))
     }
 
     /// The systems of an S3 row, this build first.
@@ -125,18 +136,48 @@ impl<'a> Runner<'a> {
         })
     }
 
-    fn sync(&mut self, row: &Row, work: SyncWork) -> io::Result<Comparison> {
+    /// Side 0 is this build, and side 1 is what it is compared with.
+    fn start_pair(&self, side: usize, sites: Sites) -> io::Result<SyncPair> {
         let (config, scratch) = (self.config, self.scratch);
-        if self.sync_pairs.is_empty() {
-            self.sync_pairs.push(SyncPair::holdfast("Holdfast", &config.build, scratch)?);
-            match &config.against {
-                Against::Peers(bin) => self.sync_pairs.push(SyncPair::syncthing(bin, scratch)?),
-                Against::Baseline(bin) => self.sync_pairs.push(SyncPair::holdfast("baseline", bin, scratch)?),
-                Against::Nothing => {}
+        match (side, &config.against) {
+            (0, _) | (_, Against::Nothing) => {
+                SyncPair::holdfast("Holdfast", &config.build, &[], sites, scratch)
+            }
+            (_, Against::Peers(bin)) => SyncPair::syncthing(bin, sites, scratch),
+            (_, Against::Baseline(bin)) => {
+                SyncPair::holdfast("baseline", bin, &config.baseline_env, sites, scratch)
             }
         }
+    }
+
+    fn start_pairs(&self, sites: Sites) -> io::Result<Vec<SyncPair>> {
+        let sides = if matches!(self.config.against, Against::Nothing) { 1 } else { 2 };
+        (0..sides).map(|side| self.start_pair(side, sites)).collect()
+    }
+
+    fn sync(&mut self, row: &Row, work: SyncWork) -> io::Result<Comparison> {
+        let config = self.config;
+        if self.sync_pairs.is_empty() {
+            self.sync_pairs = self.start_pairs(Sites::LOOPBACK)?;
+        }
         let labels: Vec<_> = self.sync_pairs.iter().map(|pair| pair.label).collect();
-        let sides = alternate(config, labels, |side| work.run(&mut self.sync_pairs[side], config))?;
+        let sides = alternate(config, labels, |side| work.run(&mut self.sync_pairs[side], config, None))?;
+        Ok(Comparison { unit: work.unit(), sides, target: self.target(row), hit_ratio: None })
+    }
+
+    fn slow_sync(&self, row: &Row, work: SyncWork) -> io::Result<Comparison> {
+        let (config, link) = (self.config, &self.config.link);
+        let _emulator = link.start(self.scratch)?;
+        let pairs = self.start_pairs(link.sites())?;
+        let labels: Vec<_> = pairs.iter().map(|pair| pair.label).collect();
+        let mut pairs: Vec<_> = pairs.into_iter().map(Some).collect();
+        let sides = alternate(config, labels, |side| {
+            let mut pair = pairs[side].take().map_or_else(|| self.start_pair(side, link.sites()), Ok)?;
+            let sample = work.run(&mut pair, config, Some(link.time_limit()))?;
+            // An unfinished transfer would continue during the next run, so its pair is stopped.
+            pairs[side] = (!sample.timed_out).then_some(pair);
+            Ok(sample)
+        })?;
         Ok(Comparison { unit: work.unit(), sides, target: self.target(row), hit_ratio: None })
     }
 }

@@ -3,14 +3,21 @@
 //! The client shares the processor with the servers. Unlike the tests' client, it therefore never holds a whole body
 //! and derives its signing key only once.
 
-use crate::data::{BLOCK_BYTES, Content};
+use crate::{
+    data::{BLOCK_BYTES, Content},
+    tls,
+};
 use hmac::{Hmac, KeyInit, Mac};
+use rustls::ClientConfig;
 use sha2::{Digest, Sha256};
 use std::{
     io::{self, BufRead, BufReader, Read, Write},
     net::TcpStream,
     ops::Range,
-    sync::atomic::{AtomicUsize, Ordering},
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering},
+    },
     time::{Duration, SystemTime},
 };
 
@@ -29,12 +36,19 @@ pub struct Endpoint {
     pub addresses: Vec<String>,
     pub access_key: String,
     pub secret_key: String,
+    /// `None` for plain HTTP.
+    pub tls: Option<Arc<ClientConfig>>,
 }
+
+trait Stream: Read + Write + Send {}
+
+impl<T: Read + Write + Send> Stream for T {}
 
 pub struct Connection {
     endpoint: Endpoint,
     address: String,
-    reader: BufReader<TcpStream>,
+    socket: TcpStream,
+    reader: BufReader<Box<dyn Stream>>,
     buffer: Vec<u8>,
     /// The date of the credential scope, and the key that was derived for it.
     signing_key: (String, Vec<u8>),
@@ -44,13 +58,22 @@ impl Connection {
     pub fn open(endpoint: &Endpoint) -> io::Result<Self> {
         static TURN: AtomicUsize = AtomicUsize::new(0);
         let address = &endpoint.addresses[TURN.fetch_add(1, Ordering::Relaxed) % endpoint.addresses.len()];
-        let stream = TcpStream::connect(address)?;
-        stream.set_nodelay(true)?;
-        stream.set_read_timeout(Some(TIMEOUT))?;
-        stream.set_write_timeout(Some(TIMEOUT))?;
+        Self::open_at(endpoint, address)
+    }
+
+    pub fn open_at(endpoint: &Endpoint, address: &str) -> io::Result<Self> {
+        let socket = TcpStream::connect(address)?;
+        socket.set_nodelay(true)?;
+        socket.set_read_timeout(Some(TIMEOUT))?;
+        socket.set_write_timeout(Some(TIMEOUT))?;
+        let stream: Box<dyn Stream> = match &endpoint.tls {
+            Some(config) => Box::new(tls::connect(config.clone(), socket.try_clone()?)?),
+            None => Box::new(socket.try_clone()?),
+        };
         Ok(Self {
             endpoint: endpoint.clone(),
-            address: address.clone(),
+            address: address.to_owned(),
+            socket,
             reader: BufReader::new(stream),
             buffer: vec![0; BLOCK_BYTES],
             signing_key: Default::default(),
@@ -59,7 +82,14 @@ impl Connection {
 
     /// A handle with which another thread can shut the connection down.
     pub fn socket(&self) -> io::Result<TcpStream> {
-        self.reader.get_ref().try_clone()
+        self.socket.try_clone()
+    }
+
+    /// Sends an unsigned GET, which must succeed.
+    pub fn check_health(&mut self, path: &str) -> io::Result<()> {
+        let head = format!("GET {path} HTTP/1.1\r\nhost: {}\r\n\r\n", self.address);
+        self.reader.get_mut().write_all(head.as_bytes())?;
+        self.read_response(&[200], |_| {}).map(drop)
     }
 
     /// Succeeds also if the bucket exists.

@@ -33,6 +33,10 @@ pub fn run_self() -> io::Result<ExitCode> {
     command.args(["-c", &run_then_clean_up]).arg(scratch.path());
     command.arg("unshare").args(unshare).args(["sh", "-c", INIT, LOOPBACK_ALIAS]);
     command.arg(env::current_exe()?).args(env::args_os().skip(1)).arg("--sandbox").arg(scratch.path());
+    // The sandbox has no route to a proxy, and programs bypass one only for 127.0.0.1.
+    for name in ["http_proxy", "https_proxy", "all_proxy"] {
+        command.env_remove(name).env_remove(name.to_uppercase());
+    }
     // In its own process group, the shell does not get Ctrl-C. The sandbox sees its stdin close instead.
     let mut child = command.process_group(0).stdin(Stdio::piped()).spawn()?;
     let _keep_open = child.stdin.take();

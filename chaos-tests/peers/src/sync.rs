@@ -1,7 +1,8 @@
 //! The sync workloads. Each one is timed from a change in one folder until the other folder has it.
 
 use crate::{
-    data::{Content, GIB, KIB},
+    data::{Content, KIB},
+    link,
     options::Config,
     process,
     report::{Sample, Unit, median},
@@ -22,11 +23,14 @@ const SAVE_INTERVAL: Duration = Duration::from_millis(500);
 const FILES: u64 = 10_000;
 const FILES_PER_DIRECTORY: u64 = 100;
 
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
+
 #[derive(Clone, Copy, Debug)]
 pub enum SyncWork {
     Save,
     ManyFiles,
-    LargeFile,
+    /// One file of this size.
+    LargeFile(u64),
 }
 
 impl SyncWork {
@@ -34,15 +38,21 @@ impl SyncWork {
         match self {
             Self::Save => Unit::Latency,
             Self::ManyFiles => Unit::Files,
-            Self::LargeFile => Unit::Throughput,
+            Self::LargeFile(_) => Unit::Throughput,
         }
     }
 
-    pub fn run(self, pair: &mut SyncPair, config: &Config) -> io::Result<Sample> {
+    /// Only a run on the slow link has a `time_limit`.
+    pub fn run(
+        self,
+        pair: &mut SyncPair,
+        config: &Config,
+        time_limit: Option<Duration>,
+    ) -> io::Result<Sample> {
         match self {
             Self::Save => saves(pair, config.scaled(SAVES_PER_RUN)),
-            Self::ManyFiles => move_in(pair, config.scaled(FILES), 4 * KIB),
-            Self::LargeFile => move_in(pair, 1, config.scaled(GIB)),
+            Self::ManyFiles => move_in(pair, config.scaled(FILES), 4 * KIB, time_limit),
+            Self::LargeFile(size) => move_in(pair, 1, config.scaled(size), time_limit),
         }
     }
 }
@@ -63,11 +73,14 @@ fn saves(pair: &mut SyncPair, count: u64) -> io::Result<Sample> {
         content.verify(File::open(pair.destination().join(name))?)?;
     }
     let cpu_s = (process::cpu_s(&pair.pids()) - cpu_before) / count as f64;
-    Ok(Sample { operations: 1, bytes: KIB, seconds: median(times), cpu_s })
+    Ok(Sample { operations: 1, bytes: KIB, seconds: median(times), cpu_s, timed_out: false })
 }
 
 /// Writes a tree of files outside the synced folder, then moves it in with one rename.
-fn move_in(pair: &mut SyncPair, count: u64, size: u64) -> io::Result<Sample> {
+///
+/// After the time limit, the progress is the number of complete files. For a single file it is the bytes that crossed
+/// the link, because a system may write nothing at the destination until the upload ends.
+fn move_in(pair: &mut SyncPair, count: u64, size: u64, time_limit: Option<Duration>) -> io::Result<Sample> {
     let contents: Vec<_> = (0..count).map(|_| Content::unique(size)).collect();
     let tree = PathBuf::from(format!("tree-{}", contents[0].id));
     let mut files = Vec::new();
@@ -80,15 +93,34 @@ fn move_in(pair: &mut SyncPair, count: u64, size: u64) -> io::Result<Sample> {
     }
     process::flush_file_system(&pair.staging())?;
 
+    let link_before = time_limit.map(|_| link::delivered_bytes()).transpose()?;
     let (cpu_before, start) = (process::cpu_s(&pair.pids()), Instant::now());
     fs::rename(pair.staging().join(&tree), pair.source().join(&tree))?;
-    files.iter().try_for_each(|(file, _)| pair.wait_for(file, Duration::from_millis(10)))?;
+    files.iter().try_for_each(|(file, _)| match time_limit {
+        Some(limit) => pair.wait_at_most(file, POLL_INTERVAL, start + limit),
+        None => pair.wait_for(file, POLL_INTERVAL),
+    })?;
     let (seconds, cpu_s) = (start.elapsed().as_secs_f64(), process::cpu_s(&pair.pids()) - cpu_before);
+    let crossed =
+        link_before.map(|before| link::delivered_bytes().map(|after| after - before)).transpose()?;
+    files.retain(|(file, _)| pair.destination().join(file).exists());
 
+    let arrived = files.len() as u64;
     for (file, content) in files {
         content.verify(File::open(pair.destination().join(file))?)?;
     }
-    Ok(Sample { operations: count, bytes: count * size, seconds, cpu_s })
+    let timed_out = arrived < count;
+    let bytes = match crossed {
+        Some(crossed) if crossed < arrived * size / 2 => {
+            return Err(io::Error::other("the files did not cross the slow link"));
+        }
+        Some(crossed) if timed_out && count == 1 => crossed.min(size),
+        Some(_) | None => arrived * size,
+    };
+    if bytes == 0 {
+        return Err(io::Error::other("nothing arrived within the time limit. Raise --link-seconds"));
+    }
+    Ok(Sample { operations: arrived, bytes, seconds, cpu_s, timed_out })
 }
 
 fn write_file(path: &Path, content: Content) -> io::Result<()> {

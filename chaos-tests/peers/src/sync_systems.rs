@@ -1,6 +1,7 @@
 //! Starts two devices that sync one folder: `hf` through a Holdfast server, or Syncthing directly.
 
 use crate::{
+    link::Sites,
     process::{self, Daemon},
     systems::{self, Tuning},
 };
@@ -12,7 +13,7 @@ use std::{
     fs, io,
     path::{Path, PathBuf},
     process::Command,
-    time::Duration,
+    time::{Duration, Instant},
 };
 use tempfile::TempDir;
 
@@ -20,6 +21,9 @@ use tempfile::TempDir;
 const DEVICES: [&str; 2] = ["source", "destination"];
 
 const SYNCTHING_PORTS: [u16; 2] = [7020, 7021];
+
+/// Syncthing opens its additional connections in later rounds of dialing, which are 5 s apart.
+const SYNCTHING_DIALING: Duration = Duration::from_secs(11);
 
 /// Two running devices. Dropping the pair kills its processes and then removes its files.
 pub struct SyncPair {
@@ -30,17 +34,28 @@ pub struct SyncPair {
 }
 
 impl SyncPair {
-    pub fn holdfast(label: &'static str, bin: &Path, scratch: &Path) -> io::Result<Self> {
+    /// `hf` inherits the environment, with `variables` added.
+    pub fn holdfast(
+        label: &'static str,
+        bin: &Path,
+        variables: &[(String, String)],
+        sites: Sites,
+        scratch: &Path,
+    ) -> io::Result<Self> {
         let mut pair = Self::new(label, scratch)?;
-        let (dir, address) = (pair.dir.path(), holdfast_e2e::free_address());
+        let (dir, free) = (pair.dir.path(), holdfast_e2e::free_address());
+        let (_, port) = free.split_once(':').expect("an address has a port");
+        let listen = format!("{}:{port}", sites.local[sites.server]);
         let server =
-            pair.server.insert(systems::dev_server(bin, Tuning::Uncached, dir, &["--sync", &address]));
+            pair.server.insert(systems::dev_server(bin, Tuning::Uncached, dir, &["--sync", &listen]));
         let mut create_user = Command::new(bin.join("holdfast"));
         create_user.args(["user", "create", "bench", "--password-stdin", "--data"]).arg(&server.data);
         process::stdout_of("holdfast user create", &feed(create_user, PASSWORD))?;
-        for device in DEVICES {
+        for (site, device) in DEVICES.into_iter().enumerate() {
+            let address = format!("{}:{port}", sites.server_from(site));
             let hf = |arguments: &[&str]| {
                 let mut command = Command::new(bin.join("hf"));
+                command.envs(variables.iter().cloned());
                 command.args(arguments).env("HF_HOME", dir.join(format!("{device}-home")));
                 command
             };
@@ -55,7 +70,7 @@ impl SyncPair {
         pair.wait_until_connected()
     }
 
-    pub fn syncthing(bin: &Path, scratch: &Path) -> io::Result<Self> {
+    pub fn syncthing(bin: &Path, sites: Sites, scratch: &Path) -> io::Result<Self> {
         let mut pair = Self::new("Syncthing", scratch)?;
         let dir = pair.dir.path();
         let home = |device: &str| dir.join(format!("{device}-home"));
@@ -70,15 +85,17 @@ impl SyncPair {
             process::output(syncthing("generate", device).arg("--no-port-probing"))?;
             ids.push(process::output(&mut syncthing("device-id", device))?.trim().to_owned());
         }
-        for (device, port) in DEVICES.into_iter().zip(SYNCTHING_PORTS) {
+        for (site, device) in DEVICES.into_iter().enumerate() {
             let path = home(device).join("config.xml");
-            let config = syncthing_config(&fs::read_to_string(&path)?, &dir.join(device), port, &ids);
+            let config = syncthing_config(&fs::read_to_string(&path)?, &dir.join(device), sites, site, &ids);
             fs::write(path, config)?;
             let mut serve = syncthing("serve", device);
             serve.args(["--no-browser", "--no-upgrade", "--no-restart"]);
             pair.daemons.push(Daemon::spawn(&mut serve, dir.join(format!("{device}.log")))?);
         }
-        pair.wait_until_connected()
+        let pair = pair.wait_until_connected()?;
+        process::pause(SYNCTHING_DIALING);
+        Ok(pair)
     }
 
     fn new(label: &'static str, scratch: &Path) -> io::Result<Self> {
@@ -116,27 +133,40 @@ impl SyncPair {
         let path = self.destination().join(file);
         process::wait_until("a file to sync", interval, &mut self.daemons, || path.exists())
     }
+
+    /// Like [`Self::wait_for`], but returns at `deadline` at the latest.
+    pub fn wait_at_most(&mut self, file: &Path, interval: Duration, deadline: Instant) -> io::Result<()> {
+        let path = self.destination().join(file);
+        while Instant::now() < deadline && !path.exists() {
+            self.daemons.iter_mut().try_for_each(Daemon::check_running)?;
+            process::pause(interval);
+        }
+        Ok(())
+    }
 }
 
 /// Keeps the root element of the `generated` file, which has the format version.
 ///
 /// Everything that contacts other hosts is off. Two defaults change in Syncthing's favor: the watcher's delay is 1 s
 /// instead of 10 s, and the process keeps its normal priority.
-fn syncthing_config(generated: &str, folder: &Path, port: u16, ids: &[String]) -> String {
+fn syncthing_config(generated: &str, folder: &Path, sites: Sites, site: usize, ids: &[String]) -> String {
     let root = generated.lines().find(|line| line.starts_with("<configuration")).unwrap_or("<configuration>");
     let folder =
         folder.display().to_string().replace('&', "&amp;").replace('<', "&lt;").replace('"', "&quot;");
     let members: String = ids.iter().map(|id| format!(r#"<device id="{id}"/>"#)).collect();
-    let device =
-        |(id, port)| format!(r#"<device id="{id}"><address>tcp://127.0.0.1:{port}</address></device>"#);
-    let devices: String = ids.iter().zip(SYNCTHING_PORTS).map(device).collect();
+    let device = |(index, id): (usize, &String)| {
+        let (ip, port) = (sites.remote[index], SYNCTHING_PORTS[index]);
+        format!(r#"<device id="{id}"><address>tcp://{ip}:{port}</address></device>"#)
+    };
+    let devices: String = ids.iter().enumerate().map(device).collect();
+    let (ip, port) = (sites.local[site], SYNCTHING_PORTS[site]);
     format!(
         r#"{root}
 <folder id="docs" path="{folder}" fsWatcherEnabled="true" fsWatcherDelayS="1">{members}</folder>
 {devices}
 <gui enabled="false"/>
 <options>
-  <listenAddress>tcp://127.0.0.1:{port}</listenAddress>
+  <listenAddress>tcp://{ip}:{port}</listenAddress>
   <globalAnnounceEnabled>false</globalAnnounceEnabled>
   <localAnnounceEnabled>false</localAnnounceEnabled>
   <relaysEnabled>false</relaysEnabled>

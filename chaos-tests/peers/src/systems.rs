@@ -4,14 +4,17 @@
 
 use crate::{
     data::{Content, MIB},
+    hosts,
     process::{self, Daemon},
     s3::{Connection, Endpoint},
     sandbox::LOOPBACK_ALIAS,
+    tls::Certificate,
 };
 use holdfast_e2e::{ACCESS_KEY, SECRET_KEY, Server, client};
 use std::{
     collections::BTreeMap,
     fs, io,
+    ops::RangeInclusive,
     path::{Path, PathBuf},
     process::Command,
     time::Duration,
@@ -24,6 +27,8 @@ pub enum Topology {
     Single,
     /// Holdfast: 3 metadata, 6 storage and 1 gateway process. MinIO: 6 processes.
     Cluster,
+    /// Six processes that each have all roles and one drive, with TLS to clients and between them.
+    Hosts,
 }
 
 /// The memory settings of a Holdfast server.
@@ -103,6 +108,7 @@ impl Spec {
         let mut system = match self {
             Self::Holdfast { bin, topology: Topology::Single, tuning, .. } => holdfast(bin, *tuning, dir),
             Self::Holdfast { bin, topology: Topology::Cluster, tuning, .. } => cluster(bin, *tuning, dir)?,
+            Self::Holdfast { bin, topology: Topology::Hosts, tuning, .. } => hosts::start(bin, *tuning, dir)?,
             Self::Minio { bin, topology } => minio(bin, *topology, dir)?,
             Self::Seaweed { bin } => seaweed(bin, dir)?,
             Self::BackupTarget { bin } => backup_target(bin, dir)?,
@@ -116,7 +122,7 @@ impl Spec {
     }
 }
 
-const POLL_INTERVAL: Duration = Duration::from_millis(200);
+pub const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 fn probe(endpoint: &Endpoint, size: u64) -> io::Result<()> {
     let mut connection = Connection::open(endpoint)?;
@@ -125,9 +131,14 @@ fn probe(endpoint: &Endpoint, size: u64) -> io::Result<()> {
 }
 
 impl System {
-    fn new(addresses: Vec<String>, daemons: Vec<Daemon>, dir: TempDir) -> Self {
+    pub fn new(addresses: Vec<String>, daemons: Vec<Daemon>, dir: TempDir) -> Self {
         Self {
-            endpoint: Endpoint { addresses, access_key: ACCESS_KEY.into(), secret_key: SECRET_KEY.into() },
+            endpoint: Endpoint {
+                addresses,
+                access_key: ACCESS_KEY.into(),
+                secret_key: SECRET_KEY.into(),
+                tls: None,
+            },
             pids: daemons.iter().map(Daemon::pid).collect(),
             data_sets: BTreeMap::new(),
             metrics: None,
@@ -176,7 +187,7 @@ fn sum_series(page: &str, name: &str) -> f64 {
 }
 
 impl Tuning {
-    fn apply(self, command: &mut Command) {
+    pub fn apply(self, command: &mut Command) {
         match self {
             Self::Uncached => command.env("HOLDFAST_READ_CACHE", "0"),
             Self::ReadCacheMib(mib) => command.env("HOLDFAST_READ_CACHE", format!("{mib}MiB")),
@@ -259,15 +270,17 @@ impl Drop for ClusterNodes {
 /// The peers' ports are fixed, because the sandbox has its own network. Holdfast's clusters use ports from 10000 up.
 fn minio(bin: &Path, topology: Topology, dir: TempDir) -> io::Result<System> {
     let root = dir.path().display();
+    let drives = |scheme: &str, ports: RangeInclusive<u16>| -> Vec<String> {
+        ports.map(|port| format!("{scheme}://{LOOPBACK_ALIAS}:{port}{root}/drive{port}")).collect()
+    };
     let (ports, drives) = match topology {
         Topology::Single => (7000..=7000, vec![format!("{root}/drive{{1...6}}")]),
-        Topology::Cluster => {
-            let drive = |port| format!("http://{LOOPBACK_ALIAS}:{port}{root}/drive{port}");
-            (7001..=7006, (7001..=7006).map(drive).collect())
-        }
+        Topology::Cluster => (7001..=7006, drives("http", 7001..=7006)),
+        Topology::Hosts => (7031..=7036, drives("https", 7031..=7036)),
     };
+    let certificate = (topology == Topology::Hosts).then(|| Certificate::create(dir.path())).transpose()?;
     let addresses: Vec<_> = ports.map(|port| format!("{LOOPBACK_ALIAS}:{port}")).collect();
-    let system = start_minio(bin, addresses, &drives, Some("EC:2"), dir)?;
+    let system = start_minio(bin, addresses, &drives, Some("EC:2"), certificate, dir)?;
     // The health check needs only a quorum. The other drives connect within this time.
     process::pause(Duration::from_secs(3));
     Ok(system)
@@ -275,7 +288,7 @@ fn minio(bin: &Path, topology: Topology, dir: TempDir) -> io::Result<System> {
 
 fn backup_target(bin: &Path, dir: TempDir) -> io::Result<System> {
     let drive = format!("{}/drive", dir.path().display());
-    start_minio(bin, vec!["127.0.0.1:7007".to_owned()], &[drive], None, dir)
+    start_minio(bin, vec!["127.0.0.1:7007".to_owned()], &[drive], None, None, dir)
 }
 
 fn start_minio(
@@ -283,11 +296,16 @@ fn start_minio(
     addresses: Vec<String>,
     drives: &[String],
     parity: Option<&str>,
+    certificate: Option<Certificate>,
     dir: TempDir,
 ) -> io::Result<System> {
     let spawn = |address: &String| {
         let mut command = Command::new(bin.join("minio"));
-        command.args(["server", "--quiet", "--address", address]).args(drives);
+        command.args(["server", "--quiet", "--address", address]);
+        if let Some(certificate) = &certificate {
+            command.arg("--certs-dir").arg(&certificate.dir);
+        }
+        command.args(drives);
         command.envs(parity.map(|parity| ("MINIO_STORAGE_CLASS_STANDARD", parity)));
         command.env("HOME", dir.path()).envs([
             ("MINIO_ROOT_USER", ACCESS_KEY),
@@ -301,14 +319,18 @@ fn start_minio(
         ]);
         Daemon::spawn(&mut command, dir.path().join(format!("{address}.log")))
     };
-    let mut daemons = addresses.iter().map(spawn).collect::<io::Result<Vec<_>>>()?;
+    let daemons = addresses.iter().map(spawn).collect::<io::Result<Vec<_>>>()?;
+    let mut system = System::new(addresses, daemons, dir);
+    system.endpoint.tls = certificate.map(|certificate| certificate.client);
+    let endpoint = &system.endpoint;
     let is_healthy = |address: &String| {
-        let head =
-            format!("GET /minio/health/cluster HTTP/1.1\r\nhost: {address}\r\nconnection: close\r\n\r\n");
-        client::exchange(address, head.as_bytes(), b"", false).is_ok_and(|response| response.status == 200)
+        Connection::open_at(endpoint, address)
+            .and_then(|mut connection| connection.check_health("/minio/health/cluster"))
+            .is_ok()
     };
-    process::wait_until("MinIO", POLL_INTERVAL, &mut daemons, || addresses.iter().all(is_healthy))?;
-    Ok(System::new(addresses, daemons, dir))
+    let are_healthy = || endpoint.addresses.iter().all(is_healthy);
+    process::wait_until("MinIO", POLL_INTERVAL, &mut system.processes.daemons, are_healthy)?;
+    Ok(system)
 }
 
 /// SeaweedFS always creates these sockets in `/tmp`, one for each gRPC port, and leaves them behind.

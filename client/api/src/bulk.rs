@@ -1,11 +1,11 @@
-//! Long transfers prefer TCP.
+//! Chooses between QUIC and TCP for large transfers.
 //!
-//! With packets of 1500 bytes QUIC costs more CPU, and on a fast line that is what a transfer waits for (docs/performance.md). All
-//! other calls stay on QUIC, and so do long ones for a while after TCP has failed.
+//! With packets of 1500 bytes QUIC costs more CPU, which limits a transfer on a short, clean path (docs/performance.md). Large
+//! transfers use TCP there, unless it has failed lately. On a long or lossy path they stay on QUIC, like all other calls.
 
 use super::{Api, transport};
 use holdfast_client_engine::error::Result;
-use holdfast_client_link::{Connection, Stream, Transport};
+use holdfast_client_link::{Connection, Stream, is_loss_tolerant};
 use holdfast_proto::sync::{Call, call::Call as Asked};
 use std::time::{Duration, Instant};
 use tokio::time::timeout;
@@ -40,7 +40,7 @@ impl Bulk {
 
     async fn try_to_say(&mut self, api: &Api, asked: &Asked, bytes: u64) -> Result<Option<Stream>> {
         if self.0.is_none() && bytes >= LONG_BYTES {
-            self.0 = api.beside_quic().await?;
+            self.0 = api.beside_quic(asked).await?;
         }
         let Some(connection) = &self.0 else { return Ok(None) };
         let mut stream = connection.stream().await?;
@@ -50,12 +50,26 @@ impl Bulk {
 }
 
 impl Api {
-    /// TCP to the gateway that QUIC leads to, unless somebody has chosen the transport or it has failed lately.
-    async fn beside_quic(&self) -> Result<Option<Connection>> {
+    /// TCP to the gateway that QUIC leads to, unless the user chose a transport, TCP has failed lately, or the path favors QUIC.
+    async fn beside_quic(&self, asked: &Asked) -> Result<Option<Connection>> {
         let has_failed = self.tcp_failed.lock().await.is_some_and(|failed| failed.elapsed() < TCP_PAUSE);
-        let open = self.open.lock().await.as_ref().map(|open| (open.connection.clone(), open.gateway));
-        let Some((quic, gateway @ Some(_))) = open else { return Ok(None) };
-        if has_failed || transport()?.is_some() || quic.transport() != Transport::Quic {
+        let open = self
+            .open
+            .lock()
+            .await
+            .as_ref()
+            .map(|open| (open.connection.clone(), open.gateway, open.loss_tolerant));
+        let Some((quic, gateway @ Some(_), gateway_tolerates_loss)) = open else { return Ok(None) };
+        let Some(path) = quic.path_stats() else { return Ok(None) };
+        if has_failed || transport()?.is_some() {
+            return Ok(None);
+        }
+        // The sender's congestion control counts, and an older gateway has only CUBIC.
+        let sender_tolerates_loss =
+            if matches!(asked, Asked::Upload(_)) { is_loss_tolerant() } else { gateway_tolerates_loss };
+        let stays_on_quic = sender_tolerates_loss && path.favors_quic();
+        tracing::debug!(?path, stays_on_quic, "chose the transport for a large transfer");
+        if stays_on_quic {
             return Ok(None);
         }
         let connection = quic.over_tcp().await?;

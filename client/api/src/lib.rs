@@ -7,6 +7,8 @@ pub mod limits;
 mod outgoing;
 mod receipts;
 mod search;
+mod small_files;
+mod subscription;
 mod trash;
 mod upward;
 
@@ -84,8 +86,12 @@ struct Open {
     connection: Connection,
     /// Which process it leads to, where that says so.
     gateway: Option<u64>,
+    /// The gateway keeps its sending rate over QUIC under random loss.
+    loss_tolerant: bool,
     life: Life,
     since: Instant,
+    /// From the first watch on.
+    subscription: Option<subscription::Subscription>,
 }
 
 impl Open {
@@ -186,10 +192,18 @@ impl Api {
         }
         let connection = self.account.connect(transport()?).await?;
         tracing::info!(transport = ?connection.transport(), "connected");
-        let SignedIn { epoch, lives, now_ms, gateway } = self.sign_in(&connection, None).await?;
+        let SignedIn { epoch, lives, now_ms, gateway, loss_tolerant } =
+            self.sign_in(&connection, None).await?;
         let life = Life::new(epoch, lives, now_ms);
-        *open =
-            Some(Open { connection: connection.clone(), gateway, life: life.clone(), since: Instant::now() });
+        let since = Instant::now();
+        *open = Some(Open {
+            connection: connection.clone(),
+            gateway,
+            loss_tolerant,
+            life: life.clone(),
+            since,
+            subscription: None,
+        });
         Ok((connection, life))
     }
 
@@ -581,6 +595,14 @@ impl Server for Api {
     ) -> Result<Box<dyn Receiving + '_>> {
         let fetch = Fetch { space: space.to_owned(), path: path.to_vec(), of: Some(of), ranges };
         Ok(Box::new(Downward::new(self, fetch)))
+    }
+
+    async fn fetch_files(
+        &self,
+        space: &str,
+        files: Vec<NamedVersion>,
+    ) -> Result<Option<Box<dyn Receiving + '_>>> {
+        small_files::fetch(self, space, files).await
     }
 
     async fn signatures(

@@ -11,10 +11,13 @@ use holdfast_client_engine::{
 };
 use holdfast_client_platform::sqlite;
 use std::time::Duration;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
-/// How often the server is asked. A waiting call would not do: the end of a share does not wake it.
+/// The least pause between checks. A server without subscriptions is asked this often: the end of a share wakes no long poll.
 const ACCESS_CHECK: Duration = Duration::from_secs(5);
+
+/// The longest pause. An access that ends with the passing of time causes no notice.
+const ACCESS_CHECK_MAX: Duration = Duration::from_secs(10 * 60);
 
 /// Returns when a loss of access is recorded, or if there is nothing to watch.
 pub async fn watch_access(root: &Root, api: &Api, turn: &Turn) -> Result<()> {
@@ -27,12 +30,14 @@ pub async fn watch_access(root: &Root, api: &Api, turn: &Turn) -> Result<()> {
     let Some(Life { space, cursor: Some(mut cursor), .. }) = life else { return Ok(()) };
     let by_id = address_by_id(&root.synced.space, space);
     loop {
-        let mut page = api.changes_within(&root.synced.space, (cursor, 0), Duration::ZERO).await;
+        let mut address = root.synced.space.as_str();
+        let mut page = api.changes_within(address, (cursor, 0), Duration::ZERO).await;
         if let Some(by_id) = &by_id
             && page.as_ref().is_err_and(Error::is_lost_access)
         {
             // The folder may only have been renamed.
-            page = api.changes_within(by_id, (cursor, 0), Duration::ZERO).await;
+            address = by_id;
+            page = api.changes_within(address, (cursor, 0), Duration::ZERO).await;
         }
         match page {
             Ok(page) => cursor = page.head,
@@ -40,6 +45,8 @@ pub async fn watch_access(root: &Root, api: &Api, turn: &Turn) -> Result<()> {
             Err(error) => tracing::debug!(%error, "cannot check the access of a paused folder"),
         }
         sleep(ACCESS_CHECK).await;
+        // The next check finds out what ended the wait.
+        let _timed_out = timeout(ACCESS_CHECK_MAX, api.watch(address, cursor, None)).await.is_err();
     }
     let _turn = turn.lock().await;
     with_store(root, |store| store.set_access_lost(true).and_then(|()| store.keep_durably()))?;

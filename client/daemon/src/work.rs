@@ -40,7 +40,7 @@ use tokio::{
 const SETTLE: Duration = Duration::from_millis(40);
 const SETTLE_MAX: Duration = Duration::from_millis(400);
 
-/// How long the server is asked to wait for a change.
+/// How long a server without subscriptions is asked to wait for a change.
 const LISTEN: Duration = Duration::from_secs(25);
 
 /// Pauses after what failed.
@@ -361,13 +361,25 @@ async fn keep_in_sync(
         }
         again = 0;
         // What is young is to be older soon than a copy that somebody may put back.
-        let retry =
-            if count == 0 && !engine.is_young && !Watching::IS_FRAGILE { look_every } else { PAUSE_MAX };
-        tokio::select! {
-            () = hub.wake.notified() => settle(hub).await,
-            // What has changed elsewhere may take long to come.
-            () = hub.hears.notified() => show.send_modify(|shown| shown.state = "syncing".to_owned()),
-            () = tokio::time::sleep_until((looked + look_every).min(Instant::now() + retry)) => {}
+        let is_settled = count == 0 && !engine.is_young;
+        let retry = if is_settled && !Watching::IS_FRAGILE { look_every } else { PAUSE_MAX };
+        loop {
+            tokio::select! {
+                () = hub.wake.notified() => break settle(hub).await,
+                // What has changed elsewhere may take long to come.
+                () = hub.hears.notified() => break show.send_modify(|shown| shown.state = "syncing".to_owned()),
+                () = tokio::time::sleep_until((looked + look_every).min(Instant::now() + retry)) => {}
+            }
+            // A fragile watch that still works needs no pass, which would call the server.
+            let is_due = !is_settled || looked.elapsed() >= look_every;
+            if is_due
+                || !Watching::IS_FRAGILE
+                || !watching.is_whole()
+                || watching.may_have_missed()
+                || !probe.wait()
+            {
+                break;
+            }
         }
     }
 }
@@ -412,6 +424,23 @@ async fn gone_back(cursor: &mut watch::Receiver<Option<u64>>, known: u64) {
     }
 }
 
+/// Waits for a change after `cursor`. Returns the end of the journal, and whether the folder is read-only.
+async fn next_change(api: &Api, space: &str, cursor: u64, read_only: bool) -> Result<(u64, bool)> {
+    if let Some(notice) = api.watch(space, cursor, Some(read_only)).await? {
+        return Ok((notice.head, notice.read_only));
+    }
+    let page = api.changes_within(space, (cursor, 0), LISTEN).await?;
+    Ok((page.head, page.read_only))
+}
+
+/// Makes a pass that only waits for large files look for other work now and then. Returns if the engine has learned another role.
+async fn nudge_while_role_is(is_read_only: bool, driver: &Attending) {
+    while driver.is_read_only.load(Ordering::Relaxed) == is_read_only {
+        sleep(LISTEN).await;
+        driver.hub.call(Called::ForSome);
+    }
+}
+
 /// Says when the space has changed. It is a hint: what has changed is read by whoever hears it.
 async fn listen(api: Api, driver: Arc<Attending>, mut cursor: watch::Receiver<Option<u64>>, hub: Arc<Hub>) {
     loop {
@@ -422,19 +451,19 @@ async fn listen(api: Api, driver: Arc<Attending>, mut cursor: watch::Receiver<Op
             continue;
         };
         let space = driver.show.borrow().space.clone();
+        let role = driver.is_read_only.load(Ordering::Relaxed);
         // Where the journal has moved, the server says so at once, whoever moved it: the call is never given up for that.
         let heard = tokio::select! {
-            page = api.changes_within(&space, (known, 0), LISTEN) => page,
+            heard = next_change(&api, &space, known, role) => heard,
             () = gone_back(&mut cursor, known) => continue,
+            () = nudge_while_role_is(role, &driver) => continue,
         };
         // A change of role is not in the journal.
-        if heard.as_ref().is_ok_and(|page| page.read_only != driver.is_read_only.load(Ordering::Relaxed)) {
-            hub.hear();
-        }
+        let is_same = |read_only: bool| read_only == driver.is_read_only.load(Ordering::Relaxed);
         match heard {
-            Ok(page) if cursor.borrow().is_some_and(|now| now > known && now >= page.head) => {}
-            // Whoever waits for large files alone looks whether anything else can be done by now.
-            Ok(page) if page.head == known => hub.call(Called::ForSome),
+            Ok((head, read_only))
+                if is_same(read_only) && cursor.borrow().is_some_and(|now| now > known && now >= head) => {}
+            Ok((head, read_only)) if is_same(read_only) && head == known => hub.call(Called::ForSome),
             Ok(_) => {
                 hub.hear();
                 // The next question is from where that was read to.

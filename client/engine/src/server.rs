@@ -59,6 +59,15 @@ pub trait Server: Send + Sync {
         ranges: Vec<Range>,
     ) -> Result<Box<dyn Receiving + '_>>;
 
+    /// Whole small versions in order, each as one piece. They may end early. `None` if files must be fetched one by one.
+    async fn fetch_files(
+        &self,
+        _space: &str,
+        _files: Vec<NamedVersion>,
+    ) -> Result<Option<Box<dyn Receiving + '_>>> {
+        Ok(None)
+    }
+
     /// Signatures of parts of a version, as librsync writes them.
     async fn signatures(
         &self,

@@ -228,6 +228,8 @@ pub struct State {
     pub names: BTreeMap<u64, Remote>,
     /// The chunks of local files that the server may not have yet.
     pub cut: BTreeMap<Id, Chunks>,
+    /// Chunks that were uploaded ahead of their commit. The server need not be asked about them.
+    pub sent_ahead: BTreeSet<ChunkId>,
     /// What is not synced, and why.
     pub problems: BTreeMap<Id, String>,
     /// What was changed by somebody else meanwhile.

@@ -1,7 +1,9 @@
 //! One call on a WebSocket connection, as a byte stream, with its heartbeats and its stall timeout.
 
 use crate::{
-    stall::HEARTBEATS,
+    Stream,
+    liveness::Activity,
+    stall::{HEARTBEATS, IDLE_HEARTBEATS},
     websocket::{Between, MESSAGE, Socket, failed},
 };
 use bytes::{Buf, Bytes, BytesMut};
@@ -9,7 +11,10 @@ use futures::{SinkExt, StreamExt, ready};
 use std::{
     io,
     pin::Pin,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::{
+        Arc, Mutex, MutexGuard, PoisonError,
+        atomic::{AtomicBool, Ordering},
+    },
     task::{Context, Poll, Waker},
     time::Duration,
 };
@@ -73,9 +78,9 @@ impl Shared {
     }
 }
 
-async fn send_heartbeats(shared: Arc<Mutex<Shared>>, interval: Duration) {
+async fn send_heartbeats(shared: Arc<Mutex<Shared>>, timeout: Duration, is_idle: Arc<AtomicBool>) {
     loop {
-        sleep(interval).await;
+        sleep(timeout / if is_idle.load(Ordering::Relaxed) { IDLE_HEARTBEATS } else { HEARTBEATS }).await;
         if !lock(&shared).beat() {
             return;
         }
@@ -93,6 +98,7 @@ pub(crate) struct Call {
     /// Runs from the first wait after the last message.
     silence: Option<Pin<Box<Sleep>>>,
     heartbeats: Option<AbortHandle>,
+    is_idle: Arc<AtomicBool>,
 }
 
 impl Call {
@@ -100,10 +106,25 @@ impl Call {
     pub fn new(connection: Between, first: Bytes, home: mpsc::UnboundedSender<Option<Between>>) -> Self {
         let Between { socket, stall_timeout, .. } = connection;
         let shared = Arc::new(Mutex::new(Shared { socket: Some(socket), said_all: false, blocked: None }));
+        let is_idle = Arc::new(AtomicBool::new(false));
         let heartbeats = stall_timeout.map(|timeout| {
-            tokio::spawn(send_heartbeats(shared.clone(), timeout / HEARTBEATS)).abort_handle()
+            tokio::spawn(send_heartbeats(shared.clone(), timeout, is_idle.clone())).abort_handle()
         });
-        Self { shared, rest: first, heard_all: false, home, stall_timeout, silence: None, heartbeats }
+        Self {
+            shared,
+            rest: first,
+            heard_all: false,
+            home,
+            stall_timeout,
+            silence: None,
+            heartbeats,
+            is_idle,
+        }
+    }
+
+    pub fn into_stream(self) -> Stream {
+        let activity = Activity::Tcp { is_idle: self.is_idle.clone() };
+        Stream::new(self, activity)
     }
 
     /// Is ready when the other side has been silent for too long, and closes the connection then.

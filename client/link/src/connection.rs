@@ -1,8 +1,9 @@
 //! A client's connection to a gateway: over QUIC, and where that does not come through, over TLS and TCP.
 
 use crate::{
-    Fingerprint, LinkError, Stream,
+    Fingerprint, LinkError, PathStats, Stream,
     dial::{Dial, NEXT_ADDRESS, resolve},
+    liveness::{Monitor, Side},
     quic,
     route::no_web_address,
     tcp::Connections,
@@ -54,7 +55,7 @@ pub struct Connection {
 
 #[derive(Clone)]
 enum Way {
-    Quic(quinn::Connection),
+    Quic(quinn::Connection, Arc<Monitor>),
     Tcp(Arc<Connections>),
 }
 
@@ -103,7 +104,8 @@ impl Connection {
 
     async fn by_quic(to: SocketAddr, known: Option<Fingerprint>) -> Result<Self, LinkError> {
         let (connection, fingerprint) = quic::connect(to, known).await?;
-        Ok(Self { way: Way::Quic(connection), fingerprint })
+        let monitor = Monitor::start(&connection, Side::Client);
+        Ok(Self { way: Way::Quic(connection, monitor), fingerprint })
     }
 
     async fn by_tcp(to: SocketAddr, known: Option<Fingerprint>) -> Result<Self, LinkError> {
@@ -153,15 +155,28 @@ impl Connection {
     /// As [`Connection::open`].
     pub async fn over_tcp(&self) -> Result<Self, LinkError> {
         match &self.way {
-            Way::Quic(connection) => Self::by_tcp(connection.remote_address(), Some(self.fingerprint)).await,
+            Way::Quic(connection, _) => {
+                Self::by_tcp(connection.remote_address(), Some(self.fingerprint)).await
+            }
             Way::Tcp(_) => Ok(self.clone()),
         }
+    }
+
+    /// What QUIC has measured on the path; `None` over TCP.
+    pub fn path_stats(&self) -> Option<PathStats> {
+        let Way::Quic(connection, _) = &self.way else { return None };
+        let path = connection.stats().path;
+        Some(PathStats {
+            min_rtt: path.min_rtt,
+            sent_packets: path.sent_packets,
+            lost_packets: path.lost_packets,
+        })
     }
 
     /// What frames go over.
     pub fn transport(&self) -> Transport {
         match &self.way {
-            Way::Quic(_) => Transport::Quic,
+            Way::Quic(..) => Transport::Quic,
             Way::Tcp(connections) if matches!(connections.to, Dial::Web(..)) => Transport::Web,
             Way::Tcp(_) => Transport::Tcp,
         }
@@ -180,14 +195,14 @@ impl Connection {
     /// Where the connection has ended.
     pub async fn stream(&self) -> Result<Stream, LinkError> {
         match &self.way {
-            Way::Quic(connection) => quic::stream(connection).await,
+            Way::Quic(connection, monitor) => quic::stream(connection, monitor).await,
             Way::Tcp(connections) => connections.stream().await,
         }
     }
 
     /// Ends the connection, when all that was sent has arrived or been given up.
     pub fn close(&self) {
-        if let Way::Quic(connection) = &self.way {
+        if let Way::Quic(connection, _) = &self.way {
             connection.close(VarInt::from_u32(0), b"");
         }
     }

@@ -2,6 +2,7 @@
 
 use crate::{
     LinkError, TRANSIT,
+    congestion::tune_tcp,
     proxy::Via,
     tunnel::Tunnel,
     web_tls,
@@ -15,7 +16,7 @@ use std::{
 };
 use tokio::{
     net::{TcpStream, lookup_host},
-    time::{sleep, timeout},
+    time::{Instant, sleep, timeout},
 };
 use tokio_tungstenite::tungstenite::http::Uri;
 
@@ -50,7 +51,9 @@ async fn connect_after(delay: Duration, to: SocketAddr) -> io::Result<TcpStream>
     if !delay.is_zero() {
         sleep(delay).await;
     }
+    let began = Instant::now();
     let socket = TcpStream::connect(to).await?;
+    tune_tcp(&socket, began.elapsed());
     prepare(&socket)?;
     Ok(socket)
 }

@@ -3,9 +3,13 @@
 //! A frame is the length of a message in four bytes, little-endian, and the message. See docs/formats/sync-protocol.md.
 
 mod call;
+mod congestion;
 mod connection;
+mod delivery;
 mod dial;
 mod listener;
+mod liveness;
+mod path;
 mod proxy;
 mod quic;
 mod route;
@@ -16,9 +20,11 @@ mod tunnel;
 mod web_tls;
 mod websocket;
 
+pub use congestion::is_loss_tolerant;
 pub use connection::{Connection, Transport};
 pub use holdfast_proto::LinkError;
 pub use listener::{Arriving, Bound, Listener, Peer};
+pub use path::PathStats;
 pub use proxy::{Proxy, describe_proxy_refusal};
 pub use route::Route;
 pub use tls::{Fingerprint, Identity};
@@ -31,6 +37,7 @@ use holdfast_proto::{
     Message,
     sync::{Failure, Reply, failure::Code, reply},
 };
+use liveness::Activity;
 use std::{
     io,
     pin::Pin,
@@ -74,6 +81,7 @@ pub struct Stream {
     wire: BufReader<Box<dyn Duplex>>,
     /// Returns how long a frame of so many bytes must wait.
     pace: Option<Box<dyn Fn(usize) -> Duration + Send + Sync>>,
+    activity: Activity,
 }
 
 fn stalled() -> io::Error {
@@ -81,8 +89,13 @@ fn stalled() -> io::Error {
 }
 
 impl Stream {
-    fn new(wire: impl Duplex + 'static) -> Self {
-        Self { wire: BufReader::with_capacity(size_of::<u32>(), Box::new(wire)), pace: None }
+    fn new(wire: impl Duplex + 'static, activity: Activity) -> Self {
+        Self { wire: BufReader::with_capacity(size_of::<u32>(), Box::new(wire)), pace: None, activity }
+    }
+
+    /// Marks a call that mostly waits, such as a subscription. Its connection is then checked less often.
+    pub fn set_idle(&mut self) {
+        self.activity.set_idle();
     }
 
     /// Delays each frame by what `pace` returns for its size. The delay follows the frame's length, because the other
@@ -145,6 +158,14 @@ impl Stream {
     pub async fn has_news(&mut self) -> Result<bool, LinkError> {
         let news = poll!(poll_fn(|context| Pin::new(&mut self.wire).poll_fill_buf(context).map_ok(drop)));
         Ok(news?.is_ready())
+    }
+
+    /// Waits until [`Stream::has_news`] would be true. Unlike a read, it loses nothing if it is cancelled.
+    ///
+    /// # Errors
+    /// If the connection fails.
+    pub async fn readable(&mut self) -> Result<(), LinkError> {
+        Ok(poll_fn(|context| Pin::new(&mut self.wire).poll_fill_buf(context).map_ok(drop)).await?)
     }
 
     /// The next frame; `None` where the other side has said all. It may take `patience` to begin.

@@ -1,7 +1,9 @@
 //! A gateway's end: one address, over UDP and over TCP.
 
 use crate::{
-    Identity, LinkError, Stream, quic,
+    Identity, LinkError, Stream,
+    liveness::{Monitor, Side},
+    quic,
     tcp::{self, Door},
     tunnel::{BACKLOG, TunnelSender, Upgrade},
     websocket::Served,
@@ -10,6 +12,7 @@ use quinn::{Endpoint, VarInt};
 use std::{
     io,
     net::{SocketAddr, TcpListener, UdpSocket},
+    sync::Arc,
     time::Duration,
 };
 use tokio::{
@@ -157,7 +160,8 @@ impl Arriving {
         match self.0 {
             Knock::Quic(incoming) => {
                 let connection = quic::shake(*incoming).await?;
-                Ok(Peer { address: connection.remote_address(), way: Way::Quic(connection) })
+                let monitor = Monitor::start(&connection, Side::Gateway);
+                Ok(Peer { address: connection.remote_address(), way: Way::Quic(connection, monitor) })
             }
             Knock::Tcp(socket, acceptor, address) => {
                 Ok(Peer { address, way: Way::Tcp(tcp::shake(socket, acceptor).await?) })
@@ -183,7 +187,7 @@ pub struct Peer {
 }
 
 enum Way {
-    Quic(quinn::Connection),
+    Quic(quinn::Connection, Arc<Monitor>),
     Tcp(Served),
 }
 
@@ -194,7 +198,7 @@ impl Peer {
 
     /// Lets it send as much ahead as those do who are known.
     pub fn trust(&self) {
-        if let Way::Quic(connection) = &self.way {
+        if let Way::Quic(connection, _) = &self.way {
             quic::trust(connection);
         }
     }
@@ -202,9 +206,9 @@ impl Peer {
     /// The next call; `None` when the client has gone. Over TCP it comes when the one before is over.
     pub async fn stream(&self) -> Option<Stream> {
         match &self.way {
-            Way::Quic(connection) => {
+            Way::Quic(connection, monitor) => {
                 let (sink, source) = connection.accept_bi().await.ok()?;
-                Some(Stream::new(tokio::io::join(source, sink)))
+                Some(Stream::new(tokio::io::join(source, sink), monitor.begin_call()))
             }
             Way::Tcp(served) => served.stream().await,
         }

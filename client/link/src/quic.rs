@@ -1,6 +1,6 @@
 //! QUIC: one connection, a stream for each call, and the connection goes on where a laptop changes networks.
 
-use crate::{Fingerprint, Identity, LinkError, Stream, TRANSIT, tls::Pinned};
+use crate::{Fingerprint, Identity, LinkError, Stream, TRANSIT, congestion, liveness::Monitor, tls::Pinned};
 use aws_lc_rs::hmac;
 use holdfast_core::limits::DATAGRAM_BYTES_MAX;
 use quinn::{
@@ -15,8 +15,11 @@ use std::{
 };
 use tokio::time::timeout;
 
-/// Bytes on their way in one stream, and in one connection.
-const STREAM_WINDOW: u32 = 8 << 20;
+/// Bytes in flight in one stream. A lost packet holds the window for a second round trip, so a lossy path needs twice its
+/// bandwidth-delay product. The rest of the connection's window keeps other calls going while one stream is not read.
+const STREAM_WINDOW: u32 = 12 << 20;
+
+/// Bytes in flight in one connection, which bounds its memory.
 const WINDOW: u32 = 16 << 20;
 
 /// Bytes on their way from whoever has not said who it is.
@@ -31,20 +34,29 @@ const STRANGE_CALLS_MAX: u32 = 64;
 /// Bytes of the socket's buffers, as far as the system allows.
 const SOCKET: usize = 4 << 20;
 
-/// A connection that says nothing for so long is gone, and is asked at a third of it.
-const IDLE: Duration = Duration::from_secs(10);
+/// Ends a quiet connection whose client has stopped probing. [`Monitor`] ends any other dead connection sooner.
+const IDLE: Duration = Duration::from_secs(60);
+
+/// Room for the [`Monitor`]'s probes, which nothing reads. The oldest are dropped.
+const PROBE_BUFFER_BYTES: usize = 128;
+
+/// The assumed round-trip time before the first sample. A lost handshake packet is sent again after three times this, which
+/// must be before the client falls back to TCP.
+const INITIAL_RTT: Duration = Duration::from_millis(100);
 
 fn transport(calls: u32, window: u32) -> Arc<TransportConfig> {
     let (mut config, mut datagrams) = (TransportConfig::default(), MtuDiscoveryConfig::default());
     datagrams.upper_bound(DATAGRAM_BYTES_MAX);
     config
+        .congestion_controller_factory(congestion::quic_controller())
+        .initial_rtt(INITIAL_RTT)
         .mtu_discovery_config(Some(datagrams))
         .stream_receive_window(VarInt::from_u32(STREAM_WINDOW))
         .receive_window(VarInt::from_u32(window))
         .send_window(u64::from(WINDOW))
         .max_concurrent_uni_streams(VarInt::from_u32(0))
         .max_concurrent_bidi_streams(VarInt::from_u32(calls))
-        .keep_alive_interval(Some(IDLE / 3))
+        .datagram_receive_buffer_size(Some(PROBE_BUFFER_BYTES))
         .max_idle_timeout(IDLE.try_into().ok());
     Arc::new(config)
 }
@@ -92,10 +104,14 @@ pub(crate) fn late(to: SocketAddr) -> io::Error {
     io::Error::new(io::ErrorKind::TimedOut, format!("no answer from {to} (UDP)"))
 }
 
-pub(crate) async fn stream(connection: &quinn::Connection) -> Result<Stream, LinkError> {
+pub(crate) async fn stream(
+    connection: &quinn::Connection,
+    monitor: &Arc<Monitor>,
+) -> Result<Stream, LinkError> {
+    let activity = monitor.begin_call();
     let opened = timeout(crate::PATIENCE, connection.open_bi()).await.map_err(|_| crate::stalled())?;
     let (sink, source) = opened.map_err(io::Error::from)?;
-    Ok(Stream::new(tokio::io::join(source, sink)))
+    Ok(Stream::new(tokio::io::join(source, sink), activity))
 }
 
 /// Listens on a socket, which is bound.

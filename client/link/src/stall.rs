@@ -25,6 +25,9 @@ const SECONDS_MAX: u64 = 3600;
 /// Heartbeats within one timeout, so that a late one does not end the call.
 pub(crate) const HEARTBEATS: u32 = 4;
 
+/// The same for an idle call, whose heartbeats wait behind no data.
+pub(crate) const IDLE_HEARTBEATS: u32 = 2;
+
 fn parse(seconds: &str) -> Option<Duration> {
     Some(Duration::from_secs(seconds.parse::<u64>().ok()?.clamp(SECONDS_MIN, SECONDS_MAX)))
 }

@@ -2,6 +2,7 @@
 
 use crate::{
     Fingerprint, Identity, LinkError, Stream, TRANSIT,
+    congestion::tune_tcp,
     dial::Dial,
     tls::Pinned,
     tunnel::{Tunnel, Upgrade},
@@ -17,7 +18,7 @@ use std::{
 use tokio::{
     io::BufReader,
     net::{TcpListener, TcpStream},
-    time::timeout,
+    time::{Instant, timeout},
 };
 use tokio_rustls::{TlsAcceptor, TlsConnector, client::TlsStream};
 
@@ -138,7 +139,10 @@ impl Door {
 pub(crate) async fn shake(socket: TcpStream, acceptor: TlsAcceptor) -> Result<Served, LinkError> {
     let shaking = async {
         prepare(&socket)?;
-        Served::over(acceptor.accept(buffered(socket)).await?).await
+        let began = Instant::now();
+        let secured = acceptor.accept(buffered(socket)).await?;
+        tune_tcp(secured.get_ref().0.get_ref(), began.elapsed());
+        Served::over(secured).await
     };
     timeout(TRANSIT, shaking).await.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))?
 }

@@ -150,7 +150,7 @@ impl Served {
             let message = timeout(IDLE, between.socket.next()).await.ok()??;
             return match message {
                 Ok(Message::Binary(bytes)) if !bytes.is_empty() => {
-                    Some(Stream::new(Call::new(between, bytes, self.home.clone())))
+                    Some(Call::new(between, bytes, self.home.clone()).into_stream())
                 }
                 Ok(Message::Ping(_) | Message::Pong(_)) => continue,
                 Ok(_) | Err(_) => None,
@@ -197,7 +197,7 @@ impl Idle {
     }
 
     fn call(&self, connection: Between) -> Stream {
-        Stream::new(Call::new(connection, Bytes::new(), self.home.clone()))
+        Call::new(connection, Bytes::new(), self.home.clone()).into_stream()
     }
 
     /// A call on a connection that has just been greeted, by another call on it, of which `greeted` is the home.

@@ -18,6 +18,8 @@ mod error;
 mod expiring;
 mod gateway;
 pub mod grants;
+pub mod heads;
+pub mod identity_signals;
 pub mod lifecycle;
 pub mod logging;
 pub mod notification;

@@ -71,6 +71,28 @@ struct SyncRecord {
     lives: Vec<String>,
 }
 
+/// Whose access from a paired device can change with an identity record.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Affected<'a> {
+    Nobody,
+    /// This user's, and that of guests who depend on this user.
+    User(&'a str),
+    Everyone,
+}
+
+impl<'a> Affected<'a> {
+    pub fn by_record(name: &'a str) -> Self {
+        let (kind, rest) = name.split_once('/').unwrap_or_default();
+        match kind {
+            "user" => Self::User(rest),
+            "device" | "member" => Self::User(rest.split_once('/').map_or(rest, |(user, _)| user)),
+            "group" | "policy" => Self::Everyone,
+            _ if [SYNC_RECORD, sign_on::RECORD, status::LAPSE_START].contains(&name) => Self::Everyone,
+            _ => name.strip_prefix(status::PREFIX).map_or(Self::Nobody, Self::User),
+        }
+    }
+}
+
 fn set<V>(map: &mut Map<V>, name: &str, value: Option<V>) {
     match value {
         Some(value) => map.insert_mut(name.to_owned(), value),

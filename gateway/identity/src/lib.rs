@@ -53,7 +53,7 @@ pub mod vault;
 pub use authenticator::{AuthenticationError, Authenticator};
 pub use cache::current;
 pub use global::Global;
-pub use identities::Identities;
+pub use identities::{Affected, Identities};
 pub use principal::{OWNER_ACCOUNT, Principal, PrincipalKind, Read, Who, read_policy};
 pub use records::Records;
 

@@ -123,6 +123,13 @@ impl BodyDigest {
         Some((md5, self.sums.map(|sum| sum.map(finish))))
     }
 
+    /// A hint that the last piece has passed, so that the MD5 is ready when the body is durable.
+    pub(crate) fn body_ended(&self) {
+        if let Md5Of::Lanes(stream) = &self.md5 {
+            stream.body_ended();
+        }
+    }
+
     pub async fn update(&mut self, piece: &Bytes) {
         match &mut self.md5 {
             Md5Of::Inline(md5) => md5.update(piece),

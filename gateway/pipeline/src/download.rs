@@ -7,6 +7,7 @@ use crate::{
     ReadFuture,
     ahead::ahead,
     engine::{Engine, EngineError, MIB, Shared},
+    location_batch::{BATCH_RUNS, LocationBatch},
     pack_io::Located,
 };
 use async_recursion::async_recursion as boxed;
@@ -59,6 +60,8 @@ struct Run {
     wanted: Range<u64>,
     /// Locations that came with the version. They may be out of date.
     prefetched: Vec<Located>,
+    /// Locations that are shared with the neighbouring runs. They may be out of date too.
+    batch: Option<Arc<LocationBatch>>,
 }
 
 /// How chunks become an object's bytes.
@@ -248,12 +251,26 @@ async fn runs_of(
             (run_start, run_bytes) = (start, chunk.plain);
             let from = wanted.start.saturating_sub(start);
             let (chunks, prefetched) = (Vec::new(), Vec::new());
-            runs.push(Run { origin, domain: record.domain, chunks, wanted: from..from, prefetched });
+            runs.push(Run {
+                origin,
+                domain: record.domain,
+                chunks,
+                wanted: from..from,
+                prefetched,
+                batch: None,
+            });
         }
         let run = runs.last_mut().expect("a run was started");
         run.wanted.end = wanted.end.min(end) - run_start;
         run.chunks.push(chunk);
         run.prefetched.extend(location.map(|found| located(chunk.id, found)));
+    }
+    for neighbours in runs.chunks_mut(BATCH_RUNS).filter(|neighbours| neighbours.len() > 1) {
+        let ids = neighbours.iter().flat_map(|run| &run.chunks).map(|chunk| chunk.id).collect();
+        let batch = Arc::new(LocationBatch::new(ids));
+        for run in neighbours {
+            run.batch = Some(batch.clone());
+        }
     }
     Ok(runs)
 }
@@ -311,8 +328,14 @@ impl Shared {
         chunks: Vec<ChunkRef>,
     ) -> ReadFuture<'a, Result<Vec<Bytes>, EngineError>> {
         Box::pin(async move {
-            let known =
-                |chunk: &ChunkRef| run.prefetched.iter().find(|at| at.entry.chunk == chunk.id).cloned();
+            let batched = match &run.batch {
+                Some(batch) => batch.get(|ids| self.locate(run.domain, ids)).await?,
+                None => None,
+            };
+            let known = |chunk: &ChunkRef| match batched {
+                Some(by_id) => by_id.get(&chunk.id).cloned(),
+                None => run.prefetched.iter().find(|at| at.entry.chunk == chunk.id).cloned(),
+            };
             if let Some(located) = chunks.iter().map(known).collect::<Option<Vec<_>>>() {
                 match self.read_located(&located).await {
                     Err(EngineError::Gone | EngineError::Unreadable(_)) => {}
@@ -363,10 +386,21 @@ impl Shared {
         chunks: &[ChunkRef],
     ) -> Result<Vec<Bytes>, EngineError> {
         let ids = chunks.iter().map(|chunk| chunk.id).collect();
-        let found = self.meta.ask(Locate { domain, ids }).await?;
-        let located = chunks.iter().zip(found).map(|(chunk, found)| Some(located(chunk.id, found?)));
-        let located: Vec<Located> = located.collect::<Option<_>>().ok_or(EngineError::Gone)?;
+        let found = self.locate(domain, ids).await?;
+        let located: Vec<Located> = found.into_iter().collect::<Option<_>>().ok_or(EngineError::Gone)?;
         self.read_located(&located).await
+    }
+
+    /// The current location of each chunk, or `None` for one that is not stored.
+    fn locate(
+        &self,
+        domain: DomainId,
+        ids: Vec<ChunkId>,
+    ) -> ReadFuture<'_, Result<Vec<Option<Located>>, EngineError>> {
+        Box::pin(async move {
+            let found = self.meta.ask(Locate { domain, ids: ids.clone() }).await?;
+            Ok(ids.into_iter().zip(found).map(|(id, found)| Some(located(id, found?))).collect())
+        })
     }
 
     /// Reads chunks with one request for each range that is contiguous in a pack.

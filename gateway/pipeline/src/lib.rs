@@ -10,6 +10,7 @@ pub mod engine;
 mod fallback;
 mod known;
 mod latency;
+mod location_batch;
 mod md5_lanes;
 pub mod metrics;
 pub mod pack_io;

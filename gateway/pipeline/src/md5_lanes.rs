@@ -1,7 +1,7 @@
 //! The thread that computes the MD5 of all large bodies that are arriving, in the lanes of wide registers.
 //!
-//! A single body is digested as it arrives. With several bodies, the thread waits briefly until more lanes have data,
-//! because a round costs the same for one lane as for all. A body whose backlog is full waits.
+//! A single body is digested as it arrives. With several bodies, the thread waits until all lanes have data or a
+//! backlog is nearly full, because a round costs the same for one lane as for all. A body whose backlog is full waits.
 
 use bytes::{Buf, Bytes};
 use crossbeam_channel::{Receiver, RecvTimeoutError, Sender, unbounded};
@@ -24,14 +24,19 @@ const ROOM_UNIT: usize = 64 << 10;
 pub const BACKLOG_MIB: u32 = 4;
 const ROOM: usize = ((BACKLOG_MIB as usize) << 20) / ROOM_UNIT;
 
-/// How long bytes wait for other lanes to fill.
-const FILL_TIMEOUT: Duration = Duration::from_millis(20);
+/// How long bytes wait for other lanes to fill. Busy uploads take turns, so this must be longer than a turn of them all.
+/// It is shorter than the second after which a quiet upload gives its memory back.
+const FILL_TIMEOUT: Duration = Duration::from_millis(250);
+
+/// The same once their body has ended. They are then digested while the body's last pack is written.
+const ENDED_FILL_TIMEOUT: Duration = Duration::from_millis(20);
 
 /// Blocks that lanes advance before new bodies are looked at.
 const ROUND_BLOCKS: usize = 512;
 
 enum Message {
     Bytes { stream: u64, bytes: Bytes, room: OwnedSemaphorePermit },
+    Ended { stream: u64 },
     Finish { stream: u64, answer: oneshot::Sender<[u8; 16]> },
     Forget { stream: u64 },
 }
@@ -76,6 +81,11 @@ impl Md5Stream {
         }
     }
 
+    /// Says that the digest will soon be needed.
+    pub fn body_ended(&self) {
+        let _thread_is_there = self.queue.send(Message::Ended { stream: self.id });
+    }
+
     /// The digest of all bytes; `None` where the process is ending.
     pub async fn finish(mut self) -> Option<[u8; 16]> {
         self.finished = true;
@@ -96,13 +106,20 @@ impl Drop for Md5Stream {
 #[derive(Default)]
 struct Stream {
     md5: Md5,
-    /// Pieces with their share of the backlog, and the time by which they are digested even alone.
+    /// Pieces with their share of the backlog, and the time at which they arrived.
     pending: VecDeque<(Bytes, (OwnedSemaphorePermit, Instant))>,
+    has_ended: bool,
     answer: Option<oneshot::Sender<[u8; 16]>>,
 }
 
 impl Stream {
-    /// Whether the body has ended, or is about to wait for the thread.
+    /// When the oldest pending bytes are digested even alone.
+    fn due(&self) -> Option<Instant> {
+        let timeout = if self.has_ended { ENDED_FILL_TIMEOUT } else { FILL_TIMEOUT };
+        self.pending.front().map(|(_, (_, arrived))| *arrived + timeout)
+    }
+
+    /// Whether the upload waits for the thread, or is about to.
     fn is_urgent(&self) -> bool {
         let nearly_full =
             |(_, (room, _)): &(_, (OwnedSemaphorePermit, _))| room.semaphore().available_permits() < ROOM / 4;
@@ -129,7 +146,7 @@ fn run(messages: &Receiver<Message>) {
     let mut streams: BTreeMap<u64, Stream> = BTreeMap::new();
     loop {
         messages.try_iter().for_each(|message| take(&mut streams, message));
-        let due = streams.values().filter_map(|stream| stream.pending.front()).map(|(_, (_, due))| *due);
+        let due = streams.values().filter_map(Stream::due);
         let (ready, due) = (due.clone().count(), due.min());
         let starts = (ready > 0 && ready >= streams.len().min(LANES))
             || due.is_some_and(|due| due <= Instant::now())
@@ -162,12 +179,9 @@ fn run(messages: &Receiver<Message>) {
 fn take(streams: &mut BTreeMap<u64, Stream>, message: Message) {
     match message {
         Message::Bytes { stream, bytes, room } => {
-            streams
-                .entry(stream)
-                .or_default()
-                .pending
-                .push_back((bytes, (room, Instant::now() + FILL_TIMEOUT)));
+            streams.entry(stream).or_default().pending.push_back((bytes, (room, Instant::now())));
         }
+        Message::Ended { stream } => streams.entry(stream).or_default().has_ended = true,
         Message::Finish { stream, answer } => streams.entry(stream).or_default().answer = Some(answer),
         Message::Forget { stream } => {
             streams.remove(&stream);
@@ -207,6 +221,16 @@ fn round(kernel: Kernel, streams: &mut BTreeMap<u64, Stream>) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn bytes_wait_less_for_other_lanes_once_their_body_has_ended() {
+        let mut streams = BTreeMap::new();
+        let room = Arc::new(Semaphore::new(ROOM)).try_acquire_owned().expect("a permit");
+        take(&mut streams, Message::Bytes { stream: 1, bytes: Bytes::from_static(b"piece"), room });
+        let before = streams[&1].due().expect("pending bytes");
+        take(&mut streams, Message::Ended { stream: 1 });
+        assert_eq!(streams[&1].due(), Some(before - (FILL_TIMEOUT - ENDED_FILL_TIMEOUT)));
+    }
 
     #[tokio::test]
     async fn many_bodies_at_once_have_their_own_digests() {

@@ -22,7 +22,7 @@ use holdfast_meta_raft_machine::{
     command::{Command, NewPack, PackChunk, Request},
     records::Pack,
 };
-use holdfast_storage_node_store::{PutShard, ShardError, ShardId, WriteClass};
+use holdfast_storage_node_store::{Checksums, PutShard, ShardError, ShardId, WriteClass};
 use std::{
     sync::Arc,
     time::{Duration, SystemTime},
@@ -310,6 +310,7 @@ impl Shared {
         offset: u32,
         len: u32,
         avoid: u32,
+        checksums: Checksums,
     ) -> ReadFuture<'a, Result<(Vec<Bytes>, u32), EngineError>> {
         Box::pin(async move {
             let devices =
@@ -318,11 +319,13 @@ impl Shared {
             let slow = self.slow_shards(&devices, code.profile(), avoid);
             if slow != 0 {
                 let range = (pack, epoch, shard_len, offset, len);
-                if let Ok(found) = self.read_range_from(code, &devices, range, avoid | slow).await {
+                if let Ok(found) = self.read_range_from(code, &devices, range, avoid | slow, checksums).await
+                {
                     return Ok(found);
                 }
             }
-            self.read_range_from(code, &devices, (pack, epoch, shard_len, offset, len), avoid).await
+            self.read_range_from(code, &devices, (pack, epoch, shard_len, offset, len), avoid, checksums)
+                .await
         })
     }
 
@@ -346,6 +349,7 @@ impl Shared {
         devices: &[DeviceId],
         (pack, epoch, shard_len, offset, len): (PackId, Epoch, u32, u32, u32),
         avoid: u32,
+        checksums: Checksums,
     ) -> Result<(Vec<Bytes>, u32), EngineError> {
         let mut session = ReadSession::new(code, shard_len, offset, len, avoid);
         let mut fetches = FuturesUnordered::new();
@@ -362,7 +366,7 @@ impl Shared {
                     let Some(device) = device else { return (fetch, None) };
                     let id = ShardId { pack, index: fetch.shard as u8 };
                     let watch = Stopwatch::start();
-                    let read = device.read(id, fetch.offset, fetch.len).await;
+                    let read = device.read_with(id, fetch.offset, fetch.len, checksums).await;
                     if read.is_ok() {
                         let taken = watch.now();
                         self.latency.record(fetch.len, taken);
@@ -448,19 +452,28 @@ impl Shared {
         self.config.foreground.served();
         let offset = first.entry.offset;
         let len = last.entry.offset + last.entry.stored - offset;
-        let read = |avoid| self.read_range((first.pack, first.epoch), first.shard_len, offset, len, avoid);
-        let (pieces, used) = match read(first.missing).await {
-            Err(EngineError::Unreadable(_) | EngineError::Gone) if first.missing != 0 => read(0).await?,
-            other => other?,
+        let read = |avoid, checksums| {
+            self.read_range((first.pack, first.epoch), first.shard_len, offset, len, avoid, checksums)
         };
-        if let Some(chunks) = open_run(run, &pieces) {
-            return Ok(chunks);
+        let mut used = 0;
+        // The chunks' hashes verify every byte. The blocks' checksums are needed only to find the damaged shard.
+        for checksums in [Checksums::Skip, Checksums::Verify] {
+            let (pieces, shards) = match read(first.missing, checksums).await {
+                Err(EngineError::Unreadable(_) | EngineError::Gone) if first.missing != 0 => {
+                    read(0, checksums).await?
+                }
+                other => other?,
+            };
+            if let Some(chunks) = open_run(run, &pieces) {
+                return Ok(chunks);
+            }
+            used = shards;
         }
         // Every block has its checksum, and still a chunk is not itself: a device lies.
         let pool = self.placement.pool_of(first.pack.pg());
         let parity = pool.map_or(0, |pool| pool.profile().parity());
         for avoid in suspects(used, parity) {
-            let Ok((pieces, _)) = read(avoid).await else { continue };
+            let Ok((pieces, _)) = read(avoid, Checksums::Verify).await else { continue };
             if let Some(chunks) = open_run(run, &pieces) {
                 tracing::error!(pack = %first.pack, mask = avoid, "disk returned wrong data with valid checksums");
                 self.report(first.pack, first.epoch, avoid);
@@ -485,7 +498,8 @@ impl Shared {
             }
             let mut lied = false;
             for avoid in avoid_sets {
-                let Ok((pieces, _)) = self.read_range((id, pack.epoch), pack.shard_len, 0, len, avoid).await
+                let Ok((pieces, _)) =
+                    self.read_range((id, pack.epoch), pack.shard_len, 0, len, avoid, Checksums::Verify).await
                 else {
                     continue;
                 };
@@ -497,7 +511,8 @@ impl Shared {
             // Only where enough could be read, and was wrong, does a device lie: it is found by leaving some out.
             let all = ((1u64 << pack.profile.total()) - 1) as u32;
             for avoid in suspects(all, pack.profile.parity()).into_iter().filter(|_| lied) {
-                let Ok((pieces, _)) = self.read_range((id, pack.epoch), pack.shard_len, 0, len, avoid).await
+                let Ok((pieces, _)) =
+                    self.read_range((id, pack.epoch), pack.shard_len, 0, len, avoid, Checksums::Verify).await
                 else {
                     continue;
                 };

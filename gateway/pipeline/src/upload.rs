@@ -208,6 +208,7 @@ impl Engine {
                 }
             }
         }
+        digest.body_ended();
         let whole = first.unwrap_or_else(|| joined.freeze());
         let mut ingested = self.ingest_bytes(whole, inline, seal, pool.domain()).await?;
         ingested._memory = Some(memory);

@@ -210,11 +210,9 @@ impl Session {
             device: asked.device,
             epoch: epoch.clone(),
         })));
-        say(
-            stream,
-            Reply::SignedIn(SignedIn { epoch, lives, now_ms: unix_ms(), gateway: Some(self.door.id) }),
-        )
-        .await
+        let (gateway, loss_tolerant) = (Some(self.door.id), holdfast_client_link::is_loss_tolerant());
+        let signed_in = SignedIn { epoch, lives, now_ms: unix_ms(), gateway, loss_tolerant };
+        say(stream, Reply::SignedIn(signed_in)).await
     }
 
     pub(super) async fn change_password(&self, stream: &mut Stream, change: ChangePassword) -> Answer {

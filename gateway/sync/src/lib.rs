@@ -18,9 +18,11 @@ mod search;
 mod sent;
 mod sharing;
 mod shelf;
+mod small_files;
 mod spaces;
 mod stage;
 mod store;
+mod subscription;
 mod trash;
 
 use arc_swap::ArcSwapOption;
@@ -128,6 +130,8 @@ pub struct SyncDoor {
     transfers: Seats<String>,
     staged: Seats<String>,
     expanding: Arc<Semaphore>,
+    /// A new leader or a changed group wakes every watch at once.
+    rechecking: Arc<Semaphore>,
     large: Arc<Semaphore>,
     sent: Arc<Sent>,
     receipts: Receipts,
@@ -243,6 +247,7 @@ struct Session {
     admitted: OnceLock<OwnedSemaphorePermit>,
     /// Large calls that are read at once.
     large: Semaphore,
+    watches: Arc<Semaphore>,
     /// Ends the connection after a recovery of the metadata.
     recovered: Notify,
 }
@@ -284,6 +289,7 @@ impl SyncDoor {
             transfers: Seats::new(FILES_OF_USER),
             staged: Seats::new(STAGED_OF_USER),
             expanding: Arc::new(Semaphore::new(EXPANDING)),
+            rechecking: Arc::new(Semaphore::new(subscription::RECHECKS_MAX)),
             large: Arc::new(Semaphore::new(LARGE_CALLS)),
             sent: Arc::default(),
             receipts: Receipts::new(&identity),
@@ -351,6 +357,7 @@ impl SyncDoor {
             signed: ArcSwapOption::empty(),
             admitted: OnceLock::new(),
             large: Semaphore::new(LARGE_OF_ONE),
+            watches: Arc::new(Semaphore::new(subscription::WATCHES_MAX)),
             recovered: Notify::new(),
         });
         // One after another, and soon: who does not say who it is goes.
@@ -405,7 +412,7 @@ impl Session {
         self.door.transfers.take(user).ok_or_else(many)
     }
 
-    async fn call(&self, stream: &mut Stream) -> Answer {
+    async fn call(self: &Arc<Self>, stream: &mut Stream) -> Answer {
         let Some(asked) = self.asked(stream).await? else {
             return Err(Ended::Refused(Refused(failure(
                 Code::Malformed,
@@ -436,6 +443,7 @@ impl Session {
             Asked::ListNames(list) => self.list_names(stream, list).await,
             Asked::ListDirectory(list) => self.list_directory(stream, list).await,
             Asked::ReadChanges(read) => self.read_changes(stream, read).await,
+            Asked::Subscribe(_) => self.subscribe(stream).await,
             Asked::Have(have) => self.have(stream, have).await,
             Asked::Upload(upload) => self.upload(stream, upload).await,
             Asked::Stage(stage) => self.stage(stream, stage).await,
@@ -443,6 +451,7 @@ impl Session {
             Asked::Commit(commit) | Asked::CommitStaged(commit) => self.commit(stream, commit).await,
             Asked::ReadManifest(read) => self.read_manifest(stream, read).await,
             Asked::Fetch(fetch) => self.fetch(stream, fetch).await,
+            Asked::FetchFiles(fetch) => self.fetch_files(stream, fetch).await,
             Asked::ListVersions(list) => self.list_versions(stream, list).await,
             Asked::Restore(restore) => self.restore(stream, restore).await,
             Asked::ListTrash(list) => self.list_trash(stream, list).await,

@@ -665,6 +665,9 @@ questions! {
     /// See [`crate::node_state::states`].
     false NodeStates { nodes: Vec<NodeId> } => Vec<Option<crate::node_state::NodeState>>:
         |question, view| crate::node_state::states(view, &question.nodes);
+    /// See [`crate::lookups::answers`].
+    false Lookups { lookups: Vec<crate::lookups::Lookup> } => Vec<Option<Vec<u8>>>:
+        |question, view| Ok(crate::lookups::answers(view, &question.lookups));
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use crate::{
     ask::Topology,
-    keys::{self, Table},
+    keys::{self, LinkKey, Table},
 };
 use holdfast_core::{codec, ids::BucketId, kv::Batch};
 use serde::{Deserialize, Serialize};
@@ -14,7 +14,7 @@ const TOPOLOGY: [Table; 7] =
 
 /// Tables whose keys begin with a bucket's id.
 const CONFIGURATION: [Table; 2] = [Table::Bucket, Table::BucketConfig];
-const CONTENT: [Table; 3] = [Table::BucketUsage, Table::Version, Table::Extra];
+const CONTENT: [Table; 4] = [Table::BucketUsage, Table::Version, Table::Extra, Table::Share];
 
 /// What a batch of writes touches.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -22,7 +22,7 @@ pub struct Touched {
     pub topology: bool,
     /// Buckets that were created, configured or deleted.
     pub configured: BTreeSet<BucketId>,
-    /// Those, and buckets whose versions, uploads or journal changed.
+    /// Those, and buckets whose versions, uploads, journal or shares changed.
     pub changed: BTreeSet<BucketId>,
 }
 
@@ -35,7 +35,9 @@ impl Touched {
             if is_in(&CONFIGURATION) {
                 touched.configured.extend(keys::leading_bucket(key));
             }
-            if is_in(&CONFIGURATION) || is_in(&CONTENT) {
+            let is_file_share =
+                is_in(&[Table::Link]) && matches!(keys::parse_link(key), Some((_, LinkKey::FileShare(_))));
+            if is_in(&CONFIGURATION) || is_in(&CONTENT) || is_file_share {
                 touched.changed.extend(keys::leading_bucket(key));
             }
         }

@@ -253,3 +253,10 @@ pub const MINIO_COMPATIBILITY: u32 = 26;
 
 /// Every member answers `NodeStates`, which the search index needs. Only gateways check this constant.
 pub const SEARCH_INDEX: u32 = 27;
+
+/// Every member answers `Lookups`, a batch of small queries. Only callers check this constant.
+pub const BATCHED_LOOKUPS: u32 = 27;
+
+/// Every member reports a bucket as changed when its shares change, which sync subscriptions need. Only gateways check this
+/// constant.
+pub const SUBSCRIPTIONS: u32 = 27;

@@ -1,8 +1,12 @@
 //! Who was heard of, and when: kept in memory by every member, and believed by the leader.
 
+use crate::health_delta::Stamps;
 use holdfast_core::ids::{DeviceId, HostId};
 use holdfast_meta_raft_machine::ask::Topology;
-use holdfast_proto::{Beat, DeviceBeat, DeviceExceptions, DeviceHealth, HostFacts, HostHealth, JobBytes};
+use holdfast_proto::{
+    Beat, DeviceBeat, DeviceExceptions, DeviceHealth, HealthCursor, HealthDelta, HostFacts, HostHealth,
+    JobBytes,
+};
 use std::{
     collections::BTreeMap,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
@@ -64,6 +68,7 @@ struct Table {
     exceptions: Option<(Instant, DeviceExceptions)>,
     hosts: BTreeMap<HostId, HostBeat>,
     devices: BTreeMap<DeviceId, (DeviceBeat, HostId, Instant)>,
+    stamps: Stamps,
 }
 
 /// What was heard of a host.
@@ -141,11 +146,16 @@ impl Beats {
     /// A host says that it and its devices are alive.
     pub fn heard(&self, host: HostId, beat: Beat) {
         let now = Instant::now();
-        let mut table = self.table();
-        let known = HostBeat::follow(table.hosts.get(&host), now, &beat);
+        let mut guard = self.table();
+        let table = &mut *guard;
+        let before = table.hosts.get(&host);
+        table.stamps.note_host(host.0, before.and_then(|before| before.facts.as_ref()), beat.facts.as_ref());
+        let known = HostBeat::follow(before, now, &beat);
         table.hosts.insert(host, known);
         for beat in beat.devices {
-            table.devices.insert(DeviceId(beat.device), (beat, host, now));
+            let id = DeviceId(beat.device);
+            table.stamps.note_device(table.devices.get(&id).map(|(before, ..)| before), &beat);
+            table.devices.insert(id, (beat, host, now));
         }
     }
 
@@ -196,9 +206,22 @@ impl Beats {
 
     /// All of it, for others.
     pub fn report(&self) -> (Vec<HostHealth>, Vec<DeviceHealth>) {
+        self.table().report()
+    }
+
+    /// The same without what a caller at `since` already has.
+    pub(crate) fn delta(&self, since: HealthCursor) -> HealthDelta {
+        let table = self.table();
+        let (hosts, devices) = table.report();
+        table.stamps.delta(since, hosts, devices)
+    }
+}
+
+impl Table {
+    fn report(&self) -> (Vec<HostHealth>, Vec<DeviceHealth>) {
         let ms = |at: &Instant| at.elapsed().as_millis() as u64;
-        let (table, now) = (self.table(), Instant::now());
-        let hosts = table.hosts.iter().map(|(id, host)| HostHealth {
+        let now = Instant::now();
+        let hosts = self.hosts.iter().map(|(id, host)| HostHealth {
             host: id.0,
             silent_ms: Some(ms(&host.at)),
             stopped: host.stopped,
@@ -207,8 +230,8 @@ impl Beats {
             facts: host.facts.clone(),
             clock_ms: host.clock.map_or(0, |clock| clock.shows(now)),
         });
-        let has_stopped = |host| table.hosts.get(host).is_some_and(|host| host.stopped);
-        let devices = table.devices.values().map(|(beat, host, at)| DeviceHealth {
+        let has_stopped = |host| self.hosts.get(host).is_some_and(|host| host.stopped);
+        let devices = self.devices.values().map(|(beat, host, at)| DeviceHealth {
             beat: Some(beat.clone()),
             silent_ms: ms(at),
             stopped: has_stopped(host),

@@ -22,7 +22,7 @@ const BUCKETS_MAX: usize = 500_000;
 pub enum BucketChange {
     /// It was created, configured or deleted.
     Configuration,
-    /// That, or its versions, uploads or journal changed.
+    /// That, or its versions, uploads, journal or shares changed.
     Any,
 }
 

@@ -21,6 +21,7 @@ use holdfast_core::{
 use holdfast_kv::{Family, durable, fail_stop};
 use holdfast_meta_raft_machine::{
     CLUSTER_VERSION, apply,
+    cached_view::CachedView,
     command::{LogEntry, Outcome, Request},
     query,
 };
@@ -392,7 +393,8 @@ impl Driver {
         let start = Instant::now();
         let applied = {
             let state = self.store.state.read().unwrap_or_else(PoisonError::into_inner);
-            let applied = apply(&self.heads.over(&*state, committed.index), committed.index, entry)?;
+            let view = self.heads.over(&*state, committed.index);
+            let applied = apply(&CachedView::new(&view), committed.index, entry)?;
             state.write(&applied.batch, Durability::Buffered)?;
             self.heads.wrote(&applied.batch, committed.index);
             self.known.changes.applied(committed.index, &applied.batch);

@@ -15,6 +15,7 @@ pub mod delivery;
 mod driver;
 mod gate;
 mod heads;
+mod health_delta;
 mod meta;
 mod metrics;
 mod node;

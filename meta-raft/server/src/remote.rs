@@ -3,11 +3,15 @@
 //! Every request may be sent twice: those with a name are carried out once, and the others change nothing the second
 //! time. So a request goes on until it is answered or its patience ends, whoever leads meanwhile.
 
+mod batching;
+
 use crate::{
-    BucketChange, MetaError, MetaHandle, changes::SharedTopology, conditions, gate::Gated, room::Room,
+    BucketChange, MetaError, MetaHandle, changes::SharedTopology, conditions, gate::Gated,
+    health_delta::Report, room::Room,
 };
 use arc_swap::{ArcSwap, ArcSwapOption};
 use async_recursion::async_recursion as boxed;
+use batching::Batcher;
 use bytes::Bytes;
 use futures::future::Either;
 use holdfast_core::{buffer::BufferPool, codec, ids::HostId, kv::KvError, roles::Role};
@@ -18,10 +22,13 @@ use holdfast_meta_raft_machine::{
         TopologyBefore21, TopologyNow, TopologyUnless,
     },
     changes::{BucketChanges, ChangeCursor},
+    cluster_version::BATCHED_LOOKUPS,
     command::{self, Outcome, Request},
 };
 use holdfast_net::{NetError, Remote, RetryBudget, Target, Tls, trace::Span};
-use holdfast_proto::{self as proto, DeviceExceptions, HealthNow, call::Method, failure::Code, reply};
+use holdfast_proto::{
+    self as proto, DeviceExceptions, HealthDelta, HealthNow, Message, call::Method, failure::Code, reply,
+};
 use std::{
     any::Any,
     collections::BTreeMap,
@@ -97,6 +104,8 @@ struct Inner {
     version: AtomicU32,
     /// As it was last read.
     topology: ArcSwapOption<SharedTopology>,
+    /// The last health report, which the next one is a delta against.
+    health: ArcSwap<Report>,
     retries: RetryBudget,
     started: Instant,
     /// See [`crate::Meta::shared`].
@@ -108,6 +117,7 @@ struct Inner {
 pub struct RemoteMeta {
     inner: Arc<Inner>,
     queue: mpsc::Sender<Job>,
+    lookups: Batcher,
     /// The member in this process, if there is one.
     member: Option<Arc<MetaHandle>>,
 }
@@ -128,13 +138,14 @@ impl RemoteMeta {
             silent: ArcSwap::default(),
             version: AtomicU32::new(0),
             topology: ArcSwapOption::empty(),
+            health: ArcSwap::default(),
             retries: RetryBudget::default(),
             started: Instant::now(),
             shared: OnceLock::new(),
         });
         let (queue, jobs) = mpsc::channel(QUEUE);
         tokio::spawn(run(inner.clone(), jobs));
-        Self { inner, queue, member: None }
+        Self { lookups: Batcher::start(inner.clone()), inner, queue, member: None }
     }
 
     /// Calls `member`, which runs in this process, without the network for as long as it is the only voter.
@@ -210,10 +221,20 @@ impl RemoteMeta {
         if let Some(member) = self.only_voter() {
             return member.ask(question).await;
         }
-        let ask: Ask = question.into();
-        let payload = Bytes::from(ask.to_bytes());
-        let (_, bytes) = self.inner.call(Method::Ask(proto::Ask {}), payload, PATIENCE).await?;
+        let bytes = self.encoded_answer(question.into()).await?;
         Ok(codec::decode("a metadata response", &bytes).map_err(KvError::from)?)
+    }
+
+    #[boxed(Sync)]
+    async fn encoded_answer(&self, ask: Ask) -> Result<Bytes, MetaError> {
+        let began = Instant::now();
+        if self.inner.version.load(Ordering::Acquire) >= BATCHED_LOOKUPS
+            && let Some(answer) = self.lookups.ask(&ask).await
+        {
+            return Ok(Bytes::from(answer));
+        }
+        let (payload, patience) = (Bytes::from(ask.to_bytes()), PATIENCE.saturating_sub(began.elapsed()));
+        Ok(self.inner.call(Method::Ask(proto::Ask {}), payload, patience).await?.1)
     }
 
     /// See [`crate::Meta::has_version`].
@@ -238,20 +259,32 @@ impl RemoteMeta {
     /// # Errors
     /// Where nobody answered in time.
     pub async fn health(&self) -> Result<HealthNow, MetaError> {
-        let ask = async || {
-            let answer = self.call(Method::Health(proto::Health::default()), Bytes::new()).await?;
-            let reply::Result::Health(health) = answer else {
-                return Err(MetaError::Refused("unexpected response to a health request".to_owned()));
-            };
-            Ok(health)
-        };
-        let health = ask().await?;
+        let health = self.ask_health().await?;
         if health.leads || health.leader == 0 {
             return Ok(health);
         }
         // What only the leader knows, it says, if it can be reached.
         self.inner.leader.store(health.leader, Ordering::Relaxed);
-        ask().await
+        self.ask_health().await
+    }
+
+    async fn ask_health(&self) -> Result<HealthNow, MetaError> {
+        let unexpected = || MetaError::Refused("unexpected response to a health request".to_owned());
+        let known = self.inner.health.load_full();
+        let request = proto::Health { exceptions_only: false, since: Some(known.cursor) };
+        let (answer, payload) = self.inner.call(Method::Health(request), Bytes::new(), PATIENCE).await?;
+        let reply::Result::Health(health) = answer else { return Err(unexpected()) };
+        // An older member has sent the whole report.
+        if payload.is_empty() {
+            return Ok(health);
+        }
+        let Some(report) = HealthDelta::decode(payload).ok().and_then(|delta| known.apply(delta)) else {
+            self.inner.health.store(Arc::default());
+            return Err(unexpected());
+        };
+        let health = HealthNow { hosts: report.hosts.clone(), devices: report.devices.clone(), ..health };
+        self.inner.health.store(Arc::new(report));
+        Ok(health)
     }
 
     /// The devices of `topology` that are down, nearly full or backed up, as any member sees them.
@@ -259,7 +292,8 @@ impl RemoteMeta {
     /// # Errors
     /// If nobody answered in time.
     pub async fn device_exceptions(&self, topology: &Topology) -> Result<DeviceExceptions, MetaError> {
-        let answer = self.call(Method::Health(proto::Health { exceptions_only: true }), Bytes::new()).await?;
+        let request = proto::Health { exceptions_only: true, since: None };
+        let answer = self.call(Method::Health(request), Bytes::new()).await?;
         let reply::Result::Health(HealthNow { exceptions, hosts, devices, .. }) = answer else {
             return Err(MetaError::Refused("unexpected response to a health request".to_owned()));
         };
@@ -574,7 +608,7 @@ mod tests {
         }
     }
 
-    fn tls(authority: &Signed, host: u64, role: Role) -> Tls {
+    pub(super) fn tls(authority: &Signed, host: u64, role: Role) -> Tls {
         let (key, request) = authority::request().expect("a request");
         let signed =
             authority::sign(authority, &request, HostId(host), Roles::NONE.with(role), authority::HOST_LIFE);

@@ -17,7 +17,7 @@ use holdfast_meta_raft_machine::{
 use holdfast_meta_raft_pump::MemberId;
 use holdfast_net::{Answer, Caller, Handler, Remote, Target, Tls, at_once, authority};
 use holdfast_proto::{
-    self as proto, Done, Failure, HealthNow, Joined, Renewed, call::Method, failure::Code, reply,
+    self as proto, Done, Failure, HealthNow, Joined, Message, Renewed, call::Method, failure::Code, reply,
 };
 use std::{
     collections::BTreeMap,
@@ -363,6 +363,7 @@ fn may_know(ask: &Ask, caller: Caller) -> bool {
         | Ask::HostOf(_)
         | Ask::LookAt(_)
         | Ask::LookToRead(_)
+        | Ask::Lookups(_)
         | Ask::VersionListing(_)
         | Ask::UsageOf(_)
         | Ask::JournalHeads(_)
@@ -438,14 +439,20 @@ impl Handler for MetaService {
                 }
                 at_once(done(Vec::new()))
             }
-            Method::Health(proto::Health { exceptions_only: true }) => {
+            Method::Health(proto::Health { exceptions_only: true, .. }) => {
                 let exceptions = handle.local_topology().map(|topology| self.beats.exceptions(&topology));
                 let health =
                     exceptions.map(|found| HealthNow { exceptions: Some(found), ..HealthNow::default() });
                 at_once(health.map(|health| (reply::Result::Health(health), Bytes::new())).map_err(failure))
             }
+            Method::Health(proto::Health { since: Some(since), .. }) => {
+                let delta = Bytes::from(self.beats.delta(since).encode_to_vec());
+                at_once(Ok((reply::Result::Health(group_health(&handle, &self.beats)), delta)))
+            }
             Method::Health(_) => {
-                let answer = reply::Result::Health(health(&handle, &self.beats));
+                let (hosts, devices) = self.beats.report();
+                let answer =
+                    reply::Result::Health(HealthNow { hosts, devices, ..group_health(&handle, &self.beats) });
                 at_once(Ok((answer, Bytes::new())))
             }
             Method::TransferLeader(wanted) => Box::pin(async move {
@@ -521,17 +528,17 @@ async fn ask(handle: MetaHandle, from: Caller, payload: Bytes) -> Answer {
     done(handle.ask_any(&ask).await.map_err(failure)?)
 }
 
-fn health(handle: &MetaHandle, beats: &Beats) -> HealthNow {
+/// The health report without hosts and devices.
+fn group_health(handle: &MetaHandle, beats: &Beats) -> HealthNow {
     let status = handle.status();
-    let (hosts, devices) = beats.report();
     HealthNow {
         leader: status.leader.map_or(0, |leader| leader.0),
         term: status.term,
         voters: status.voters,
         learners: status.learners,
         applied: status.applied,
-        hosts,
-        devices,
+        hosts: Vec::new(),
+        devices: Vec::new(),
         archived_until_ms: handle.known_archived_until(),
         leads: status.leads,
         rates: Some(beats.rates()),

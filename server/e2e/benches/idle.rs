@@ -1,16 +1,21 @@
-//! Very many devices that wait for changes: ten thousand, or as many as `HOLDFAST_BENCH_DEVICES` says. What they cost, and how
-//! soon all of them hear of a change.
+//! What idle devices cost the server, and how soon all of them learn of a change. Each does what the daemon does for one folder:
+//! it holds a subscription, probes its connection, and reads the changes every ten minutes.
+//!
+//! `HOLDFAST_BENCH_DEVICES` sets their number (10,000), and `HOLDFAST_BENCH_TRANSPORT` the transport (`quic` or `tcp`).
 
 use holdfast_e2e as common;
 
-use common::door::{Door, begin, call, pair, sign_in};
-use futures::{StreamExt, stream};
+use common::door::{Door, PATIENCE, call, commit, pair, sign_in, subscribe};
+use futures::{StreamExt, future::join_all, stream};
 use holdfast_client_link::{Connection, Transport};
 use holdfast_proto::sync::{
-    Commit, MakeDirectory, MakeSpace, NameChange, ReadChanges, SignIn, call::Call as Asked,
-    name_change::Change, reply::Reply,
+    MakeDirectory, MakeSpace, ReadChanges, SignIn, Watch, call::Call as Asked, name_change::Change,
+    reply::Reply,
 };
-use std::time::{Duration, Instant};
+use std::time::Duration;
+use tokio::time::{Instant, sleep, sleep_until};
+
+const SPACE: &str = "docs";
 
 /// Connections that one device may have.
 const OF_DEVICE: usize = 200;
@@ -18,74 +23,96 @@ const OF_DEVICE: usize = 200;
 /// Connections that are made at the same time: who has not said who it is has a place among few.
 const AT_ONCE: usize = 64;
 
-/// For how long they are watched while nothing happens. They wait longer than that.
-const QUIET: Duration = Duration::from_secs(15);
-const WAIT_MS: u32 = 50_000;
+/// The pause between a quiet connection's probes. Subscriptions are spread over it, because probes in bursts would be cheaper.
+const PROBE_PERIOD: Duration = Duration::from_secs(25);
 
-async fn connected(door: &Door, device: SignIn) -> Connection {
-    let connection = door.connect_by(Some(Transport::Quic)).await;
+/// The pause between the daemon's full scans, each of which reads the changes.
+const SCAN_PERIOD: Duration = Duration::from_secs(600);
+
+/// Until all have subscribed, and their probes have slowed down.
+const SETTLING: Duration = Duration::from_secs(65);
+const MEASURED: Duration = Duration::from_secs(50);
+
+async fn connected(door: &Door, transport: Transport, device: SignIn) -> Connection {
+    let connection = door.connect_by(Some(transport)).await;
     sign_in(&connection, device).await;
     connection
 }
 
-/// Waits until the space's journal has more than that; where it ends then.
-async fn hear(connection: &Connection, cursor: u64) -> u64 {
-    loop {
-        let asked = ReadChanges { space: "docs".into(), cursor, limit: 10, wait_ms: WAIT_MS, mark: 0 };
-        let mut stream = begin(connection, Asked::ReadChanges(asked)).await;
-        stream.finish().await.expect("it is sent");
-        match stream.reply(2 * Duration::from_millis(WAIT_MS.into())).await {
-            Ok(Some(Reply::Changes(changes))) if changes.head > cursor => return changes.head,
-            Ok(Some(Reply::Changes(_))) => {}
-            other => panic!("no answer: {other:?}"),
+async fn make_directory(connection: &Connection, path: &[u8]) {
+    let change = Change::MakeDirectory(MakeDirectory { path: path.to_vec() });
+    call(connection, commit(SPACE, change)).await.expect("it is committed");
+}
+
+async fn read_head(connection: &Connection, cursor: u64) -> u64 {
+    let read = ReadChanges { space: SPACE.into(), cursor, limit: 10, wait_ms: 0, mark: 0 };
+    match call(connection, Asked::ReadChanges(read)).await {
+        Ok(Some(Reply::Changes(changes))) => changes.head,
+        other => panic!("no answer: {other:?}"),
+    }
+}
+
+/// Returns when the device has learned of a change. `phase`, from 0 to 1, is its place in the periods.
+async fn follow(connection: Connection, cursor: u64, phase: f64) -> Instant {
+    let scan_at = Instant::now() + PROBE_PERIOD + SCAN_PERIOD.mul_f64(phase);
+    sleep(PROBE_PERIOD.mul_f64(phase)).await;
+    let mut stream = subscribe(&connection).await;
+    let watch = Watch { id: 1, space: SPACE.into(), cursor, read_only: Some(false), cancel: Vec::new() };
+    stream.send(&watch).await.expect("it is sent");
+    tokio::select! {
+        readable = stream.readable() => readable.expect("the connection lasts"),
+        () = sleep_until(scan_at) => {
+            read_head(&connection, cursor).await;
         }
     }
+    match stream.reply(SETTLING + MEASURED + PATIENCE).await {
+        Ok(Some(Reply::Notice(notice))) if notice.head > cursor => Instant::now(),
+        other => panic!("no notice: {other:?}"),
+    }
+}
+
+async fn cpu_percent(pid: u32, period: Duration) -> f64 {
+    let before = common::cpu_s(pid);
+    sleep(period).await;
+    (common::cpu_s(pid) - before) / period.as_secs_f64() * 100.0
 }
 
 #[tokio::main]
 async fn main() {
     let wanted = std::env::var("HOLDFAST_BENCH_DEVICES").ok().and_then(|count| count.parse().ok());
     let wanted: usize = wanted.unwrap_or(10_000);
+    let transport = std::env::var("HOLDFAST_BENCH_TRANSPORT")
+        .map_or(Transport::Quic, |name| name.parse().expect("a transport"));
     let door = Door::open(&["alice"]);
     let alice = door.signed_in("alice").await;
-    let make = MakeSpace { name: "docs".into(), versions: 3, ..MakeSpace::default() };
+    let make = MakeSpace { name: SPACE.into(), versions: 3, ..MakeSpace::default() };
     call(&alice, Asked::MakeSpace(make)).await.expect("it is made");
+    make_directory(&alice, b"first/").await;
+    let cursor = read_head(&alice, 0).await;
     let pid = door.server.pid();
     let before = common::memory_mib(pid, "VmRSS");
     let mut devices = Vec::new();
     for _ in 0..wanted.div_ceil(OF_DEVICE) {
         devices.push(pair(&alice, "alice").await);
     }
+    println!("CPU without devices: {:.1} % of a core", cpu_percent(pid, Duration::from_secs(10)).await);
+
     let begun = Instant::now();
-    let each = (0..wanted).map(|number| connected(&door, devices[number / OF_DEVICE].clone()));
+    let each = (0..wanted).map(|number| connected(&door, transport, devices[number / OF_DEVICE].clone()));
     let connections: Vec<Connection> = stream::iter(each).buffer_unordered(AT_ONCE).collect().await;
     println!("{wanted} connections were made in {:.0} s", begun.elapsed().as_secs_f64());
-    let first = Change::MakeDirectory(MakeDirectory { path: b"first/".to_vec() });
-    let commit = |change| Commit {
-        space: "docs".into(),
-        changes: vec![NameChange { change: Some(change), within: None }],
-        more: false,
+    // The clones keep the connections open until the end, so that closing them does not delay the last notices.
+    let start = |(number, connection): (usize, &Connection)| {
+        tokio::spawn(follow(connection.clone(), cursor, number as f64 / wanted as f64))
     };
-    call(&alice, Asked::Commit(commit(first))).await.expect("it is committed");
-    let cursor = hear(&alice, 0).await;
-    let waiting = async {
-        let heard = connections.iter().map(|connection| hear(connection, cursor));
-        futures::future::join_all(heard).await;
-        Instant::now()
-    };
-    let change = async {
-        // So long that all of them wait.
-        tokio::time::sleep(QUIET).await;
-        let cpu = common::cpu_s(pid);
-        tokio::time::sleep(QUIET).await;
-        let share = (common::cpu_s(pid) - cpu) / QUIET.as_secs_f64();
-        let memory = common::memory_mib(pid, "VmRSS");
-        println!("memory: {before:.0} MiB before, {memory:.0} MiB with them");
-        println!("CPU while nothing happens: {:.1} % of a core", share * 100.0);
-        let made = Change::MakeDirectory(MakeDirectory { path: b"new/".to_vec() });
-        call(&alice, Asked::Commit(commit(made))).await.expect("it is committed");
-        Instant::now()
-    };
-    let (heard, changed) = tokio::join!(waiting, change);
-    println!("all heard of a change after {:.2} s; goal: 1", heard.duration_since(changed).as_secs_f64());
+    let followers: Vec<_> = connections.iter().enumerate().map(start).collect();
+
+    sleep(SETTLING).await;
+    println!("CPU while nothing happens: {:.1} % of a core; goal: 3", cpu_percent(pid, MEASURED).await);
+    println!("memory: {before:.0} MiB before, {:.0} MiB with them", common::memory_mib(pid, "VmRSS"));
+    make_directory(&alice, b"new/").await;
+    let changed = Instant::now();
+    let heard = join_all(followers).await.into_iter().map(|heard| heard.expect("a device failed")).max();
+    let took = heard.unwrap_or(changed).duration_since(changed);
+    println!("all heard of a change after {:.2} s; goal: 1", took.as_secs_f64());
 }

@@ -6,7 +6,7 @@ use super::{
 };
 use holdfast_client_link::{Connection, LinkError, Stream, Transport};
 use holdfast_proto::sync::{
-    Call, Chunk, Commit, NameChange, Pair, SignIn, Upload, call::Call as Asked, failure::Code,
+    Call, Chunk, Commit, NameChange, Pair, SignIn, Subscribe, Upload, call::Call as Asked, failure::Code,
     name_change::Change, reply::Reply,
 };
 use std::{process::Command, time::Duration};
@@ -104,6 +104,15 @@ pub async fn call(connection: &Connection, asked: Asked) -> Result<Option<Reply>
     let mut stream = begin(connection, asked).await;
     stream.finish().await.expect("it is sent");
     stream.reply(PATIENCE).await
+}
+
+/// Opens a subscription, which takes `Watch` frames.
+pub async fn subscribe(connection: &Connection) -> Stream {
+    let mut stream = begin(connection, Asked::Subscribe(Subscribe {})).await;
+    let answer = stream.reply(PATIENCE).await;
+    assert!(matches!(answer, Ok(Some(Reply::Done(_)))), "it is not subscribed: {answer:?}");
+    stream.set_idle();
+    stream
 }
 
 pub async fn send(

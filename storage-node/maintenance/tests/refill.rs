@@ -1,4 +1,4 @@
-//! Reads from the backup and the refill after a restore, with one metadata member and a backup in memory.
+//! Reads of damaged packs, reads from the backup, and the refill after a restore, with one metadata member and a backup in memory.
 
 use bytes::Bytes;
 use futures::future::{BoxFuture, join_all};
@@ -27,6 +27,7 @@ use prometheus::Registry;
 use std::{
     collections::BTreeMap,
     ops::Range,
+    os::unix::fs::FileExt,
     path::Path,
     sync::{
         Arc,
@@ -111,19 +112,25 @@ async fn packs(engine: &Engine) -> Vec<(PackId, Pack)> {
     engine.meta().ask(Packs { pg: None, after: None, limit: 100 }).await.expect("the packs")
 }
 
+/// A metadata member, and an engine with a pool of 2+1 on three disks.
+async fn new_cluster(dir: &Path) -> (MetaNode, Engine) {
+    let config = MetaConfig::new(dir.join("meta"), MemberId(HostId::LOCAL.0), true, [1; 16]);
+    let metrics = MetaMetrics::new(&Registry::new()).expect("metrics");
+    let member = MetaNode::start(&config, Arc::new(NoPeers), metrics).expect("the member starts");
+    let engine = new_engine(Meta::Local(member.handle())).await;
+    run(&engine, Command::RaiseClusterVersion { version: CLUSTER_VERSION }).await;
+    add_disks(&engine, dir, 0..3).await;
+    let pool = PoolSpec { profile: Profile::new(2, 1).expect("a profile"), pg_count: 4 };
+    let table = (0..).zip(new_table(&engine, pool.profile).await);
+    let pgs = table.map(|(number, pg)| (PoolId::FIRST.group(number), pg.spec())).collect();
+    run(&engine, Command::CreatePool { pool, pgs }).await;
+    (member, engine)
+}
+
 impl Restored {
     async fn new() -> Self {
         let dir = TempDir::new().expect("a directory");
-        let config = MetaConfig::new(dir.path().join("meta"), MemberId(HostId::LOCAL.0), true, [1; 16]);
-        let metrics = MetaMetrics::new(&Registry::new()).expect("metrics");
-        let member = MetaNode::start(&config, Arc::new(NoPeers), metrics).expect("the member starts");
-        let old = new_engine(Meta::Local(member.handle())).await;
-        run(&old, Command::RaiseClusterVersion { version: CLUSTER_VERSION }).await;
-        add_disks(&old, dir.path(), 0..3).await;
-        let pool = PoolSpec { profile: Profile::new(2, 1).expect("a profile"), pg_count: 4 };
-        let table = (0..).zip(new_table(&old, pool.profile).await);
-        let pgs = table.map(|(number, pg)| (PoolId::FIRST.group(number), pg.spec())).collect();
-        run(&old, Command::CreatePool { pool, pgs }).await;
+        let (member, old) = new_cluster(dir.path()).await;
         let mut ids = Vec::new();
         for data in (0..PACKS).map(chunk) {
             let mut builder = PackBuilder::new(old.shared.buffers.take());
@@ -246,4 +253,35 @@ async fn retired_groups_without_devices_are_rewritten_from_the_backup() {
     let change = PoolChange::Set { after: 0, pool, groups, devices: 2 };
     run(&cluster.engine, Command::ChangePool { id: PoolId::FIRST, change }).await;
     cluster.refill().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_read_survives_a_damaged_block_and_reports_only_its_shard() {
+    let dir = TempDir::new().expect("a directory");
+    let (_member, engine) = new_cluster(dir.path()).await;
+    // Hashes do not compress, so the disks hold these very bytes. The end of them is in the second shard.
+    let data: Vec<u8> = (0..4000u32).flat_map(|n| *ChunkId::of(&n.to_le_bytes()).as_bytes()).collect();
+    let (domain, mut builder) = (PoolId::FIRST.domain(), PackBuilder::new(engine.shared.buffers.take()));
+    builder.add(ChunkId::of(&data), &data);
+    let written = engine.shared.write_pack(builder, domain, WriteClass::User).await.expect("a pack");
+    run(&engine, Command::RegisterPack(written.registration())).await;
+    let marker = &data[100_000..100_032];
+    let damaged = (0..3).map(DeviceId).any(|id| {
+        let path = dir.path().join(format!("disk-{id}/segments/segment-00000000"));
+        let bytes = std::fs::read(&path).expect("a segment");
+        let Some(at) = bytes.windows(marker.len()).position(|window| window == marker) else { return false };
+        let file = std::fs::OpenOptions::new().write(true).open(path).expect("a segment");
+        file.write_all_at(&[!marker[0]], at as u64).expect("a byte is overwritten");
+        true
+    });
+    assert!(damaged);
+    let wanted = [ChunkRef { id: ChunkId::of(&data), plain: data.len() as u32 }];
+    let deadline = Instant::now() + Duration::from_secs(60);
+    while packs(&engine).await[0].1.missing == 0 {
+        assert!(Instant::now() < deadline, "the damage is not reported");
+        // Repeated, because a hedged read may finish without the damaged shard.
+        assert_eq!(engine.shared.read_wherever(domain, &wanted).await.expect("the chunk").concat(), data);
+        sleep(Duration::from_millis(5)).await;
+    }
+    assert_eq!(packs(&engine).await[0].1.missing, 0b010);
 }

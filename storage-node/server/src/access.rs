@@ -3,7 +3,7 @@
 use crate::{Device, RemoteDevice};
 use bytes::Bytes;
 use holdfast_net::trace::{Span, SpanKind};
-use holdfast_storage_node_store::{Inventory, PutShard, ShardError, ShardId};
+use holdfast_storage_node_store::{Checksums, Inventory, PutShard, ShardError, ShardId};
 use std::sync::Arc;
 
 /// A device in service.
@@ -32,13 +32,27 @@ impl DeviceAccess {
     /// # Errors
     /// As the shard store's, and where the device cannot be reached.
     pub async fn read(&self, id: ShardId, offset: u32, len: u32) -> Result<Bytes, ShardError> {
+        self.read_with(id, offset, len, Checksums::Verify).await
+    }
+
+    /// As [`DeviceAccess::read`], but the caller chooses whether the bytes are verified.
+    ///
+    /// # Errors
+    /// As [`DeviceAccess::read`].
+    pub async fn read_with(
+        &self,
+        id: ShardId,
+        offset: u32,
+        len: u32,
+        checksums: Checksums,
+    ) -> Result<Bytes, ShardError> {
         let span = Span::child("shard read", SpanKind::Client);
         span.set("holdfast.bytes", i64::from(len));
         match self {
             Self::Local(device) => {
-                span.wrap(device.blocking(move |device| device.read(id, offset, len))).await
+                span.wrap(device.blocking(move |device| device.read(id, offset, len, checksums))).await
             }
-            Self::Remote(device) => span.wrap(device.read(id, offset, len)).await,
+            Self::Remote(device) => span.wrap(device.read(id, offset, len, checksums)).await,
         }
     }
 

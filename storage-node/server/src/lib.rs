@@ -30,7 +30,8 @@ use holdfast_core::ids::{DeviceId, Incarnation};
 use holdfast_core::kv::KvError;
 use holdfast_kv::{Family, durable::DirLock};
 use holdfast_storage_node_store::{
-    FsDisk, Inventory, PutShard, Recovered, ScrubEntry, ShardError, ShardId, ShardStore, Space, Usage,
+    Checksums, FsDisk, Inventory, PutShard, Recovered, ScrubEntry, ShardError, ShardId, ShardStore, Space,
+    Usage,
 };
 use std::{
     io,
@@ -299,13 +300,19 @@ impl Device {
         })
     }
 
-    /// Reads and verifies a range of a shard. Blocks on the disk.
+    /// Reads a range of a shard. Blocks on the disk.
     ///
     /// # Errors
     /// As [`ShardStore::read`].
-    pub fn read(&self, id: ShardId, offset: u32, len: u32) -> Result<Bytes, ShardError> {
+    pub fn read(
+        &self,
+        id: ShardId,
+        offset: u32,
+        len: u32,
+        checksums: Checksums,
+    ) -> Result<Bytes, ShardError> {
         let start = Instant::now();
-        let result = self.noticed(self.store.read(id, offset, len));
+        let result = self.noticed(self.store.read_with(id, offset, len, checksums));
         self.metrics.load.reads.record(result.as_ref().map_or(0, Bytes::len), start.elapsed());
         match &result {
             Ok(bytes) => self.metrics.read_bytes.inc_by(bytes.len() as u64),

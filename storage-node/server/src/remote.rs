@@ -7,7 +7,7 @@ use holdfast_core::{
 };
 use holdfast_net::{NetError, Remote};
 use holdfast_proto::{self as proto, Failure, call::Method, failure::Code};
-use holdfast_storage_node_store::{Inventory, PutShard, ShardError, ShardId, WriteClass};
+use holdfast_storage_node_store::{Checksums, Inventory, PutShard, ShardError, ShardId, WriteClass};
 use std::{
     io,
     sync::{
@@ -88,13 +88,20 @@ impl RemoteDevice {
     ///
     /// # Errors
     /// As [`crate::Device::read`], and where it cannot be reached.
-    pub async fn read(&self, id: ShardId, offset: u32, len: u32) -> Result<Bytes, ShardError> {
+    pub async fn read(
+        &self,
+        id: ShardId,
+        offset: u32,
+        len: u32,
+        checksums: Checksums,
+    ) -> Result<Bytes, ShardError> {
         let read = proto::ReadShard {
             device: self.id.0,
             pack: id.pack.as_bytes().to_vec(),
             index: u32::from(id.index),
             offset,
             len,
+            skip_checksums: checksums == Checksums::Skip,
         };
         let bytes = self.call(Method::ReadShard(read), Bytes::new()).await?;
         if bytes.len() != len as usize {

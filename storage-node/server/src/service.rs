@@ -12,7 +12,7 @@ use holdfast_core::{
 };
 use holdfast_net::{Answer, Caller, Handler, at_once};
 use holdfast_proto::{DeviceList, Done, Failure, call::Method, failure::Code, reply};
-use holdfast_storage_node_store::{PutShard, ShardError, ShardId, WriteClass};
+use holdfast_storage_node_store::{Checksums, PutShard, ShardError, ShardId, WriteClass};
 use std::sync::Arc;
 
 /// Shards that one call lists, at most.
@@ -106,7 +106,8 @@ impl ShardService {
                 if from.has(Role::Gateway) && !from.has(Role::Storage) {
                     self.foreground.served();
                 }
-                Ok(blocking(device, move |device| device.read(id, read.offset, read.len)))
+                let checksums = if read.skip_checksums { Checksums::Skip } else { Checksums::Verify };
+                Ok(blocking(device, move |device| device.read(id, read.offset, read.len, checksums)))
             }
             Method::DeleteShards(delete) => {
                 let device = self.device(delete.device, from)?;

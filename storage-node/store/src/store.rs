@@ -1,6 +1,7 @@
 //! The store itself: where shards go, how they are found, and how their space comes back.
 
 mod notes;
+mod read;
 mod recovery;
 mod scrub;
 mod small_shards;
@@ -9,26 +10,26 @@ mod space;
 mod tests;
 mod totals;
 
+pub use read::Checksums;
 pub use scrub::{ScrubEntry, ScrubWindow};
 
 use crate::{
     disk::{Disk, SegmentId, Space},
-    record::{HEADER_BYTES, Header, block_sums, crc32c, record_bytes},
+    record::{HEADER_BYTES, Header, block_sums, record_bytes},
 };
 use bytes::Bytes;
 use holdfast_core::{
-    buffer::BufferPool,
     codec,
     ids::{Epoch, Incarnation, PackId, PgId},
     kv::{Batch, Durability, KvError, Store},
-    limits::{BLOCK_BYTES, SHARD_ALIGN, SMALL_SHARD_BYTES},
+    limits::{SHARD_ALIGN, SMALL_SHARD_BYTES},
 };
 use serde::{Deserialize, Serialize};
 use std::{
     collections::{BTreeMap, BTreeSet},
     io,
     ops::ControlFlow,
-    sync::{LazyLock, Mutex, MutexGuard, PoisonError},
+    sync::{Mutex, MutexGuard, PoisonError},
 };
 use thiserror::Error;
 use totals::{Room, Totals};
@@ -39,9 +40,6 @@ pub const SEGMENT_BYTES: u64 = 64 << 20;
 
 /// Room is taken from the file system in steps of this, so that a little data does not hold a whole segment's space.
 const RESERVE_STEP: u64 = 4 << 20;
-
-/// Buffers for shard reads. All stores share them, because a burst of reads is never spread evenly.
-static READ_BUFFERS: LazyLock<BufferPool> = LazyLock::new(|| BufferPool::new(40));
 
 /// Empty segments that are kept for reuse; more are removed.
 const SPARE_SEGMENTS: usize = 1;
@@ -517,57 +515,6 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
         let active = Active { segment, generation, end: 0, reserved: 0 };
         allocator.active = Some(active);
         Ok(active)
-    }
-
-    /// Reads `range` of a shard; every byte returned has been verified.
-    ///
-    /// # Errors
-    /// [`ShardError::Damaged`] where a block does not have its checksum, and what the device says.
-    pub fn read(&self, id: ShardId, offset: u32, len: u32) -> Result<Bytes, ShardError> {
-        let located = self.locate(id)?.ok_or(ShardError::NotFound)?;
-        match self.read_located(&located, offset, len, false) {
-            // It may have been deleted, and its segment reused, since it was located.
-            Err(ShardError::Damaged) if self.locate(id)?.as_ref() != Some(&located) => {
-                Err(ShardError::NotFound)
-            }
-            other => other,
-        }
-    }
-
-    fn read_located(
-        &self,
-        located: &Located,
-        offset: u32,
-        len: u32,
-        medium: bool,
-    ) -> Result<Bytes, ShardError> {
-        let end = offset.checked_add(len).filter(|&end| end <= located.len).ok_or(ShardError::Range)?;
-        let first = offset as usize / BLOCK_BYTES;
-        let from = first * BLOCK_BYTES;
-        let to = (end as usize).next_multiple_of(BLOCK_BYTES).min(located.len as usize);
-        let bytes = match &located.place {
-            Place::Small(payload) => {
-                Bytes::copy_from_slice(payload.get(from..to).ok_or(ShardError::Damaged)?)
-            }
-            Place::Segment { segment, offset: at, .. } => {
-                let mut buffer = READ_BUFFERS.take();
-                buffer.grow(to - from);
-                let bytes = &mut buffer.as_mut_slice()[..to - from];
-                let start = at + (HEADER_BYTES + from) as u64;
-                if medium {
-                    self.disk.read_medium(*segment, start, bytes)?;
-                } else {
-                    self.disk.read(*segment, start, bytes)?;
-                }
-                Bytes::from_owner(buffer).slice(..to - from)
-            }
-        };
-        let sums = located.blocks.get(first..).ok_or(ShardError::Damaged)?;
-        let blocks = bytes.chunks(BLOCK_BYTES);
-        if blocks.len() > sums.len() || !blocks.zip(sums).all(|(block, sum)| crc32c(block) == *sum) {
-            return Err(ShardError::Damaged);
-        }
-        Ok(bytes.slice(offset as usize - from..end as usize - from))
     }
 
     /// Reads a whole shard from the medium, header included, and checks it.

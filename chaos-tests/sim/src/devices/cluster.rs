@@ -633,6 +633,18 @@ impl Server for Door {
         Ok(Box::new(Downward { door: self, pieces }))
     }
 
+    async fn fetch_files(&self, _: &str, all: Vec<NamedVersion>) -> Result<Option<Box<dyn Receiving + '_>>> {
+        let read = |cluster: &mut Cluster, file: &NamedVersion| {
+            let (node, version, _) = cluster.version(&file.path, file.of).ok()?;
+            *cluster.fetched.entry(file.path.clone()).or_default() += 1;
+            Some(Bytes::from(cluster.bytes(node, version).unwrap_or_default()))
+        };
+        let mut pieces: Vec<Bytes> =
+            self.call(|cluster| Ok(all.iter().map_while(|file| read(cluster, file)).collect())).await?;
+        pieces.reverse();
+        Ok(Some(Box::new(Downward { door: self, pieces })))
+    }
+
     async fn signatures(&self, _: &str, _: &[u8], _: VersionOf, _: Vec<Range>) -> Result<Vec<Bytes>> {
         Err(refused(Code::Invalid, "files here are too small for deltas"))
     }

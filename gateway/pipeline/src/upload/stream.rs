@@ -132,6 +132,7 @@ impl<'a> StreamIngest<'a> {
                 self.take(part).await?;
             }
         }
+        digest.body_ended();
         self.finish().await
     }
 

@@ -9,6 +9,8 @@ mod mount;
 mod ordinary_programs;
 mod restricted_networks;
 mod self_repair;
+mod small_files;
+mod subscriptions;
 mod sync;
 mod sync_bytes;
 mod sync_cases;

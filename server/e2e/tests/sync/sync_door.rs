@@ -40,6 +40,7 @@ fn all_calls(space: &str) -> Vec<Asked> {
         Asked::CommitStaged(Commit { space: space.clone(), ..Commit::default() }),
         Asked::ReadManifest(ReadManifest { space: space.clone(), path: path.clone(), of: None }),
         Asked::Fetch(Fetch { space: space.clone(), path: path.clone(), of: Some(of), ranges: Vec::new() }),
+        Asked::FetchFiles(holdfast_proto::sync::FetchFiles { space: space.clone(), files: Vec::new() }),
         Asked::ListVersions(ListVersions { space: space.clone(), path: path.clone() }),
         Asked::Restore(Restore { space: space.clone(), path, version: None }),
         Asked::EmptyTrash(EmptyTrash { space: space.clone(), after: Vec::new() }),

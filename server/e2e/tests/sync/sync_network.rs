@@ -4,11 +4,14 @@
 use crate::common;
 use common::{
     devices::{Device, World, agree, blake},
+    door::{Door, pair, sign_in, subscribe},
     eventually,
     network::{Fate, Network, relay},
 };
+use holdfast_client_link::{Connection, Transport};
 use holdfast_core::chunker::ChunkerProfile;
-use std::{fs, sync::atomic::Ordering};
+use std::{fs, sync::atomic::Ordering, time::Duration};
+use tokio::time::{sleep, timeout};
 
 /// Bytes of a file that takes some thousands of packets.
 const LARGE: usize = 24 << 20;
@@ -257,4 +260,25 @@ fn over_half_a_megabit_it_takes_its_time() {
     let carried = network.habits.carried_bytes.load(Ordering::Relaxed) - before;
     assert!(carried < 2 * BYTES, "{carried} bytes went where {BYTES} were enough");
     assert_eq!(connections(&far), connected, "it gave up and began again: {}", far.log());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_subscribed_connection_is_almost_silent_and_still_notices_an_outage() {
+    let door = Door::open(&["alice"]);
+    let network = Network::to(&door.address);
+    let connection =
+        Connection::open(&network.address, None, Some(Transport::Quic)).await.expect("it answers");
+    sign_in(&connection, pair(&connection, "alice").await).await;
+    let mut stream = subscribe(&connection).await;
+    let carried = || network.habits.carried.load(Ordering::Relaxed);
+    // The second probe is due after 16 s at the latest, and the third after 28 s at the earliest.
+    sleep(Duration::from_secs(18)).await;
+    let before = carried();
+    sleep(Duration::from_secs(9)).await;
+    assert!(carried() - before <= 2, "{} datagrams in 9 s", carried() - before);
+    assert!(matches!(stream.has_news().await, Ok(false)), "the subscription has ended");
+
+    network.habits.dark.store(true, Ordering::Relaxed);
+    let ended = timeout(Duration::from_secs(35), stream.readable()).await;
+    assert!(matches!(ended, Ok(Err(_))), "{ended:?}");
 }

@@ -146,6 +146,22 @@ proptest! {
 }
 
 #[test]
+fn a_read_that_skips_checksums_returns_the_stored_range() {
+    let rig = Rig::new(3);
+    let read = |number, offset, len| rig.store.read_with(id(number), offset, len, Checksums::Skip);
+    for (number, len) in [(1, 1000), (2, 50_000)] {
+        put_one(&rig.store, put(number, len as usize, 1)).expect("room");
+        assert_eq!(read(number, 7, len - 7).expect("a range"), payload(number, len as usize).slice(7..));
+        assert!(matches!(read(number, 7, len), Err(ShardError::Range)));
+        assert!(matches!(read(number, 7, u32::MAX), Err(ShardError::Range)));
+    }
+    while rig.store.read(id(2), 0, 50_000).is_ok() {
+        assert!(rig.disk.rot());
+    }
+    assert_ne!(read(2, 0, 50_000).expect("the damaged bytes"), payload(2, 50_000));
+}
+
+#[test]
 fn a_damaged_shard_can_be_written_again() {
     let rig = Rig::new(3);
     put_one(&rig.store, put(1, 50_000, 1)).expect("room");

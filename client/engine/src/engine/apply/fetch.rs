@@ -10,7 +10,7 @@ use crate::{
     error::{Error, Result, at, plain},
     partial,
     state::{RemoteFile, disk_names, key_of, names_in, names_of},
-    system::{Names, read_exact_at},
+    system::{Names, read_exact_at, yield_now},
 };
 use futures::{FutureExt, StreamExt, future::BoxFuture, stream};
 use holdfast_client_sync::{Content, Id, Kind, Side, Step, Tree};
@@ -19,11 +19,15 @@ use holdfast_core::{
     ids::{ChunkId, NodeId},
     manifest::content_of,
 };
-use holdfast_proto::sync::{Range, VersionOf, failure::Code};
+use holdfast_proto::sync::{NamedVersion, Range, VersionOf, failure::Code};
 use std::{collections::BTreeMap, io};
 
 /// Files that are fetched at once.
 const FETCHED_AT_ONCE: usize = 16;
+
+/// The server's limits for files that are fetched in one call.
+const BATCH_FILES_MAX: usize = 512;
+const BATCHED_BYTES_MAX: u64 = 64 << 10;
 
 /// A file to be fetched.
 struct Wanted {
@@ -52,6 +56,12 @@ impl Wanted {
     /// Local files of whose chunks it may be made.
     fn local(&self) -> impl Iterator<Item = &Names> {
         self.like.iter().chain(&self.replaced)
+    }
+
+    /// Whether `data` is the file's content, as a single chunk.
+    fn is(&self, data: &[u8]) -> bool {
+        let chunk = (!data.is_empty()).then(|| (ChunkId::of(data), data.len() as u32));
+        Content(content_of(chunk)) == self.content
     }
 }
 
@@ -93,7 +103,10 @@ impl Engine {
             let left = self.transfers.ways().here.keep(wanted.id, |_| false);
             left.iter().for_each(|left| self.means.disk.leave(left));
         }
-        let ended: Vec<_> = large.into_iter().filter_map(|wanted| self.fetch_beside(wanted)).collect();
+        let mut ended: Vec<_> = large.into_iter().filter_map(|wanted| self.fetch_beside(wanted)).collect();
+        let others = means.fetch_small(others, &mut ended).await;
+        // An error can end the loop below, which must have taken every written file by then.
+        ended.sort_by_key(|(result, _)| result.is_err());
         let fetches: Vec<BoxFuture<'_, _>> = others.into_iter().map(fetch).collect();
         let mut results = stream::iter(ended).chain(stream::iter(fetches).buffer_unordered(FETCHED_AT_ONCE));
         let mut fetched = Fetched::default();
@@ -182,15 +195,67 @@ impl Means {
         Download { api: &*self.api, space: &self.space, key: &wanted.key, of: wanted.of }
     }
 
-    /// Writes a version of a file aside.
-    async fn fetch(&self, wanted: &Wanted) -> Result<Temporary> {
-        let path = String::from_utf8_lossy(&wanted.key).into_owned();
+    /// Fetches the small ones of `files` in one call, and adds them to `ended`. Returns the files that are left. They include
+    /// those that the batch did not deliver, because only a file's own call tells what is wrong with it.
+    async fn fetch_small(
+        &self,
+        files: Vec<Wanted>,
+        ended: &mut Vec<(Result<Temporary>, Wanted)>,
+    ) -> Vec<Wanted> {
+        let (mut batch, mut left) = (Vec::new(), Vec::new());
+        for wanted in files {
+            let fits = batch.len() < BATCH_FILES_MAX && (1..=BATCHED_BYTES_MAX).contains(&wanted.file.bytes);
+            match fits && wanted.like.is_none() && self.check_replaceable(&wanted).is_ok() {
+                true => batch.push(wanted),
+                false => left.push(wanted),
+            }
+        }
+        let mut written = Vec::new();
+        let received = if batch.len() > 1 { self.receive_batch(&batch, &mut written).await } else { Ok(()) };
+        let mut batch = batch.into_iter();
+        ended.extend(written.into_iter().map(Ok).zip(&mut batch));
+        match received {
+            Err(error) if error.is_broken_link() => {
+                ended.extend(batch.next().map(|wanted| (Err(error), wanted)));
+                Vec::new()
+            }
+            Ok(()) | Err(_) => batch.chain(left).collect(),
+        }
+    }
+
+    /// Writes the files of a batch aside as they arrive, up to the first that fails.
+    async fn receive_batch(&self, batch: &[Wanted], written: &mut Vec<Temporary>) -> Result<()> {
+        let files: Vec<NamedVersion> = batch
+            .iter()
+            .map(|wanted| NamedVersion { path: wanted.key.clone(), of: Some(wanted.of), near: None })
+            .collect();
+        let bytes = batch.iter().map(|wanted| wanted.file.bytes).sum();
+        let mut room = self.disk.reserve(bytes).map_err(at(self.disk.path()))?;
+        let Some(mut receiving) = self.api.fetch_files(&self.space, files).await? else { return Ok(()) };
+        for wanted in batch {
+            let next = receiving.next().await?;
+            let Some(data) = next.filter(|data| wanted.is(data)) else { break };
+            written.push(self.write_single(wanted.file, &data).map_err(at(self.disk.path()))?);
+            room.fill(wanted.file.bytes);
+            yield_now().await;
+        }
+        Ok(())
+    }
+
+    /// Fails if the local file is a database in use. It is not replaced as long as that is so.
+    fn check_replaceable(&self, wanted: &Wanted) -> io::Result<()> {
         if let Some(names) = &wanted.replaced
             && let Ok((file, _)) = self.disk.read(names)
         {
-            // It will not be replaced as long as that is so.
-            check_closed(&self.disk, names, &*file, true).map_err(at(&path))?;
+            check_closed(&self.disk, names, &*file, true)?;
         }
+        Ok(())
+    }
+
+    /// Writes a version of a file aside.
+    async fn fetch(&self, wanted: &Wanted) -> Result<Temporary> {
+        let path = String::from_utf8_lossy(&wanted.key).into_owned();
+        self.check_replaceable(wanted).map_err(at(&path))?;
         if let Some(data) = self.fetch_single(wanted, &path).await? {
             return self.write_single(wanted.file, &data).map_err(at(path));
         }
@@ -215,16 +280,12 @@ impl Means {
         if bytes > ChunkerProfile::V1.min() as u64 {
             return Ok(None);
         }
-        let is_it = |data: &Vec<u8>| {
-            let chunk = (!data.is_empty()).then(|| (ChunkId::of(data), data.len() as u32));
-            Content(content_of(chunk)) == wanted.content
-        };
         let copy = |names: &Names| {
             let (file, stat) = self.disk.read(names).ok().filter(|(_, stat)| stat.size == bytes)?;
             let mut data = vec![0; stat.size as usize];
             read_exact_at(&*file, &mut data, 0).ok().map(|()| data)
         };
-        if let Some(copy) = wanted.local().filter_map(copy).find(is_it) {
+        if let Some(copy) = wanted.local().filter_map(copy).find(|data| wanted.is(data)) {
             return Ok(Some(copy));
         }
         let _room = self.disk.reserve(bytes).map_err(at(path))?;
@@ -236,7 +297,7 @@ impl Means {
             };
             self.download(wanted).receive(&[Range { start: 0, end: bytes }], take).await?;
         }
-        match is_it(&data) {
+        match wanted.is(&data) {
             // Nobody cuts a link otherwise.
             false if wanted.file.link => Err(Error::Damaged(format!("the downloaded data of {path}"))),
             is_it => Ok(is_it.then_some(data)),

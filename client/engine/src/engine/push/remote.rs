@@ -156,6 +156,7 @@ impl Engine {
     }
 
     async fn commit_all(&mut self, steps: Vec<Step>, becoming: &mut Becoming) -> Result<()> {
+        self.send_ahead(&steps).await?;
         let mut batch = Batch::default();
         // What large files hold that are still on their way: as long as that is so, the server keeps it where it was.
         let (mut coming, mut is_kept) = (BTreeSet::new(), false);

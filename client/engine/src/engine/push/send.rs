@@ -1,18 +1,22 @@
 //! Sending what the server does not have of files: chunks, as deltas where that is less, and lists of chunks as runs of those
 //! that it has.
 
-use crate::engine::{Engine, Means, key, push::remote::id_of};
+use crate::engine::{Engine, Means, key, push::remote::id_of, vain::Goes};
 use crate::{
     chunks,
     error::{Error, Result},
     runs::runs,
-    staging::Staging,
-    state::{Chunks, disk_names, key_of, shown},
-    system::{Names, yield_now},
+    staging::{Lacking, Staging},
+    state::{Chunks, Info, disk_names, key_of, shown},
+    system::{Names, read_exact_at, yield_now},
 };
 use bytes::Bytes;
 use fast_rsync::{Signature, diff};
-use futures::{FutureExt, StreamExt, TryStreamExt, future::ready, stream};
+use futures::{
+    FutureExt, StreamExt, TryStreamExt,
+    future::{join, ready},
+    stream,
+};
 use holdfast_client_sync::{Content, Id, Kind, Node, Side, Step};
 use holdfast_core::ids::{ChunkId, NodeId};
 use holdfast_proto::sync::{
@@ -41,6 +45,9 @@ const TRIED: usize = 4;
 /// Versions that are named at once.
 const VERSIONS_MAX: usize = 64;
 
+/// Bytes that are uploaded ahead of their commits. The first commit waits for them.
+const AHEAD_BYTES_MAX: u64 = 16 << 20;
+
 /// A change as the server is told of it.
 pub(in crate::engine) struct Told {
     pub change: NameChange,
@@ -59,6 +66,8 @@ struct Base {
 struct Source {
     names: Names,
     is_link: bool,
+    /// What it was when its chunks were hashed.
+    info: Option<Info>,
 }
 
 /// Where a chunk is on the disk.
@@ -67,6 +76,14 @@ struct Place {
     file: Arc<Source>,
     offset: u64,
     bytes: u32,
+}
+
+/// Whether an upload hashes chunks again as it reads them. The server verifies each chunk in any case.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Rehash {
+    /// Only those of files whose size or times have changed.
+    IfChanged,
+    Always,
 }
 
 type Deltas = BTreeMap<ChunkId, (Bytes, Piece)>;
@@ -98,10 +115,46 @@ impl Engine {
         Ok(told.into_iter().zip(changes).map(whole).collect())
     }
 
+    /// Uploads the new small files of several commits together. Each of those commits then takes one round trip instead of three.
+    pub(in crate::engine) async fn send_ahead(&mut self, steps: &[Step]) -> Result<()> {
+        if steps.len() <= self.pace.commit || self.is_read_only {
+            return Ok(());
+        }
+        let (mut wanted, mut places, mut total) = (Vec::new(), BTreeMap::<ChunkId, Place>::new(), 0);
+        for step in steps {
+            let Step::Create { id, .. } = step else { continue };
+            let Some(&[(chunk, bytes)]) = self.state.cut.get(id).map(|cut| cut.as_slice()) else { continue };
+            if u64::from(bytes) >= self.pace.large_bytes
+                || places.contains_key(&chunk)
+                || self.is_held_by_ignore_file(step)
+                || self.is_in_vain(Goes::There, step)
+                || self.holder(*id)?.is_some()
+            {
+                continue;
+            }
+            total += u64::from(bytes);
+            if total > AHEAD_BYTES_MAX {
+                break;
+            }
+            places.insert(chunk, Place { file: self.source(*id), offset: 0, bytes });
+            wanted.push(chunk);
+        }
+        if wanted.is_empty() || !self.patterns_hold() {
+            return Ok(());
+        }
+        match self.means.send_missing(wanted, &places).await {
+            Ok(()) => self.state.sent_ahead = places.into_keys().collect(),
+            Err(error) if error.is_broken_link() => return Err(error),
+            // The commits find out which files are the cause.
+            Err(error) => tracing::debug!(%error, "cannot upload files ahead of their commits"),
+        }
+        Ok(())
+    }
+
     fn source(&self, id: Id) -> Arc<Source> {
         let local = &self.state.trees.local;
         let is_link = local.get(id).is_some_and(|node| matches!(node.kind, Kind::Link { .. }));
-        Arc::new(Source { names: disk_names(local, id), is_link })
+        Arc::new(Source { names: disk_names(local, id), is_link, info: self.state.infos.get(&id).copied() })
     }
 
     /// Where the chunks are that are told of a file; its `whole` list says where they begin.
@@ -139,7 +192,7 @@ impl Engine {
             }
             versions.extend(self.alike(id_of(step), put)?);
             for (id, place) in self.places(step, put, whole) {
-                if places.insert(id, place).is_none() {
+                if places.insert(id, place).is_none() && !self.state.sent_ahead.remove(&id) {
                     wanted.push(id);
                 }
             }
@@ -277,27 +330,45 @@ impl Means {
         before: u64,
     ) -> Result<()> {
         let mut staging = Staging::new(chunks, before);
+        // A segment is staged while the next one is sent.
+        let mut unstaged: Option<&[(ChunkId, u32)]> = None;
         while let Some(segment) = staging.next(&*self.api, &self.space, self.disk.now_ns()).await? {
-            let (mut wanted, mut places, mut like) = (Vec::new(), BTreeMap::new(), BTreeMap::new());
-            let mut offset = segment.range.start;
-            for &(id, bytes) in segment.chunks {
-                let end = offset + u64::from(bytes);
-                if places.insert(id, Place { file: file.clone(), offset, bytes }).is_none() {
-                    wanted.push(id);
-                    // Files so large are written to in place: disk images, databases.
-                    like.extend(
-                        (offset < before).then_some((id, Range { start: offset, end: end.min(before) })),
-                    );
-                }
-                offset = end;
-            }
-            let missing = self.missing(wanted, &segment.near(alike)).await?;
-            let base = alike.first().and_then(|old| Some(Base { path: old.path.clone(), of: old.of?, like }));
-            let deltas = self.deltas(base.as_ref().as_slice(), &missing, &places).await?;
-            self.send(&missing, &places, deltas, segment.behind).await?;
-            self.api.stage(&self.space, segment.chunks).await?;
+            let previous = match unstaged.replace(segment.chunks) {
+                Some(chunks) => self.api.stage(&self.space, chunks),
+                None => ready(Ok(())).boxed(),
+            };
+            let (staged, sent) =
+                join(previous, self.send_segment(&file, &segment, alike, before).boxed()).await;
+            staged.and(sent)?;
         }
-        Ok(())
+        match unstaged {
+            Some(chunks) => self.api.stage(&self.space, chunks).await,
+            None => Ok(()),
+        }
+    }
+
+    async fn send_segment(
+        &self,
+        file: &Arc<Source>,
+        segment: &Lacking<'_>,
+        alike: &[NamedVersion],
+        before: u64,
+    ) -> Result<()> {
+        let (mut wanted, mut places, mut like) = (Vec::new(), BTreeMap::new(), BTreeMap::new());
+        let mut offset = segment.range.start;
+        for &(id, bytes) in segment.chunks {
+            let end = offset + u64::from(bytes);
+            if places.insert(id, Place { file: file.clone(), offset, bytes }).is_none() {
+                wanted.push(id);
+                // Files so large are written to in place: disk images, databases.
+                like.extend((offset < before).then_some((id, Range { start: offset, end: end.min(before) })));
+            }
+            offset = end;
+        }
+        let missing = self.missing(wanted, &segment.near(alike)).await?;
+        let base = alike.first().and_then(|old| Some(Base { path: old.path.clone(), of: old.of?, like }));
+        let deltas = self.deltas(base.as_ref().as_slice(), &missing, &places).await?;
+        self.send(&missing, &places, deltas, segment.behind).await
     }
 
     /// What chunks differ in from those that they are made of, where that is less.
@@ -355,6 +426,12 @@ impl Means {
         Ok(deltas)
     }
 
+    /// Sends those of the `wanted` chunks that the server does not have.
+    async fn send_missing(&self, wanted: Vec<ChunkId>, places: &BTreeMap<ChunkId, Place>) -> Result<()> {
+        let missing = self.missing(wanted, &[]).await?;
+        if missing.is_empty() { Ok(()) } else { self.send(&missing, places, Deltas::new(), 0).await }
+    }
+
     /// Sends chunks; when this returns, the server has them. It refuses at once where it has no room for them and `coming` further bytes.
     async fn send(
         &self,
@@ -364,16 +441,21 @@ impl Means {
         coming: u64,
     ) -> Result<()> {
         let with_deltas = !deltas.is_empty();
-        let mut sent = self.upload(missing, places, deltas.clone(), coming).await;
+        let mut sent = self.upload(missing, places, deltas.clone(), coming, Rehash::IfChanged).await;
         // What broke over TCP goes on over QUIC: a pass that fails gives up all other transfers, too.
         if sent.as_ref().is_err_and(Error::is_broken_link) {
             let left = self.missing(missing.to_vec(), &[]).await?;
-            sent = self.upload(&left, places, deltas, coming).await;
+            sent = self.upload(&left, places, deltas, coming, Rehash::Always).await;
         }
         match sent {
             // What came out of a delta was something else: that can be, and is seen. Or what it builds on was moved.
-            Err(error) if with_deltas && matches!(error.code(), Some(Code::Malformed | Code::NotFound)) => {
-                self.upload(missing, places, Deltas::new(), coming).await
+            // Or a file was changed through a memory mapping, and looks as before: hashing it finds out which.
+            Err(error)
+                if error.code() == Some(Code::Malformed)
+                    || with_deltas && error.code() == Some(Code::NotFound) =>
+            {
+                let left = self.missing(missing.to_vec(), &[]).await?;
+                self.upload(&left, places, Deltas::new(), coming, Rehash::Always).await
             }
             other => other,
         }
@@ -385,12 +467,18 @@ impl Means {
         places: &BTreeMap<ChunkId, Place>,
         mut deltas: Deltas,
         coming: u64,
+        rehash: Rehash,
     ) -> Result<()> {
         let mut sending = self.api.upload(&self.space, bytes_of(missing, places, &deltas) + coming).await?;
         for id in missing {
             match (deltas.remove(id), places.get(id)) {
                 (Some((delta, base)), _) => sending.delta(*id, delta, base).await?,
-                (None, Some(place)) => sending.chunk(*id, self.read_chunk(*id, place)?).await?,
+                (None, Some(place)) => {
+                    let unchanged =
+                        if rehash == Rehash::IfChanged { self.read_unchanged(place) } else { None };
+                    let data = unchanged.map_or_else(|| self.read_chunk(*id, place), Ok)?;
+                    sending.chunk(*id, data).await?;
+                }
                 (None, None) => {}
             }
             yield_now().await;
@@ -398,9 +486,18 @@ impl Means {
         sending.finish().await
     }
 
+    /// A chunk that is not hashed again, if its file still has the size and times that it had then.
+    fn read_unchanged(&self, place: &Place) -> Option<Bytes> {
+        let info = place.file.info.filter(|_| !place.file.is_link)?;
+        let (file, _) = self.disk.read(&place.file.names).ok()?;
+        let mut data = vec![0u8; place.bytes as usize];
+        read_exact_at(&*file, &mut data, place.offset).ok()?;
+        info.is(&file.stat().ok()?).then(|| Bytes::from(data))
+    }
+
     /// A chunk, as it was when its file was looked at.
     fn read_chunk(&self, id: ChunkId, place: &Place) -> Result<Bytes> {
-        let Source { names, is_link } = &*place.file;
+        let Source { names, is_link, .. } = &*place.file;
         let changed = |_: std::io::Error| Error::Changed(shown(names));
         if *is_link {
             let target = self.disk.read_link(names).map_err(changed)?;

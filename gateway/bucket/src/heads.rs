@@ -1,6 +1,7 @@
 //! Tracks the journal heads of the spaces that clients follow. One task asks the metadata which buckets changed, and reads
 //! only those.
 
+use crate::identity_signals::IdentitySignals;
 use holdfast_core::ids::BucketId;
 use holdfast_gateway_common::priority::spawn_shared;
 use holdfast_meta_raft_machine::{
@@ -27,9 +28,11 @@ const FORGET_EVERY: Duration = Duration::from_secs(5);
 /// Spaces that are asked about at once.
 const AT_ONCE: usize = 1000;
 
-pub(crate) struct Heads {
+pub struct Heads {
     meta: Meta,
     followed: Mutex<Followed>,
+    /// Kept current while any space is followed.
+    pub identities: IdentitySignals,
 }
 
 #[derive(Default)]
@@ -44,11 +47,11 @@ struct Followed {
 
 impl Heads {
     pub fn new(meta: Meta) -> Self {
-        Self { meta, followed: Mutex::default() }
+        Self { meta, followed: Mutex::default(), identities: IdentitySignals::default() }
     }
 
     /// The number of the next record of a space's journal, and of the one after it when there is one. That of a space that is
-    /// gone is none that anybody has heard of.
+    /// gone is none that anybody has heard of. The receiver also wakes when the bucket's settings or shares change.
     pub fn follow(self: &Arc<Self>, bucket: BucketId) -> watch::Receiver<Option<u64>> {
         let mut followed = self.followed();
         if let Some(head) = followed.heads.get(&bucket) {
@@ -72,6 +75,9 @@ impl Heads {
         let mut ticks = interval(LOOK_EVERY);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let (mut seen, mut forgot) = (ChangeCursor::default(), Instant::now());
+        // The cursor at which the identities were last checked, and the number of their last change.
+        let (mut checked, mut identity_number) = (seen, None);
+        let mut is_failing = false;
         loop {
             if forgot.elapsed() >= FORGET_EVERY {
                 forgot = Instant::now();
@@ -79,9 +85,21 @@ impl Heads {
                     return;
                 }
             }
-            match self.look_once(&mut seen).await {
-                Ok(()) => {}
-                Err(error) => tracing::debug!(%error, "cannot check spaces for changes, will retry"),
+            let looked = self.look_once(&mut seen).await;
+            if let Err(error) = &looked {
+                tracing::debug!(%error, "cannot check spaces for changes, will retry");
+                // Watches have no timer. Their checks fail too, which tells devices that they are not up to date.
+                if !is_failing {
+                    self.followed().heads.values().for_each(|head| head.send_modify(|_| {}));
+                }
+            }
+            is_failing = looked.is_err();
+            if checked != seen {
+                match self.identities.catch_up(&self.meta, &mut identity_number).await {
+                    // A member that refuses is too old for subscriptions.
+                    Ok(()) | Err(MetaError::Refused(_)) => checked = seen,
+                    Err(error) => tracing::debug!(%error, "cannot check users for changes, will retry"),
+                }
             }
             ticks.tick().await;
         }
@@ -131,7 +149,7 @@ impl Heads {
                 // Of a space that is gone, those who wait are told so when they look.
                 let next = Some(next.unwrap_or(u64::MAX));
                 if let Some(head) = followed.heads.get(bucket) {
-                    head.send_if_modified(|known| std::mem::replace(known, next) != next);
+                    head.send_replace(next);
                 }
             }
         }

@@ -1,0 +1,158 @@
+//! Notices a dead QUIC connection: soon while calls run, and cheaply while only a subscription is open.
+//!
+//! QUIC's own keep-alive interval and idle timeout are fixed in the handshake, so each side sends probes instead.
+//! See "Liveness" in docs/formats/sync-protocol.md.
+
+use bytes::Bytes;
+use quinn::{Connection, VarInt};
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
+};
+use tokio::{
+    sync::watch,
+    task::AbortHandle,
+    time::{Instant, sleep, sleep_until},
+};
+
+/// Silence after which the peer is probed. An older peer sends its keep-alives sooner.
+const SILENCE: Duration = Duration::from_secs(4);
+
+/// The connection is closed when this many probes, this far apart, have no answer.
+const PROBES: u32 = 3;
+const PROBE_PAUSE: Duration = Duration::from_secs(2);
+
+/// The longest pause between probes of a quiet connection. Many NATs forget a UDP flow after 30 s.
+const QUIET_PAUSE_MAX: Duration = Duration::from_secs(25);
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Side {
+    Client,
+    /// Does nothing for a quiet connection, and leaves it to QUIC's idle timeout.
+    Gateway,
+}
+
+/// The open streams of a connection.
+#[derive(Default)]
+struct Streams {
+    calls: usize,
+    idle: usize,
+}
+
+impl Streams {
+    fn is_quiet(&self) -> bool {
+        self.calls == 0 && self.idle > 0
+    }
+}
+
+/// Watches one connection. Its task would keep the connection open, so it ends with the last handle.
+pub(crate) struct Monitor {
+    streams: watch::Sender<Streams>,
+    task: AbortHandle,
+}
+
+impl Monitor {
+    pub fn start(connection: &Connection, side: Side) -> Arc<Self> {
+        let (streams, receiver) = watch::channel(Streams::default());
+        let task = tokio::spawn(close_when_dead(connection.clone(), receiver, side)).abort_handle();
+        Arc::new(Self { streams, task })
+    }
+
+    pub fn begin_call(self: &Arc<Self>) -> Activity {
+        self.streams.send_modify(|streams| streams.calls += 1);
+        Activity::Quic { monitor: self.clone(), is_idle: false }
+    }
+}
+
+impl Drop for Monitor {
+    fn drop(&mut self) {
+        self.task.abort();
+    }
+}
+
+/// Tells a stream's transport whether the stream is idle.
+pub(crate) enum Activity {
+    Quic { monitor: Arc<Monitor>, is_idle: bool },
+    Tcp { is_idle: Arc<AtomicBool> },
+}
+
+impl Activity {
+    pub fn set_idle(&mut self) {
+        match self {
+            Self::Quic { is_idle: true, .. } => {}
+            Self::Quic { monitor, is_idle } => {
+                *is_idle = true;
+                monitor.streams.send_modify(|streams| {
+                    streams.calls -= 1;
+                    streams.idle += 1;
+                });
+            }
+            Self::Tcp { is_idle } => is_idle.store(true, Ordering::Relaxed),
+        }
+    }
+}
+
+impl Drop for Activity {
+    fn drop(&mut self) {
+        match self {
+            Self::Quic { monitor, is_idle: true } => monitor.streams.send_modify(|streams| streams.idle -= 1),
+            Self::Quic { monitor, is_idle: false } => {
+                monitor.streams.send_modify(|streams| streams.calls -= 1)
+            }
+            Self::Tcp { .. } => {}
+        }
+    }
+}
+
+fn received(connection: &Connection) -> u64 {
+    connection.stats().udp_rx.datagrams
+}
+
+async fn close_when_dead(connection: Connection, mut streams: watch::Receiver<Streams>, side: Side) {
+    loop {
+        let before = received(&connection);
+        sleep(SILENCE).await;
+        let is_quiet = streams.borrow_and_update().is_quiet();
+        let is_alive = if is_quiet {
+            tokio::select! {
+                changed = streams.changed() => changed.is_ok(),
+                () = probe_until_dead(&connection), if side == Side::Client => false,
+            }
+        } else {
+            received(&connection) != before || answers(&connection).await
+        };
+        if !is_alive {
+            tracing::debug!(peer = %connection.remote_address(), "sync connection is silent; closing it");
+            return connection.close(VarInt::from_u32(0), b"timed out");
+        }
+    }
+}
+
+/// The pause doubles, so a connection that was just in use is checked sooner.
+async fn probe_until_dead(connection: &Connection) {
+    let (mut pause, mut probed) = (SILENCE, Instant::now());
+    loop {
+        sleep_until(probed + pause).await;
+        probed = Instant::now();
+        if !answers(connection).await {
+            return;
+        }
+        pause = (pause * 2).min(QUIET_PAUSE_MAX);
+    }
+}
+
+/// The peer's QUIC acknowledges a datagram, although nothing reads it there.
+async fn answers(connection: &Connection) -> bool {
+    let before = received(connection);
+    for _ in 0..PROBES {
+        let _is_closed = connection.send_datagram(Bytes::from_static(&[0])).is_err();
+        sleep(PROBE_PAUSE.max(connection.rtt())).await;
+        if received(connection) != before {
+            return true;
+        }
+    }
+    false
+}
