@@ -1,7 +1,8 @@
 //! The admin API's listeners, reached without an identity: by the cluster's authority.
 
-use crate::{Target, tls::provider};
+use crate::Target;
 use holdfast_core::roles::Role;
+use holdfast_net_crypto::bulk_provider;
 use rustls::{ClientConfig, RootCertStore, pki_types::CertificateDer, version::TLS13};
 use std::{sync::Arc, time::Duration};
 use tokio::{net::TcpStream, time::timeout};
@@ -28,7 +29,7 @@ pub async fn connect(url: &str, authority: Option<&str>) -> Result<TlsStream<Tcp
     certificate
         .and_then(|certificate| roots.add(certificate).ok())
         .ok_or("the file of --ca holds no PEM certificate: use ca.pem in the operator directory")?;
-    let config = ClientConfig::builder_with_provider(provider())
+    let config = ClientConfig::builder_with_provider(bulk_provider())
         .with_protocol_versions(&[&TLS13])
         .map_err(|error| error.to_string())?
         .with_root_certificates(roots)

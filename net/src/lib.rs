@@ -8,7 +8,6 @@
 pub mod authority;
 mod budget;
 mod client;
-mod crypto;
 mod dial;
 mod error;
 mod frame;
@@ -20,7 +19,6 @@ pub mod transport;
 
 pub use budget::RetryBudget;
 pub use client::{Pending, Remote};
-pub use crypto::crypto_provider;
 pub use error::NetError;
 pub use frame::PAYLOAD_MAX;
 pub use server::{Answer, Handler, Listener, Stream, accept_anybody, at_once, caller_address, serve};

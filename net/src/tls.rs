@@ -9,13 +9,13 @@ use holdfast_core::{
     ids::HostId,
     roles::{Role, Roles},
 };
+use holdfast_net_crypto::bulk_provider;
 use rustls::{
     ClientConfig, DigitallySignedStruct, DistinguishedName, RootCertStore, ServerConfig, SignatureScheme,
     client::{
         ResolvesClientCert, WebPkiServerVerifier,
         danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier},
     },
-    crypto::CryptoProvider,
     pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer, ServerName, UnixTime},
     server::{ClientHello, ResolvesServerCert, WebPkiClientVerifier},
     sign::CertifiedKey,
@@ -129,18 +129,9 @@ pub struct Tls {
     pub(crate) transport: Arc<dyn Transport>,
 }
 
-pub(crate) fn provider() -> Arc<CryptoProvider> {
-    let mut provider = crate::crypto_provider();
-    // AES-128 has ten rounds instead of fourteen, and every shard is encrypted and decrypted once.
-    provider
-        .cipher_suites
-        .sort_by_key(|suite| suite.suite() != rustls::CipherSuite::TLS13_AES_128_GCM_SHA256);
-    Arc::new(provider)
-}
-
 fn certified(key: &[u8], certificate: &[u8], authority: &[u8]) -> Result<Arc<CertifiedKey>, TlsError> {
     let key = PrivateKeyDer::from(PrivatePkcs8KeyDer::from(key.to_vec()));
-    let key = provider().key_provider.load_private_key(key)?;
+    let key = bulk_provider().key_provider.load_private_key(key)?;
     // The authority comes along, for those who join and know only its hash.
     let chain = [certificate, authority].map(|der| CertificateDer::from(der.to_vec()));
     let certified = CertifiedKey::new(chain.to_vec(), key);
@@ -156,19 +147,19 @@ impl Tls {
         let mut roots = RootCertStore::empty();
         roots.add(CertificateDer::from(authority.to_vec()))?;
         let roots = Arc::new(roots);
-        let verifier = WebPkiClientVerifier::builder_with_provider(roots.clone(), provider())
+        let verifier = WebPkiClientVerifier::builder_with_provider(roots.clone(), bulk_provider())
             .allow_unauthenticated()
             .build()
             .map_err(|error| TlsError::Certificate(error.to_string()))?;
-        let server = ServerConfig::builder_with_provider(provider())
+        let server = ServerConfig::builder_with_provider(bulk_provider())
             .with_protocol_versions(&[&TLS13])?
             .with_client_cert_verifier(verifier)
             .with_cert_resolver(own.clone());
-        let anybody = ServerConfig::builder_with_provider(provider())
+        let anybody = ServerConfig::builder_with_provider(bulk_provider())
             .with_protocol_versions(&[&TLS13])?
             .with_no_client_auth()
             .with_cert_resolver(own.clone());
-        let client = ClientConfig::builder_with_provider(provider())
+        let client = ClientConfig::builder_with_provider(bulk_provider())
             .with_protocol_versions(&[&TLS13])?
             .with_root_certificates(roots)
             .with_client_cert_resolver(own.clone());
@@ -268,7 +259,7 @@ fn client_without_identity(authority: Option<[u8; 32]>) -> Result<Tls, TlsError>
     // A key pair that is never shown: servers are told nothing about who calls.
     let throwaway = authority::make("nobody")?;
     let mut tls = Tls::new(&throwaway.key, &throwaway.certificate, &throwaway.certificate)?;
-    let client = ClientConfig::builder_with_provider(provider())
+    let client = ClientConfig::builder_with_provider(bulk_provider())
         .with_protocol_versions(&[&TLS13])?
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(Pinned { authority }))
@@ -300,7 +291,7 @@ impl ServerCertVerifier for Pinned {
         })?;
         let mut roots = RootCertStore::empty();
         roots.add(authority.clone().into_owned())?;
-        let verifier = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider())
+        let verifier = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), bulk_provider())
             .build()
             .map_err(|error| rustls::Error::General(error.to_string()))?;
         verifier.verify_server_cert(end_entity, &[], server_name, ocsp_response, now)
@@ -321,12 +312,12 @@ impl ServerCertVerifier for Pinned {
         certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        let algorithms = provider().signature_verification_algorithms;
+        let algorithms = bulk_provider().signature_verification_algorithms;
         rustls::crypto::verify_tls13_signature(message, certificate, signature, &algorithms)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        provider().signature_verification_algorithms.supported_schemes()
+        bulk_provider().signature_verification_algorithms.supported_schemes()
     }
 
     fn root_hint_subjects(&self) -> Option<&[DistinguishedName]> {

@@ -6,7 +6,7 @@ use crate::{
     dial::Dial,
     tls::Pinned,
     tunnel::{Tunnel, Upgrade},
-    websocket::{Duplex, Idle, Served, prepare},
+    websocket::{Duplex, Idle, Served, TLS_WRITE_BYTES, prepare},
 };
 use futures::future::BoxFuture;
 use holdfast_proto::sync::Call;
@@ -65,7 +65,9 @@ impl Connections {
         let socket = opening.await?;
         let connector = TlsConnector::from(Arc::new(self.pinned.client(b"http/1.1")?));
         let name = "holdfast".try_into().map_err(|_| LinkError::Malformed("invalid TLS server name"))?;
-        let connected = connector.connect(name, buffered(socket)).await;
+        let connected = connector
+            .connect_with(name, buffered(socket), |tls| tls.set_buffer_limit(Some(TLS_WRITE_BYTES)))
+            .await;
         connected.map_err(|error| self.pinned.explain(self.describe_handshake(error)))
     }
 
@@ -140,7 +142,8 @@ pub(crate) async fn shake(socket: TcpStream, acceptor: TlsAcceptor) -> Result<Se
     let shaking = async {
         prepare(&socket)?;
         let began = Instant::now();
-        let secured = acceptor.accept(buffered(socket)).await?;
+        let secured =
+            acceptor.accept_with(buffered(socket), |tls| tls.set_buffer_limit(Some(TLS_WRITE_BYTES))).await?;
         tune_tcp(secured.get_ref().0.get_ref(), began.elapsed());
         Served::over(secured).await
     };

@@ -2,10 +2,11 @@
 //! on which they were paired.
 
 use crate::LinkError;
+use holdfast_net_crypto::bulk_provider;
 use rustls::{
     ClientConfig, DigitallySignedStruct, ServerConfig, SignatureScheme,
     client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier},
-    crypto::{CryptoProvider, aws_lc_rs, verify_tls13_signature},
+    crypto::{CryptoProvider, verify_tls13_signature},
     pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer, ServerName, UnixTime},
 };
 use std::{
@@ -78,7 +79,7 @@ impl Identity {
         let failed = |error: rustls::Error| LinkError::Tls(error.to_string());
         let certificate = CertificateDer::from(self.certificate.clone());
         let key = PrivateKeyDer::Pkcs8(PrivatePkcs8KeyDer::from(self.key.clone()));
-        let mut config = ServerConfig::builder_with_provider(provider())
+        let mut config = ServerConfig::builder_with_provider(bulk_provider())
             .with_protocol_versions(&[&rustls::version::TLS13])
             .map_err(failed)?
             .with_no_client_auth()
@@ -91,10 +92,6 @@ impl Identity {
     }
 }
 
-fn provider() -> Arc<CryptoProvider> {
-    Arc::new(aws_lc_rs::default_provider())
-}
-
 /// Takes the certificate that is known, or, where none is known yet, whichever is shown, and remembers it.
 #[derive(Debug)]
 pub(crate) struct Pinned {
@@ -105,7 +102,7 @@ pub(crate) struct Pinned {
 
 impl Pinned {
     pub fn new(known: Option<Fingerprint>) -> Arc<Self> {
-        Arc::new(Self { known, shown: OnceLock::new(), provider: provider() })
+        Arc::new(Self { known, shown: OnceLock::new(), provider: bulk_provider() })
     }
 
     /// Why a connection did not come about.

@@ -26,8 +26,11 @@ use tokio_tungstenite::{
 /// Bytes in one message. Nobody has us hold more before it is known what they are.
 pub(crate) const MESSAGE: usize = 16 << 10;
 
-/// Bytes that are gathered until they are written.
-const BUFFERED: usize = 32 << 10;
+/// Bytes that are gathered until they are written. Only a connection that has sent a large frame holds this much.
+const BUFFERED: usize = 128 << 10;
+
+/// Encrypted bytes for one system call: all that was gathered, with the TLS records' overhead.
+pub(crate) const TLS_WRITE_BYTES: usize = BUFFERED + 3 * MESSAGE;
 
 /// How long a connection may be idle until another call; clients let go of one sooner, and before a reverse proxy's usual 60 s.
 const IDLE: Duration = Duration::from_secs(120);

@@ -17,8 +17,14 @@ use std::{
     time::{Duration, SystemTime},
 };
 use thiserror::Error;
-use tokio::{io::AsyncWriteExt, net::TcpStream};
+use tokio::{
+    io::{AsyncWriteExt, BufReader},
+    net::TcpStream,
+};
 use tokio_rustls::{LazyConfigAcceptor, TlsAcceptor, server::TlsStream};
+
+/// The TLS library reads 4 KiB at a time. A buffer of this size saves an upload most of those system calls.
+const READ_BYTES: usize = 64 << 10;
 
 /// How often the files are checked for changes.
 const RELOAD_INTERVAL: Duration = Duration::from_secs(2);
@@ -93,7 +99,7 @@ fn server_config(
     resolver: Arc<dyn ResolvesServerCert>,
     protocols: &[&[u8]],
 ) -> Result<Arc<ServerConfig>, TlsError> {
-    let config = ServerConfig::builder_with_provider(Arc::new(holdfast_net::crypto_provider()))
+    let config = ServerConfig::builder_with_provider(Arc::new(holdfast_net_crypto::provider()))
         .with_protocol_versions(&[&rustls::version::TLS13, &rustls::version::TLS12])
         .map_err(TlsError::Setup)?;
     let mut config = config.with_no_client_auth().with_cert_resolver(resolver);
@@ -138,7 +144,8 @@ impl DoorTls {
 
     /// Runs the handshake. Returns `None` if it fails, or if the connection was a CA's validation.
     #[boxed]
-    pub(crate) async fn accept(&self, stream: TcpStream) -> Option<TlsStream<TcpStream>> {
+    pub(crate) async fn accept(&self, stream: TcpStream) -> Option<TlsStream<BufReader<TcpStream>>> {
+        let stream = BufReader::with_capacity(READ_BYTES, stream);
         let Source::Acme(acme) = &*self.source else {
             return TlsAcceptor::from(self.config.clone()).accept(stream).await.ok();
         };

@@ -1,27 +1,15 @@
-//! Chooses the implementation of TLS's ciphers for this processor.
+//! AWS-LC uses the vector AES instructions only with AVX-512, and *ring* uses them with AVX2. AMD's Zen 3 and Intel's recent
+//! desktop processors have only the latter.
 
 use rustls::crypto::{CryptoProvider, aws_lc_rs, ring};
 
-/// AWS-LC, except for the AES-GCM suites of TLS 1.3 on processors where those of *ring* are faster. Peers see no difference.
-pub fn crypto_provider() -> CryptoProvider {
-    if has_vaes_without_avx512() { with_aes_gcm_of_ring() } else { aws_lc_rs::default_provider() }
-}
-
-/// AWS-LC uses the vector AES instructions only with AVX-512, and *ring* uses them with AVX2. AMD's Zen 3 and Intel's recent
-/// desktop processors have only the latter.
-#[cfg(target_arch = "x86_64")]
-fn has_vaes_without_avx512() -> bool {
+pub fn is_ring_faster() -> bool {
     is_x86_feature_detected!("vaes")
         && is_x86_feature_detected!("vpclmulqdq")
         && !is_x86_feature_detected!("avx512f")
 }
 
-#[cfg(not(target_arch = "x86_64"))]
-fn has_vaes_without_avx512() -> bool {
-    false
-}
-
-fn with_aes_gcm_of_ring() -> CryptoProvider {
+pub fn with_aes_gcm_of_ring() -> CryptoProvider {
     let faster = [ring::cipher_suite::TLS13_AES_128_GCM_SHA256, ring::cipher_suite::TLS13_AES_256_GCM_SHA384];
     let mut provider = aws_lc_rs::default_provider();
     for suite in &mut provider.cipher_suites {
