@@ -20,7 +20,10 @@ pub(crate) fn is_active(identities: &Identities, owner: &str, issuer: Option<&st
 /// The permissions of those who gave a guest's shares, by the issuer that the share records.
 /// A team and the root key have no policies of their own, so they have no context.
 #[derive(Clone, Default)]
-pub(crate) struct Issuers(BTreeMap<Option<String>, Option<AuthContext>>);
+pub(crate) struct Issuers {
+    active: BTreeMap<Option<String>, Option<AuthContext>>,
+    suspended: Vec<String>,
+}
 
 impl Issuers {
     /// Adds the issuer of a share. Returns false if the share is suspended.
@@ -33,9 +36,10 @@ impl Issuers {
     ) -> bool {
         let owner = bucket.config.owner.as_str();
         if !is_active(identities, owner, issuer.as_deref()) {
+            self.suspended.extend(issuer.clone());
             return false;
         }
-        self.0.entry(issuer.clone()).or_insert_with(|| {
+        self.active.entry(issuer.clone()).or_insert_with(|| {
             let user = identities.principal(issuer.as_deref().unwrap_or(owner))?;
             Some(AuthContext::for_files(Who::User(user), bucket.clone(), peer))
         });
@@ -50,11 +54,16 @@ impl Issuers {
         object: Option<&Extra>,
     ) -> bool {
         let allows = |auth: &AuthContext| operation.is_allowed(auth, key, object, false);
-        self.0.get(issuer).is_some_and(|auth| auth.as_ref().is_none_or(allows))
+        self.active.get(issuer).is_some_and(|auth| auth.as_ref().is_none_or(allows))
+    }
+
+    /// All named issuers, also those whose shares are suspended.
+    pub(crate) fn users(&self) -> impl Iterator<Item = &String> {
+        self.active.keys().flatten().chain(&self.suspended)
     }
 
     pub(crate) fn contexts(&self) -> impl Iterator<Item = &AuthContext> {
-        self.0.values().flatten()
+        self.active.values().flatten()
     }
 }
 

@@ -34,9 +34,7 @@ impl Space {
     }
 
     fn user_slots(&self) -> Vec<usize> {
-        let of_folders = self.shares.iter().map(|share| &share.issuer);
-        let issuers = of_folders.chain(self.file.iter().map(|share| &share.issuer)).flatten();
-        let users = issuers.chain([&self.caller.user, &self.bucket.config.owner]);
+        let users = self.issuers.users().chain([&self.caller.user, &self.bucket.config.owner]);
         let mut slots: Vec<usize> = users.map(|user| self.files.0.heads.identities.slot_of(user)).collect();
         slots.sort_unstable();
         slots.dedup();

@@ -151,6 +151,20 @@ async fn a_share_is_bounded_by_its_issuer_and_can_be_adopted_and_declined() {
     }
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_watch_still_follows_the_issuer_of_a_suspended_share() {
+    let service = Service::start().await;
+    team_space(&service).await.share(b"d", "bob", Role::Editor).await.expect("alice's share");
+    let carol = open(&service, "carol", "docs").await.expect("the team's space");
+    carol.share(b"", "bob", Role::Viewer).await.expect("carol's share");
+    let editor = open(&service, "bob", "docs/d").await.expect("the share opens");
+    let watch = editor.watch().await;
+
+    groups::remove_member(service.files.gateway().meta(), "team", "alice").await.expect("alice leaves");
+    let viewer = editor.reopen().await.expect("carol's share is left");
+    assert!(viewer.is_read_only() && watch.covers(&viewer));
+}
+
 /// The names of the operations that are refused in `docs/d`.
 async fn refused(service: &Service, download: &[u8; 16], upload: &[u8; 16]) -> Vec<&'static str> {
     let (download, upload) =

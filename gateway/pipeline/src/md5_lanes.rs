@@ -24,6 +24,9 @@ const ROOM_UNIT: usize = 64 << 10;
 pub const BACKLOG_MIB: u32 = 4;
 const ROOM: usize = ((BACKLOG_MIB as usize) << 20) / ROOM_UNIT;
 
+/// With less room, a body is digested at once. No piece needs more, so an upload never blocks while the thread sleeps.
+const URGENT_BELOW: usize = ROOM / 4;
+
 /// How long bytes wait for other lanes to fill. Busy uploads take turns, so this must be longer than a turn of them all.
 /// It is shorter than the second after which a quiet upload gives its memory back.
 const FILL_TIMEOUT: Duration = Duration::from_millis(250);
@@ -73,10 +76,12 @@ impl Md5Lanes {
 
 impl Md5Stream {
     /// Hands bytes over; waits while too many wait already.
-    pub async fn update(&mut self, bytes: Bytes) {
-        let units = bytes.len().div_ceil(ROOM_UNIT).clamp(1, ROOM) as u32;
-        // Neither the semaphore nor the thread ends before the stream.
-        if let Ok(room) = self.room.clone().acquire_many_owned(units).await {
+    pub async fn update(&mut self, mut rest: Bytes) {
+        while !rest.is_empty() {
+            let bytes = rest.split_to(rest.len().min(URGENT_BELOW * ROOM_UNIT));
+            let units = bytes.len().div_ceil(ROOM_UNIT) as u32;
+            // Neither the semaphore nor the thread ends before the stream.
+            let Ok(room) = self.room.clone().acquire_many_owned(units).await else { return };
             let _thread_is_there = self.queue.send(Message::Bytes { stream: self.id, bytes, room });
         }
     }
@@ -121,8 +126,9 @@ impl Stream {
 
     /// Whether the upload waits for the thread, or is about to.
     fn is_urgent(&self) -> bool {
-        let nearly_full =
-            |(_, (room, _)): &(_, (OwnedSemaphorePermit, _))| room.semaphore().available_permits() < ROOM / 4;
+        let nearly_full = |(_, (room, _)): &(_, (OwnedSemaphorePermit, _))| {
+            room.semaphore().available_permits() < URGENT_BELOW
+        };
         self.answer.is_some() || self.pending.front().is_some_and(nearly_full)
     }
 

@@ -248,6 +248,7 @@ struct Session {
     /// Large calls that are read at once.
     large: Semaphore,
     watches: Arc<Semaphore>,
+    first_checks: Semaphore,
     /// Ends the connection after a recovery of the metadata.
     recovered: Notify,
 }
@@ -358,6 +359,7 @@ impl SyncDoor {
             admitted: OnceLock::new(),
             large: Semaphore::new(LARGE_OF_ONE),
             watches: Arc::new(Semaphore::new(subscription::WATCHES_MAX)),
+            first_checks: Semaphore::new(subscription::FIRST_CHECKS_MAX),
             recovered: Notify::new(),
         });
         // One after another, and soon: who does not say who it is goes.

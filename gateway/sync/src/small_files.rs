@@ -4,14 +4,17 @@ use super::{Answer, At, Refused, Session, refuse, say, version_ref};
 use bytes::Bytes;
 use futures::{StreamExt, future::join_all};
 use holdfast_client_link::Stream;
-use holdfast_gateway_bucket::recheck::Recheck;
+use holdfast_gateway_bucket::{
+    admission::{Party, Work},
+    recheck::Recheck,
+};
 use holdfast_gateway_pipeline::engine::EngineError;
 use holdfast_proto::sync::{Chunk, FetchFiles, NamedVersion, failure::Code, reply::Reply};
 
 const FILES_MAX: usize = 512;
 const FILE_BYTES_MAX: u64 = 64 << 10;
 
-/// Files that are read together. They take no more memory than one frame of a `Fetch`.
+/// Files that are read together. Each counts against the user's share of the download memory.
 const READ_AT_ONCE: usize = 16;
 
 impl Session {
@@ -21,6 +24,8 @@ impl Session {
         if request.files.len() > FILES_MAX {
             refuse(Code::Malformed, format!("the request must list at most {FILES_MAX} files"))?;
         }
+        let work = Work::Download(request.files.len() as u64 * FILE_BYTES_MAX);
+        self.door.gateway().admit(&Party::User(at.who.user.clone()), work).await.map_err(Refused::from)?;
         let recheck = Recheck::default();
         for files in request.files.chunks(READ_AT_ONCE) {
             if recheck.is_due(files.len() as u64 * FILE_BYTES_MAX) {

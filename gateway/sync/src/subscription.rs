@@ -26,6 +26,9 @@ fn failed(id: u64, failure: Failure) -> Notice {
 /// Watches of all connections that are checked again at once.
 pub(super) const RECHECKS_MAX: usize = 64;
 
+/// New watches of one connection that are checked at once. They run outside the priorities of requests.
+pub(super) const FIRST_CHECKS_MAX: usize = 4;
+
 impl Session {
     pub(super) async fn subscribe(self: &Arc<Self>, stream: &mut Stream) -> Answer {
         self.verified().await?;
@@ -80,8 +83,10 @@ impl Session {
 
     /// The steps are boxed, so that a waiting task is small.
     async fn wait_for_notice(&self, call: &Watch) -> Result<Notice, Refused> {
+        let turn = self.first_checks.acquire().await;
         let mut watch = Box::pin(self.begin_watch(call)).await?;
         let mut notice = Box::pin(self.check_watch(call, &mut watch)).await?;
+        drop(turn);
         loop {
             if let Some(notice) = notice {
                 return Ok(notice);
