@@ -16,6 +16,7 @@ use holdfast_client_link::{LinkError, PATIENCE, Stream, patience_for};
 use holdfast_core::{ids::ChunkId, limits::PACK_BYTES};
 use holdfast_proto::sync::{Chunk, Piece, Upload, call::Call as Asked, reply::Reply};
 use std::{
+    collections::VecDeque,
     io,
     time::{Duration, Instant},
 };
@@ -23,6 +24,10 @@ use tokio::time::timeout;
 
 /// Bytes that are sent in one part.
 const PART_BYTES: u64 = 16 << 20;
+
+/// Finished parts that may still wait for their receipts. On a long path, one part is only about a window of data, so waiting
+/// for it would drain the connection.
+const UNSETTLED_MAX: usize = 2;
 
 pub(super) struct Upward<'a> {
     space: String,
@@ -32,8 +37,8 @@ pub(super) struct Upward<'a> {
     /// It is more than the server stores in one go.
     long: bool,
     part: Part<'a>,
-    /// The part before, until it is durable.
-    before: Option<Part<'a>>,
+    /// Earlier parts until they are durable, oldest first.
+    before: VecDeque<Part<'a>>,
 }
 
 impl<'a> Upward<'a> {
@@ -42,7 +47,14 @@ impl<'a> Upward<'a> {
         let long = bytes > PACK_BYTES as u64;
         let upload = Upload { space: space.to_owned(), bytes, receipts: long, progress: true };
         let part = Part::new(api, api.say(Asked::Upload(upload)).await?, false);
-        Ok(Self { space: space.to_owned(), bulk: Bulk::default(), left: bytes, long, part, before: None })
+        Ok(Self {
+            space: space.to_owned(),
+            bulk: Bulk::default(),
+            left: bytes,
+            long,
+            part,
+            before: VecDeque::new(),
+        })
     }
 
     async fn send(&mut self, id: ChunkId, data: Bytes, base: Option<Piece>) -> Result<()> {
@@ -51,13 +63,12 @@ impl<'a> Upward<'a> {
         }
         self.left = self.left.saturating_sub(data.len() as u64);
         self.part.chunks.extend(self.long.then_some(id));
-        let sent = self.part.send(Chunk { id: id.as_bytes().to_vec(), data, base }).await;
+        let mut sent = self.part.send(Chunk { id: id.as_bytes().to_vec(), data, base }).await;
         // After a failure, too: what has a receipt is not sent again.
-        let heard = match &mut self.before {
-            Some(before) => before.hear().await,
-            None => Ok(()),
-        };
-        sent.and(heard)
+        for before in &mut self.before {
+            sent = sent.and(before.hear().await);
+        }
+        sent
     }
 
     async fn begin_part(&mut self) -> Result<()> {
@@ -71,10 +82,13 @@ impl<'a> Upward<'a> {
         } else {
             Part::new(api, api.say(asked).await?, false)
         };
-        match self.before.replace(std::mem::replace(&mut self.part, next)) {
-            Some(before) => before.settle().await,
-            None => Ok(()),
+        self.before.push_back(std::mem::replace(&mut self.part, next));
+        if self.before.len() > UNSETTLED_MAX
+            && let Some(oldest) = self.before.pop_front()
+        {
+            oldest.settle().await?;
         }
+        Ok(())
     }
 }
 
@@ -91,7 +105,7 @@ impl Sending for Upward<'_> {
     async fn finish(self: Box<Self>) -> Result<()> {
         let Self { mut part, before, .. } = *self;
         part.finish().await?;
-        if let Some(before) = before {
+        for before in before {
             before.settle().await?;
         }
         part.settle().await

@@ -19,6 +19,10 @@ use std::{
 /// The disk starts to write a download in pieces of this size, which shortens the final sync.
 const WRITEBACK_BYTES: u64 = 8 << 20;
 
+/// The end of a download that stays in the page cache. Earlier pages are usually on the disk by then. Reusing them is cheaper
+/// than taking new ones, and evicts no other program's data.
+const CACHED_BYTES: u64 = 8 * WRITEBACK_BYTES;
+
 // File system types, from statfs(2).
 const FUSE: u32 = 0x6573_5546;
 const NINE_P: u32 = 0x0102_1997;
@@ -75,8 +79,11 @@ pub fn normalized(_directory: &OwnedFd, names: Listing) -> io::Result<Listing> {
 pub fn start_writeback(mut file: &File, appended: u64) -> io::Result<()> {
     let end = file.stream_position()?;
     let [from, to] = [end - appended, end].map(|offset| offset / WRITEBACK_BYTES * WRITEBACK_BYTES);
-    let _only_a_hint =
-        NonZeroU64::new(to - from).map(|length| fadvise(file, from, Some(length), Advice::DontNeed));
+    // The advice starts to write dirty pages, and drops clean ones.
+    for offset in [Some(from), from.checked_sub(CACHED_BYTES)].into_iter().flatten() {
+        let _only_a_hint =
+            NonZeroU64::new(to - from).map(|length| fadvise(file, offset, Some(length), Advice::DontNeed));
+    }
     Ok(())
 }
 

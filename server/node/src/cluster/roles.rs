@@ -57,7 +57,7 @@ use tokio::{
 };
 
 /// Buffers for payloads that are kept for the next ones.
-const IDLE_BUFFERS: usize = 32;
+const IDLE_BUFFERS: usize = 64;
 
 type Duties = JoinSet<Result<(), SystemError>>;
 

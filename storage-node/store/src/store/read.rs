@@ -10,7 +10,7 @@ use holdfast_core::{buffer::BufferPool, kv::Store, limits::BLOCK_BYTES};
 use std::{ops::Range, sync::LazyLock};
 
 /// Buffers for shard reads. All stores share them, because a burst of reads is never spread evenly.
-static READ_BUFFERS: LazyLock<BufferPool> = LazyLock::new(|| BufferPool::new(40));
+static READ_BUFFERS: LazyLock<BufferPool> = LazyLock::new(|| BufferPool::new(64));
 
 /// Whether a read verifies the checksums of its blocks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
