@@ -97,3 +97,9 @@ const _: () = assert!(BLOCK_BYTES.is_multiple_of(SHARD_ALIGN));
 /// Bytes of a datagram of QUIC at most, where the network carries so many: local ones do, and those with jumbo frames. Ten are handed to
 /// the system at once, which takes 64 KiB.
 pub const DATAGRAM_BYTES_MAX: u16 = 6500;
+
+/// Files that one `FetchFiles` call of the sync protocol may name.
+pub const FETCHED_FILES_MAX: usize = 512;
+
+/// The size limit of each of those files.
+pub const FETCHED_FILE_BYTES_MAX: u64 = 64 << 10;

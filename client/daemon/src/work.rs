@@ -366,7 +366,7 @@ async fn keep_in_sync(
         loop {
             tokio::select! {
                 () = hub.wake.notified() => break settle(hub).await,
-                // What has changed elsewhere may take long to come.
+                // Show the state at once, because a remote change can take long to download.
                 () = hub.hears.notified() => break show.send_modify(|shown| shown.state = "syncing".to_owned()),
                 () = tokio::time::sleep_until((looked + look_every).min(Instant::now() + retry)) => {}
             }

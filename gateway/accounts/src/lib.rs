@@ -95,7 +95,7 @@ impl Accounts {
             None => fail(
                 ErrorKind::Unauthenticated,
                 holdfast_gateway_identity::sign_on::status::suspension(&identities, &caller.user, unix_ms())
-                    .unwrap_or("this device was revoked, or its user disabled"),
+                    .unwrap_or("this device was revoked, or its user disabled: sign in again, or ask an administrator"),
             ),
         }
     }

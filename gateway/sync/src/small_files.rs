@@ -4,15 +4,13 @@ use super::{Answer, At, Refused, Session, refuse, say, version_ref};
 use bytes::Bytes;
 use futures::{StreamExt, future::join_all};
 use holdfast_client_link::Stream;
+use holdfast_core::limits::{FETCHED_FILE_BYTES_MAX, FETCHED_FILES_MAX};
 use holdfast_gateway_bucket::{
     admission::{Party, Work},
     recheck::Recheck,
 };
 use holdfast_gateway_pipeline::engine::EngineError;
 use holdfast_proto::sync::{Chunk, FetchFiles, NamedVersion, failure::Code, reply::Reply};
-
-const FILES_MAX: usize = 512;
-const FILE_BYTES_MAX: u64 = 64 << 10;
 
 /// Files that are read together. Each counts against the user's share of the download memory.
 const READ_AT_ONCE: usize = 16;
@@ -21,14 +19,14 @@ impl Session {
     pub(super) async fn fetch_files(&self, stream: &mut Stream, request: FetchFiles) -> Answer {
         let _one = self.one_of_few()?;
         let mut at = self.at(&request.space).await?;
-        if request.files.len() > FILES_MAX {
-            refuse(Code::Malformed, format!("the request must list at most {FILES_MAX} files"))?;
+        if request.files.len() > FETCHED_FILES_MAX {
+            refuse(Code::Malformed, format!("the request must list at most {FETCHED_FILES_MAX} files"))?;
         }
-        let work = Work::Download(request.files.len() as u64 * FILE_BYTES_MAX);
+        let work = Work::Download(request.files.len() as u64 * FETCHED_FILE_BYTES_MAX);
         self.door.gateway().admit(&Party::User(at.who.user.clone()), work).await.map_err(Refused::from)?;
         let recheck = Recheck::default();
         for files in request.files.chunks(READ_AT_ONCE) {
-            if recheck.is_due(files.len() as u64 * FILE_BYTES_MAX) {
+            if recheck.is_due(files.len() as u64 * FETCHED_FILE_BYTES_MAX) {
                 at = self.at(&request.space).await?;
             }
             // All reads end before anything is sent, so a slow client holds none of the download memory.
@@ -45,7 +43,7 @@ impl Session {
     async fn read_small(&self, at: &At, file: &NamedVersion) -> Result<Bytes, Refused> {
         let (version, extra) = at.version_to_read(&file.path, file.of.map(version_ref)).await?;
         let seal = at.cipher_of(&extra).await?;
-        if version.bytes > FILE_BYTES_MAX {
+        if version.bytes > FETCHED_FILE_BYTES_MAX {
             return refuse(Code::Malformed, "a file in a batch must not be larger than 64 KiB");
         }
         if version.bytes == 0 {

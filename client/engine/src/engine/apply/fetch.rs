@@ -17,6 +17,7 @@ use holdfast_client_sync::{Content, Id, Kind, Side, Step, Tree};
 use holdfast_core::{
     chunker::ChunkerProfile,
     ids::{ChunkId, NodeId},
+    limits::{FETCHED_FILE_BYTES_MAX, FETCHED_FILES_MAX},
     manifest::content_of,
 };
 use holdfast_proto::sync::{NamedVersion, Range, VersionOf, failure::Code};
@@ -24,10 +25,6 @@ use std::{collections::BTreeMap, io};
 
 /// Files that are fetched at once.
 const FETCHED_AT_ONCE: usize = 16;
-
-/// The server's limits for files that are fetched in one call.
-const BATCH_FILES_MAX: usize = 512;
-const BATCHED_BYTES_MAX: u64 = 64 << 10;
 
 /// A file to be fetched.
 struct Wanted {
@@ -204,7 +201,8 @@ impl Means {
     ) -> Vec<Wanted> {
         let (mut batch, mut left) = (Vec::new(), Vec::new());
         for wanted in files {
-            let fits = batch.len() < BATCH_FILES_MAX && (1..=BATCHED_BYTES_MAX).contains(&wanted.file.bytes);
+            let fits =
+                batch.len() < FETCHED_FILES_MAX && (1..=FETCHED_FILE_BYTES_MAX).contains(&wanted.file.bytes);
             match fits && wanted.like.is_none() && self.check_replaceable(&wanted).is_ok() {
                 true => batch.push(wanted),
                 false => left.push(wanted),
