@@ -3,7 +3,7 @@
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
 .PHONY: help run setup setup-test rocksdb web build programs build-tests dist windows check-cross \
-	test test-all test-rust test-sim test-sdk test-web test-deploy quick lint lint-format lint-rust lint-web lint-scripts deny \
+	test test-all test-rust test-partitions test-sim test-sdk test-web test-deploy quick lint lint-format lint-rust lint-web lint-scripts deny \
 	sim torment scale chaos fuzz bench bench-web bench-peers bench-scale
 
 # `make test` runs the regular tests against debug programs. `make test-all` sets TIER=all: every test, against release programs.
@@ -104,10 +104,14 @@ test: ## Run the linters and the regular tests; SUITE=web and FILTER='test(name)
 		deploy/stages.sh $(BUILD_AND_LINT) test-rust test-deploy test-web)
 
 test-all: ## Run the linters and all tests, the long suites too, against release builds
-	@TIER=all deploy/stages.sh $(BUILD_AND_LINT) build test-rust test-sim test-sdk test-web test-deploy fuzz check-cross
+	@TIER=all deploy/stages.sh $(BUILD_AND_LINT) build test-rust test-partitions test-sim test-sdk test-web test-deploy fuzz check-cross
 
 test-rust: setup-test $(NEEDS_PROGRAMS)
 	@$(WITH_PROGRAMS) && $(NEXTEST) --workspace $(TESTED) $(if $(SUITE),--test $(SUITE),--tests) $(NEXTEST_TIER) $(if $(FILTER),-E '$(FILTER)')
+
+test-partitions: setup-test $(NEEDS_PROGRAMS) ## Run the S3, sync and web suites with their buckets outside partition 0
+	@$(WITH_PROGRAMS) HOLDFAST_TEST_PARTITIONS=3 && $(NEXTEST) --workspace $(TESTED) --test s3 --test sync --test web \
+		--test-threads $$(($$(nproc) + 4)) $(if $(FILTER),-E '$(FILTER)')
 
 test-sim: setup-test ## Run the simulators with all their seeds
 	@$(CARGO) nextest run --release --locked --profile all $(SIMULATOR_TESTS)
@@ -171,8 +175,8 @@ torment: setup-test build ## Kill devices and their server during edits: make to
 scale: setup-test build ## Sync very many files in one directory: make scale COUNT=1000000
 	@export HOLDFAST_SCALE=$(or $(COUNT),1000000) && $(SOAK) --workspace --test sync -E 'test(/^sync_scale::/)'
 
-chaos: setup-test build ## Inject faults into a cluster: make chaos SECONDS=600 SEED=1, with PREVIOUS=COMMIT for an upgrade
-	@target/release/holdfast-chaos --seconds $(or $(SECONDS),300) --seed $(or $(SEED),1) \
+chaos: setup-test build ## Inject faults into a cluster: make chaos SECONDS=600 SEED=1 PARTITIONS=3, with PREVIOUS=COMMIT for an upgrade
+	@target/release/holdfast-chaos --seconds $(or $(SECONDS),300) --seed $(or $(SEED),1) --partitions $(or $(PARTITIONS),1) \
 		$(if $(PREVIOUS),--previous "$$(deploy/previous.sh $(PREVIOUS))")
 
 fuzz: setup ## Fuzz each parser for some seconds: make fuzz SECONDS=60, with TARGET=packs for one

@@ -5,6 +5,10 @@
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
+mod partition;
+
+pub use partition::PartitionId;
+
 /// An id of `$bytes` opaque bytes, shown in hexadecimal.
 macro_rules! byte_id {
     ($(#[$doc:meta])* $name:ident, $bytes:literal) => {
@@ -176,7 +180,7 @@ impl PoolId {
     /// The pool that every system has.
     pub const FIRST: Self = Self(0);
 
-    /// The domain of what is in the pool: chunks are not deduplicated with those of others.
+    /// The pool's domain in the root partition. See [`PartitionId::domain`].
     pub fn domain(self) -> DomainId {
         DomainId(1 + u64::from(self.0))
     }

@@ -9,4 +9,4 @@ mod processor;
 mod rocks;
 
 pub use fail_stop::fail_stop;
-pub use rocks::{Database, Family, Snapshot, Tuning};
+pub use rocks::{BlockCache, Database, Family, Snapshot, Tuning};

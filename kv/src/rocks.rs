@@ -17,6 +17,16 @@ pub struct Tuning {
     pub background_jobs: i32,
 }
 
+/// Cached blocks of table files. Cheap to clone.
+#[derive(Clone)]
+pub struct BlockCache(Cache);
+
+impl BlockCache {
+    pub fn new(tuning: &Tuning) -> Self {
+        Self(Cache::new_lru_cache(tuning.block_cache_bytes))
+    }
+}
+
 /// A RocksDB database of named families that share one write-ahead log: their writes survive a crash as one prefix.
 #[derive(Clone)]
 pub struct Database {
@@ -88,8 +98,20 @@ impl Database {
     /// # Errors
     /// Where it is damaged, in use, or the disk fails. The message is for the operator.
     pub fn open(path: &Path, tuning: &Tuning, families: &[&'static str]) -> Result<Self, KvError> {
-        let cache = Cache::new_lru_cache(tuning.block_cache_bytes);
-        let options = options(tuning, &cache);
+        Self::open_with(path, tuning, families, &BlockCache::new(tuning))
+    }
+
+    /// [`Self::open`] with a cache that other databases may share.
+    ///
+    /// # Errors
+    /// As that.
+    pub fn open_with(
+        path: &Path,
+        tuning: &Tuning,
+        families: &[&'static str],
+        cache: &BlockCache,
+    ) -> Result<Self, KvError> {
+        let options = options(tuning, &cache.0);
         let descriptors = families
             .iter()
             .map(|name| ColumnFamilyDescriptor::new(*name, options.clone()))

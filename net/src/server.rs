@@ -219,6 +219,7 @@ fn span_name(method: &Method) -> &'static str {
         Method::ReadShard(_) => "storage ReadShard",
         Method::Submit(_) => "metadata Submit",
         Method::Ask(_) => "metadata Ask",
+        Method::Partition(_) => "metadata partition",
         _ => "cluster call",
     }
 }

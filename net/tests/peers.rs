@@ -73,6 +73,8 @@ impl Handler for Echo {
                 | Method::Renew(_)
                 | Method::Beat(_)
                 | Method::Health(_)
+                | Method::WritePartitionRoot(_)
+                | Method::Partition(_)
                 | Method::TransferLeader(_) => Err(Failure::new(Code::Denied, format!("{from:?}"))),
             }
         })

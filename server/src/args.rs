@@ -232,6 +232,9 @@ pub enum OperatorCommand {
     /// Manage metadata members (the Raft group)
     #[command(subcommand, after_help = examples::META)]
     Meta(MetaCommand),
+    /// Spread the metadata of a large cluster over several Raft groups
+    #[command(subcommand, after_help = examples::PARTITION)]
+    Partition(holdfast_server_commands::partition::PartitionCommand),
     /// Inspect planned placement changes
     #[command(subcommand)]
     Repair(RepairCommand),

@@ -23,6 +23,7 @@ use holdfast_server_admin::{
     hosts::{JoinOrder, JoinToken, NewDevice, Rejoin},
     tokens::{AdminTokenSecret, NewAdminToken},
 };
+use holdfast_server_commands::partition;
 use holdfast_server_health::model::{DeviceOrder, DutyOrder, PoolOrder, PoolSetOrder, Said};
 use holdfast_server_node::system::SystemError;
 use hyper::Method;
@@ -75,6 +76,10 @@ impl Connection {
             OperatorCommand::Job(command) => self.job(command).await,
             OperatorCommand::Scrub(ScrubCommand::Start) => self.change(Method::POST, "/v1/scrub", &()).await,
             OperatorCommand::Meta(command) => self.member(command).await,
+            OperatorCommand::Partition(command) => {
+                users::show(self.json, &partition::COLUMNS, partition::run(&self.client, command).await?);
+                Ok(())
+            }
             OperatorCommand::Repair(RepairCommand::Plan { .. }) => self.plan().await,
             OperatorCommand::Durability { what_if } => self.durability(&what_if).await,
             OperatorCommand::Admin(command) => self.admin_token(command).await,

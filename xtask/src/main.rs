@@ -10,7 +10,7 @@ use std::{
 };
 
 /// Crates that decide and never do.
-const PURE: [&str; 11] = [
+const PURE: [&str; 12] = [
     "holdfast-client-engine",
     "holdfast-client-sync",
     "holdfast-core",
@@ -22,6 +22,7 @@ const PURE: [&str; 11] = [
     "holdfast-meta-raft-machine",
     "holdfast-meta-raft-planner",
     "holdfast-meta-raft-pump",
+    "holdfast-meta-raft-router",
 ];
 
 /// What pure crates must not depend on, directly.

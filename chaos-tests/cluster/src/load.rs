@@ -44,6 +44,7 @@ pub struct Load {
     record: Arc<Mutex<Record>>,
     stop: Arc<AtomicBool>,
     strict: Arc<AtomicBool>,
+    partitions: Arc<AtomicU64>,
     threads: Vec<JoinHandle<()>>,
     began: Instant,
 }
@@ -62,6 +63,8 @@ struct Worker {
     other: Client,
     /// Each operation must succeed, the second time at the latest.
     strict: Arc<AtomicBool>,
+    /// Each partition has a bucket of registers and one of objects.
+    partitions: Arc<AtomicU64>,
     random: StdRng,
     values: Arc<AtomicU64>,
     record: Arc<Mutex<Record>>,
@@ -74,6 +77,10 @@ impl Worker {
         self.began.elapsed().as_nanos() as u64
     }
 
+    fn partition_of(&self, number: u64) -> u64 {
+        number % self.partitions.load(Ordering::Relaxed)
+    }
+
     fn next_value(&self) -> u64 {
         self.values.fetch_add(1, Ordering::Relaxed)
     }
@@ -81,7 +88,8 @@ impl Worker {
     /// One operation on a register.
     fn register(&mut self) {
         let era = self.began.elapsed().as_millis() / ERA.as_millis();
-        let key = format!("/registers/{era}-{}", self.random.random_range(0..REGISTERS));
+        let number = self.random.random_range(0..REGISTERS);
+        let key = format!("/registers-{}/{era}-{number}", self.partition_of(number));
         let (call, tag) =
             self.registers.choose(&mut self.random, &key, self.values.fetch_add(1, Ordering::Relaxed));
         let called = self.now();
@@ -110,7 +118,7 @@ impl Worker {
     /// Writes an object once, and reads one that is there.
     fn object(&mut self) {
         let seed = self.next_value();
-        let key = format!("/objects/{seed}");
+        let key = format!("/objects-{}/{seed}", self.partition_of(seed));
         // What was begun in bad times may end badly.
         let strict = self.strict.load(Ordering::Relaxed);
         let mut answer = self.client.try_request("PUT", &key, &[], &[], &body(seed));
@@ -181,11 +189,13 @@ impl Load {
             (Arc::<Mutex<Record>>::default(), Arc::<AtomicBool>::default(), Instant::now());
         let strict = Arc::<AtomicBool>::default();
         let values = Arc::new(AtomicU64::new(1));
+        let partitions = Arc::new(AtomicU64::new(1));
         let threads = (0..6).map(|number| {
             let mut worker = Worker {
                 client: lab.client(number).with_patience(PATIENCE),
                 other: lab.client(number + 1).with_patience(PATIENCE),
                 strict: strict.clone(),
+                partitions: partitions.clone(),
                 random: StdRng::seed_from_u64(seed ^ number as u64),
                 values: values.clone(),
                 record: record.clone(),
@@ -204,7 +214,16 @@ impl Load {
                 }
             })
         });
-        Self { threads: threads.collect(), record, stop, strict, began }
+        Self { threads: threads.collect(), record, stop, strict, partitions, began }
+    }
+
+    pub fn partitions(&self) -> u32 {
+        self.partitions.load(Ordering::Relaxed) as u32
+    }
+
+    /// Sends a share of the requests to the buckets of the next partition.
+    pub fn add_partition(&self) {
+        self.partitions.fetch_add(1, Ordering::Relaxed);
     }
 
     /// From now on each write of an object must succeed, at the second try at the latest.

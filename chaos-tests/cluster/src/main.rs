@@ -20,6 +20,9 @@ struct Args {
     /// Directory for the cluster; must be new, empty, or left by an earlier run, whose data is deleted
     #[arg(long, default_value = "chaos-data")]
     dir: PathBuf,
+    /// Grow to this many metadata partitions; with --previous, after the upgrade
+    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=32))]
+    partitions: u32,
     /// Random seed that selects the faults
     #[arg(long, default_value_t = 1)]
     seed: u64,
@@ -54,7 +57,15 @@ fn main() -> ExitCode {
     let program = std::fs::canonicalize(&args.program).unwrap_or(args.program);
     let dir = std::path::absolute(&args.dir).unwrap_or(args.dir);
     let previous = args.previous.map(|path| std::fs::canonicalize(&path).unwrap_or(path));
-    match run(&dir, &program, previous.as_deref(), args.seed, 1, Duration::from_secs(args.seconds)) {
+    match run(
+        &dir,
+        &program,
+        previous.as_deref(),
+        args.partitions,
+        args.seed,
+        1,
+        Duration::from_secs(args.seconds),
+    ) {
         Ok(report) => {
             let text = report.text(args.seed);
             print!("{text}");

@@ -53,7 +53,8 @@ impl Report {
 }
 
 /// Runs a cluster of `program` in `dir` for so long, and for so many faults at least, which follow from `seed`. With a
-/// `previous` version's binary, it begins as a cluster of that, and is upgraded host by host among the faults.
+/// `previous` version's binary, it begins as a cluster of that, and is upgraded host by host among the faults. It grows to
+/// `partitions` under load, as soon as no host is old, and each partition gets a share of the load.
 ///
 /// # Errors
 /// Where the lab cannot be built, or a fault could not be done.
@@ -61,17 +62,17 @@ pub fn run(
     dir: &Path,
     program: &Path,
     previous: Option<&Path>,
+    partitions: u32,
     seed: u64,
     at_least: usize,
     duration: Duration,
 ) -> Result<Report, String> {
     let mut lab = Lab::up(dir, program, previous)?;
-    lab.client(0).create_bucket("registers");
-    lab.client(0).create_bucket("objects");
+    create_buckets(&lab, 0);
     let mut random = StdRng::seed_from_u64(seed);
     let mut report = Report::default();
     let (load, began) = (Load::start(&lab, seed), Instant::now());
-    let result = torment(&mut lab, &load, at_least, duration, &mut random, &mut report);
+    let result = torment(&mut lab, &load, partitions, at_least, duration, &mut random, &mut report);
     let healed = Instant::now();
     let healthy = lab.until_healthy();
     report.healed_after = healed.elapsed().as_secs_f64();
@@ -109,6 +110,7 @@ pub fn run(
 fn torment(
     lab: &mut Lab,
     load: &Load,
+    partitions: u32,
     at_least: usize,
     duration: Duration,
     random: &mut StdRng,
@@ -116,10 +118,23 @@ fn torment(
 ) -> Result<(), String> {
     let began = Instant::now();
     let mut number = 0;
-    while began.elapsed() < duration || number < at_least {
+    while began.elapsed() < duration || number < at_least || load.partitions() < partitions {
         // Between two upgrades is every kind of fault.
         let old = (0..lab.hosts.len()).any(|at| lab.is_old(at));
-        let fault = if old && number % 13 == 0 { Fault::Upgrade } else { Fault::choose(number, lab, random) };
+        if !old && load.partitions() < partitions {
+            let start = began.elapsed().as_secs_f64();
+            add_partitions(lab, load, partitions)?;
+            report.faults.push((
+                start,
+                began.elapsed().as_secs_f64(),
+                format!("grow to {partitions} partitions"),
+            ));
+        }
+        let fault = if old && (number % 13 == 0 || (partitions > 1 && began.elapsed() > duration / 4)) {
+            Fault::Upgrade
+        } else {
+            Fault::choose(number, lab, random)
+        };
         number += 1;
         if fault.costs_shards() || fault.is_planned() {
             lab.until_healthy()?;
@@ -141,6 +156,23 @@ fn torment(
         if load.done() < before + 50 {
             return Err(format!("the workload made no progress after this fault: {}", fault.describe(lab)));
         }
+    }
+    Ok(())
+}
+
+fn create_buckets(lab: &Lab, partition: u32) {
+    for kind in ["registers", "objects"] {
+        lab.client(0).create_bucket(&format!("{kind}-{partition}"));
+    }
+}
+
+fn add_partitions(lab: &Lab, load: &Load, partitions: u32) -> Result<(), String> {
+    lab.until_healthy()?;
+    for partition in load.partitions()..partitions {
+        lab.order(&["partition", "add"])?;
+        lab.order(&["partition", "close", &(partition - 1).to_string()])?;
+        create_buckets(lab, partition);
+        load.add_partition();
     }
     Ok(())
 }

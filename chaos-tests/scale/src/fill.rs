@@ -8,7 +8,7 @@ use crate::{
     host::{Host, pause},
 };
 use holdfast_core::{
-    ids::{BucketId, ChunkId, DeviceId, Epoch, HostId, Incarnation, PackId, PoolId, SegmentId},
+    ids::{BucketId, ChunkId, DeviceId, Epoch, HostId, Incarnation, PackId, PartitionId, PoolId, SegmentId},
     pack::{Codec, Entry},
     profile::Profile,
     topology::{FailureDomain, Place},
@@ -20,7 +20,12 @@ use holdfast_meta_raft_machine::{
     records::{Attributes, ChunkRef, ClassPool, DeviceSpec, Etag, Extra, PgSpec, Pool, SegmentRef},
 };
 use holdfast_meta_raft_server::{MemberId, MetaConfig, MetaMetrics, MetaNode, NoPeers};
-use std::{ops::Range, sync::Arc, time::Duration};
+use std::{
+    ops::Range,
+    path::{Path, PathBuf},
+    sync::Arc,
+    time::Duration,
+};
 
 /// A directory fills one page of a listing.
 pub const DIRECTORY_FILES: u64 = 1000;
@@ -46,13 +51,46 @@ pub struct Metadata {
 }
 
 impl Metadata {
-    pub fn open(host: &Host) -> Result<Self> {
-        let mut config = MetaConfig::new(host.path("data/meta"), MemberId(HostId::LOCAL.0), false, [1; 16]);
+    fn config(dir: PathBuf) -> MetaConfig {
+        let mut config = MetaConfig::new(dir, MemberId(HostId::LOCAL.0), false, [1; 16]);
         // Only to fill faster.
         config.tuning.block_cache_bytes = 1 << 30;
         config.tuning.memtable_bytes = 128 << 20;
+        config
+    }
+
+    pub fn open(host: &Host) -> Result<Self> {
+        Self::open_in(&host.path("data"))
+    }
+
+    pub fn open_in(data: &Path) -> Result<Self> {
+        let config = Self::config(data.join("meta"));
         let metrics = MetaMetrics::new(&prometheus::Registry::new())?;
         Ok(Self { node: MetaNode::start(&config, Arc::new(NoPeers), metrics)? })
+    }
+
+    /// The member of a partition other than the root, in the same directory of the stopped host.
+    pub fn open_partition(&self, data: &Path, id: PartitionId) -> Result<Self> {
+        let config = Self::config(holdfast_meta_raft_server::partition_dir(&data.join("meta"), id));
+        Ok(Self { node: MetaNode::start_partition(&config, Arc::new(NoPeers), id, &self.node.handle())? })
+    }
+
+    /// Adds files to the first pool, as a gateway would. The host must not be started again, because no disk has their shards.
+    pub fn add_unstored_files(&self, bucket: BucketId, files: Range<u64>) -> Result {
+        let topology = self.node.handle().local_topology()?;
+        let (mut rng, profile) =
+            (Rng::new(files.start), topology.profile_of(PoolId::FIRST).ok_or("there is no pool")?);
+        for first in files.step_by(BATCH_FILES as usize) {
+            let packs = (first..first + BATCH_FILES).step_by(PACK_FILES as usize).flat_map(|at| {
+                let (group, pg) = &topology.pgs[rng.below(topology.pgs.len() as u64) as usize];
+                let (id, domain) =
+                    (PackId::new(*group, random_bytes(&mut rng)), bucket.partition().domain(PoolId::FIRST));
+                let pack = NewPack { id, domain, profile, epoch: pg.epoch, ..new_pack(&mut rng, PACK_FILES) };
+                files_in(&mut rng, pack, bucket, at..at + PACK_FILES)
+            });
+            self.submit(packs.collect())?;
+        }
+        Ok(())
     }
 
     /// Commits commands, all of which must be accepted.
@@ -151,11 +189,15 @@ fn new_pack(rng: &mut Rng, chunks: u64) -> NewPack {
 /// The commands that a gateway sends for files that share a pack.
 fn pack_of_files(rng: &mut Rng, bucket: BucketId, files: Range<u64>) -> Vec<Command> {
     let pack = new_pack(rng, files.end - files.start);
+    files_in(rng, pack, bucket, files)
+}
+
+fn files_in(rng: &mut Rng, pack: NewPack, bucket: BucketId, files: Range<u64>) -> Vec<Command> {
     let mut commands = vec![Command::RegisterPack(pack.clone())];
     for (file, chunk) in files.zip(pack.chunks) {
         let (id, bytes) = (SegmentId(random_bytes(rng)), u64::from(FILE_BYTES));
         let chunks = vec![ChunkRef { id: chunk.entry.chunk, plain: FILE_BYTES }];
-        commands.push(Command::RegisterSegment { id, domain: POOL.domain(), chunks });
+        commands.push(Command::RegisterSegment { id, domain: pack.domain, chunks });
         let object = NewObject {
             bytes,
             etag: Etag::Md5(random_bytes(rng)),

@@ -8,6 +8,7 @@ mod cost;
 mod fill;
 mod host;
 mod metadata;
+mod partitions;
 mod report;
 mod restart;
 mod row;
@@ -73,7 +74,9 @@ enum Builds {
 }
 
 fn scenario_names() -> PossibleValuesParser {
-    PossibleValuesParser::new(SCENARIOS.iter().map(|scenario| scenario.name).chain([SIMULATED]))
+    PossibleValuesParser::new(
+        SCENARIOS.iter().map(|scenario| scenario.name).chain([SIMULATED, partitions::NAME]),
+    )
 }
 
 fn main() -> ExitCode {
@@ -108,6 +111,9 @@ fn run(options: &Options) -> Result<ExitCode> {
     add(Vec::new())?;
     for scenario in scenarios {
         builds.iter().try_for_each(|build| add(runner.run(scenario, *build)))?;
+    }
+    if is_selected(partitions::NAME) && !builds.is_empty() {
+        add(partitions::rows(&runner.after)?)?;
     }
     if is_selected(SIMULATED) && !builds.is_empty() {
         add(simulated::rows())?;

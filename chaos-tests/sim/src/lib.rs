@@ -7,6 +7,7 @@ pub mod backup;
 pub mod devices;
 pub mod metadata;
 pub mod objects;
+pub mod partitions;
 pub mod placement;
 mod rng;
 

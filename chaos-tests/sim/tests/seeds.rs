@@ -1,6 +1,6 @@
 //! Seeds: each runs twice, sees every rare event across the set, and finds the planted bugs.
 
-use holdfast_chaos_tests_sim::{backup, devices, metadata, objects, placement};
+use holdfast_chaos_tests_sim::{backup, devices, metadata, objects, partitions, placement};
 
 /// Whether this is `make test`, which runs a twentieth of the seeds.
 fn is_short_run() -> bool {
@@ -281,5 +281,35 @@ fn planted_bugs_are_caught() {
         caught(&format!("{planted:?}"), seed, |seed| {
             ends_badly(|| objects::run(seed, planted).violation.is_some())
         });
+    }
+}
+
+#[test]
+fn partitions_act_as_one_metadata_service() {
+    let (mut finished, mut crashes, mut recoveries, mut renamed) = (0, 0, 0, 0);
+    for seed in seeds(600) {
+        let report = partitions::run(seed, partitions::Planted::Nothing);
+        assert_eq!(report.violation, None, "seed {seed}");
+        assert_deterministic(seed, &report, || partitions::run(seed, partitions::Planted::Nothing));
+        finished += report.finished;
+        crashes += report.crashes;
+        recoveries += report.recoveries;
+        renamed += report.renamed;
+    }
+    println!("{finished} operations, {crashes} crashes, {recoveries} recoveries, {renamed} buckets renamed");
+    assert_coverage(finished > 50_000 && crashes > 5000 && recoveries > 500 && renamed > 20);
+}
+
+#[test]
+fn planted_bugs_between_partitions_are_found() {
+    use partitions::Planted;
+    for (planted, violation) in [
+        (Planted::ForeignTombstone, "the shards of a live pack were deleted"),
+        (Planted::RouteDroppedUnbarred, "a bucket cannot be found by its name"),
+        (Planted::ShareBeforePresence, "a guest's listing is short"),
+        (Planted::ReusedIdentityRead, "a request missed a revocation"),
+    ] {
+        let found = (0..200).find_map(|seed| partitions::run(seed, planted).violation);
+        assert_eq!(found.as_deref(), Some(violation), "{planted:?}");
     }
 }

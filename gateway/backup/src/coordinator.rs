@@ -217,7 +217,9 @@ impl Coordinator {
         backup: &Backup,
         must_release: bool,
     ) -> Result<Option<BackupStep>, BackupError> {
-        let step = if let Some(access) = self.changed_access(backup)? {
+        let step = if self.meta.partition().is_root()
+            && let Some(access) = self.changed_access(backup)?
+        {
             BackupStep::SetAccess(access)
         } else if backup.refilling && crate::is_refilled(self.engine.meta()).await? {
             tracing::info!("the restore is complete: no pack is only in the backup");
@@ -300,7 +302,7 @@ impl Coordinator {
                 session
             }
             Some(_) | None => {
-                let repository = Repository::of(&backup)?;
+                let repository = Repository::of(&backup, self.meta.partition())?;
                 let steps = Steps {
                     meta: self.meta.clone(),
                     repository,

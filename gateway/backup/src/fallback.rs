@@ -1,8 +1,8 @@
 //! Lets the pipeline read packs from the backup, and tells when a refill is complete.
 
-use crate::{BackupError, Packs, store::Location};
+use crate::{BackupError, Packs};
 use futures::future::BoxFuture;
-use holdfast_core::ids::{DeviceId, PackId};
+use holdfast_core::ids::{DeviceId, PackId, PartitionId};
 use holdfast_gateway_pipeline::{BackupCopy, BackupMode, BackupSource, ReadFuture};
 use holdfast_meta_raft_machine::{
     ask::{self, BackupPackAccess},
@@ -38,59 +38,58 @@ struct State {
 /// The source of packs that the devices cannot supply.
 pub struct Fallback {
     meta: Meta,
-    state: Mutex<State>,
+    states: [Mutex<State>; PartitionId::COUNT],
 }
 
 impl Fallback {
     pub fn new(meta: Meta) -> Self {
-        Self { meta, state: Mutex::default() }
+        Self { meta, states: Default::default() }
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    fn state(&self, partition: PartitionId) -> MutexGuard<'_, State> {
+        self.states[partition.number() as usize].lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    async fn access(&self) -> Result<Option<PackAccess>, MetaError> {
-        let cached = self.state().access.clone();
+    async fn access(&self, partition: PartitionId) -> Result<Option<PackAccess>, MetaError> {
+        let cached = self.state(partition).access.clone();
         if let Some((_, access)) = cached.filter(|(at, _)| at.elapsed() < SETTINGS_CACHED_FOR) {
             return Ok(access);
         }
-        let access = match self.meta.ask(BackupPackAccess {}).await {
+        let access = match self.meta.partition(partition).ask(BackupPackAccess {}).await {
             // A member of an older release refuses the question, and has no backup.
             Err(MetaError::Refused(_)) => None,
             answer => answer?,
         };
-        self.state().access = Some((Instant::now(), access.clone()));
+        self.state(partition).access = Some((Instant::now(), access.clone()));
         Ok(access)
     }
 
-    fn open(&self, access: PackAccess) -> Result<Packs, BackupError> {
-        let mut state = self.state();
+    fn open(&self, partition: PartitionId, access: PackAccess) -> Result<Packs, BackupError> {
+        let mut state = self.state(partition);
         if let Some((_, packs)) = state.opened.as_ref().filter(|(known, _)| *known == access) {
             return Ok(packs.clone());
         }
-        let packs =
-            Packs::new(Location::of(&access.target, access.access.as_ref())?.open()?, access.pack_key);
+        let packs = Packs::of(&access, partition)?;
         state.opened = Some((access, packs.clone()));
         Ok(packs)
     }
 
     async fn fetch(&self, id: PackId) -> Result<BackupCopy, BackupError> {
-        let Some(access) = self.access().await? else { return Ok(BackupCopy::Unavailable) };
-        let packs = self.open(access)?;
+        let Some(access) = self.access(id.partition()).await? else { return Ok(BackupCopy::Unavailable) };
+        let packs = self.open(id.partition(), access)?;
         Ok(BackupCopy::Found(packs.get(id).await?))
     }
 
     /// Logs a failure of the target, and shows it in the backup's status.
-    fn report(&self, error: &BackupError) {
-        let mut state = self.state();
+    fn report(&self, partition: PartitionId, error: &BackupError) {
+        let mut state = self.state(partition);
         if state.reported_at.is_some_and(|at| at.elapsed() < REPORT_EVERY) {
             return;
         }
         state.reported_at = Some(Instant::now());
         tracing::warn!(%error, "cannot fetch packs from the backup");
         let problem = BackupChange::Problem(format!("cannot fetch packs from the backup: {error}"));
-        let submitted = self.meta.submit(vec![Request::idempotent(problem.into())]);
+        let submitted = self.meta.partition(partition).submit(vec![Request::idempotent(problem.into())]);
         tokio::spawn(async move {
             if let Err(error) = submitted.await {
                 tracing::debug!(%error, "cannot report the backup's problem");
@@ -100,9 +99,9 @@ impl Fallback {
 }
 
 impl BackupSource for Fallback {
-    fn mode(&self) -> ReadFuture<'_, Result<BackupMode, MetaError>> {
+    fn mode(&self, partition: PartitionId) -> ReadFuture<'_, Result<BackupMode, MetaError>> {
         Box::pin(async move {
-            Ok(match self.access().await? {
+            Ok(match self.access(partition).await? {
                 None => BackupMode::Off,
                 Some(access) if access.refilling => BackupMode::Refilling,
                 Some(_) => BackupMode::On,
@@ -120,7 +119,7 @@ impl BackupSource for Fallback {
                 }
                 Err(error) => {
                     if !error.is_routine() {
-                        self.report(&error);
+                        self.report(id.partition(), &error);
                     }
                     BackupCopy::Unavailable
                 }

@@ -1,7 +1,7 @@
 //! Limits the rate of uploads, and sets how often the backup looks for work.
 
 use std::{
-    sync::{Mutex, PoisonError},
+    sync::{Arc, Mutex, PoisonError},
     time::Duration,
 };
 use tokio::time::{Instant, sleep_until};
@@ -12,16 +12,24 @@ pub(crate) const PACE: Duration = Duration::from_secs(1);
 /// The pause while the next step is expected at any moment.
 pub(crate) const QUICK_PACE: Duration = Duration::from_millis(100);
 
+/// Clones share one schedule.
+#[derive(Clone)]
 pub(crate) struct Pacer {
     bytes_per_s: u64,
     /// When the bytes so far have had their time.
-    free_at: Mutex<Instant>,
+    free_at: Arc<Mutex<Instant>>,
 }
 
 impl Pacer {
     /// A rate of 0 is unlimited.
     pub fn new(bytes_per_s: u64) -> Self {
-        Self { bytes_per_s, free_at: Mutex::new(Instant::now()) }
+        Self { bytes_per_s, free_at: Arc::new(Mutex::new(Instant::now())) }
+    }
+
+    /// A clone with another rate. Time that was booked under the old rate is forgiven.
+    pub fn at_rate(&self, bytes_per_s: u64) -> Self {
+        *self.free_at.lock().unwrap_or_else(PoisonError::into_inner) = Instant::now();
+        Self { bytes_per_s, free_at: self.free_at.clone() }
     }
 
     /// Waits until earlier uploads have had their time, and books the time for `bytes`.

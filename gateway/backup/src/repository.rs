@@ -2,17 +2,20 @@
 
 use crate::{
     BackupError,
-    store::{Location, Store},
+    store::{Location, Store, part_of},
 };
 use bytes::Bytes;
 use futures::{StreamExt, TryStreamExt, future::ready, stream::BoxStream};
-use holdfast_core::ids::PackId;
+use holdfast_core::ids::{PackId, PartitionId};
 use holdfast_gateway_common::priority::spawn_background;
 use holdfast_meta_raft_archive::{
     Piece, RecoveryKey,
     backup::{self as format, CheckpointName, Envelope, Name, OpenedKeys},
 };
-use holdfast_meta_raft_machine::records::{Backup, BackupKey, Checkpoint, Generation};
+use holdfast_meta_raft_machine::{
+    backup::PackAccess,
+    records::{Backup, BackupKey, Checkpoint, Generation},
+};
 use std::sync::Arc;
 use tokio::task::spawn_blocking;
 
@@ -42,6 +45,12 @@ impl Packs {
     /// `key` is the key of packs.
     pub fn new(store: Arc<dyn Store>, key: BackupKey) -> Self {
         Self { store, key }
+    }
+
+    /// A partition's packs, as its settings describe them.
+    pub(crate) fn of(access: &PackAccess, partition: PartitionId) -> Result<Self, BackupError> {
+        let store = Location::of(&access.target, access.access.as_ref())?.open()?;
+        Ok(Self::new(part_of(store, partition, access.pack_key), access.pack_key))
     }
 
     /// Uploads a pack without its parity.
@@ -90,8 +99,15 @@ impl Repository {
     ///
     /// # Errors
     /// If the target's address is not valid.
-    pub fn of(backup: &Backup) -> Result<Self, BackupError> {
-        Ok(Self::new(Location::of(&backup.target, backup.access.as_ref())?.open()?, backup.key))
+    pub fn of(backup: &Backup, partition: PartitionId) -> Result<Self, BackupError> {
+        let store = Location::of(&backup.target, backup.access.as_ref())?.open()?;
+        Ok(Self::new(store, backup.key).part(partition, backup.key))
+    }
+
+    /// A partition's part of the root's backup. `key` is the partition's.
+    #[must_use]
+    pub fn part(&self, partition: PartitionId, key: BackupKey) -> Self {
+        Self::new(part_of(self.store.clone(), partition, key.for_packs()), key)
     }
 
     /// Opens a backup with the recovery key.

@@ -4,11 +4,10 @@ use crate::{
     BackupError, Packs,
     pacer::{PACE, Pacer, QUICK_PACE},
     problems::Problems,
-    store::Location,
 };
 use async_recursion::async_recursion as boxed;
 use futures::StreamExt;
-use holdfast_core::ids::{PackId, PgId};
+use holdfast_core::ids::{PackId, PartitionId, PgId};
 use holdfast_gateway_pipeline::engine::{Engine, EngineError};
 use holdfast_meta_raft_machine::{
     ask::{BackupPackAccess, BackupQueue, PackOf},
@@ -33,8 +32,10 @@ const UPLOADING_MIB_MAX: u32 = 40;
 const PASS_MAX: Duration = Duration::from_secs(10);
 
 /// Runs on every storage host.
+#[derive(Clone)]
 pub struct Shipper {
     engine: Engine,
+    pacer: Pacer,
 }
 
 /// Ships under one version of the settings, and one set of placement groups.
@@ -49,7 +50,13 @@ struct Shipping<'a> {
 
 impl Shipper {
     pub fn new(engine: Engine) -> Self {
-        Self { engine }
+        Self { engine, pacer: Pacer::new(0) }
+    }
+
+    /// The shipper of another partition. It takes turns with this one under the bandwidth limit.
+    #[must_use]
+    pub fn in_partition(&self, id: PartitionId) -> Self {
+        Self { engine: self.engine.in_partition(id), pacer: self.pacer.clone() }
     }
 
     /// Ships until the future is dropped.
@@ -99,16 +106,15 @@ impl Shipper {
         groups: BTreeSet<PgId>,
         problems: &mut Problems,
     ) -> Result<(), BackupError> {
-        let store = Location::of(&access.target, access.access.as_ref())?.open()?;
         // Hosts share the limit as they share the groups.
         let all = self.engine.shared.placement.table().len().max(1) as u64;
         let share = (access.bytes_per_s / all).saturating_mul(groups.len() as u64);
         let shipping = Shipping {
             engine: &self.engine,
             run: access.run,
-            packs: Packs::new(store, access.pack_key),
+            packs: Packs::of(access, self.engine.partition())?,
             groups,
-            pacer: Pacer::new(if access.bytes_per_s == 0 { 0 } else { share.max(1) }),
+            pacer: self.pacer.at_rate(if access.bytes_per_s == 0 { 0 } else { share.max(1) }),
             memory: Semaphore::new(UPLOADING_MIB_MAX as usize),
         };
         // The scan may queue its first packs just after the first pass.

@@ -3,11 +3,13 @@
 mod client;
 mod directory;
 mod location;
+mod partition;
 mod prepare;
 mod roll_back;
 mod s3;
 
 pub use location::normalize_prefix;
+pub(crate) use partition::part_of;
 
 use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
@@ -53,7 +55,7 @@ pub trait Store: Send + Sync {
     async fn size(&self, name: &str) -> Result<Option<u64>, StoreError>;
 
     /// All objects below `prefix`, which ends in `/`, in the byte order of their names.
-    fn list<'a>(&'a self, prefix: &'a str) -> BoxStream<'a, Result<Listed, StoreError>>;
+    fn list<'a>(&'a self, prefix: &str) -> BoxStream<'a, Result<Listed, StoreError>>;
 
     /// Deleting an object that does not exist succeeds.
     async fn delete(&self, name: &str) -> Result<(), StoreError>;

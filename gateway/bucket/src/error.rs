@@ -174,7 +174,7 @@ fn rejection_kind(rejection: &Rejection) -> ErrorKind {
         Rejection::RequestExpired => ErrorKind::Busy,
         Rejection::OverQuota | Rejection::OverLimit(_) => ErrorKind::Quota,
         Rejection::Full => ErrorKind::Full,
-        Rejection::Superseded => ErrorKind::Busy,
+        Rejection::Superseded | Rejection::WrongPartition => ErrorKind::Busy,
         Rejection::BucketNotEmpty
         | Rejection::BadKey
         | Rejection::PreconditionFailed

@@ -155,6 +155,9 @@ impl Gateway {
             self.buckets.forget(bucket);
             return Ok((None, look.object, None));
         };
+        if !found.id.partition().is_root() {
+            self.engine.of(found.id).load_placement().await?;
+        }
         // An answer that is older than the cached view comes from recovered metadata, and must replace that view.
         if look.config.as_ref().is_some_and(|config| seen > Some((found.id, config.number))) {
             self.buckets.forget(bucket);

@@ -1,8 +1,8 @@
-//! Tracks the journal heads of the spaces that clients follow. One task asks the metadata which buckets changed, and reads
+//! Tracks the journal heads of the spaces that clients follow. A task for each partition asks which buckets changed, and reads
 //! only those.
 
 use crate::identity_signals::IdentitySignals;
-use holdfast_core::ids::BucketId;
+use holdfast_core::ids::{BucketId, PartitionId};
 use holdfast_gateway_common::priority::spawn_shared;
 use holdfast_meta_raft_machine::{
     ask::{JournalHeads, UsageOf},
@@ -30,7 +30,7 @@ const AT_ONCE: usize = 1000;
 
 pub struct Heads {
     meta: Meta,
-    followed: Mutex<Followed>,
+    followed: [Mutex<Followed>; PartitionId::COUNT],
     /// Kept current while any space is followed.
     pub identities: IdentitySignals,
 }
@@ -47,31 +47,36 @@ struct Followed {
 
 impl Heads {
     pub fn new(meta: Meta) -> Self {
-        Self { meta, followed: Mutex::default(), identities: IdentitySignals::default() }
+        Self { meta, followed: Default::default(), identities: IdentitySignals::default() }
     }
 
     /// The number of the next record of a space's journal, and of the one after it when there is one. That of a space that is
     /// gone is none that anybody has heard of. The receiver also wakes when the bucket's settings or shares change.
     pub fn follow(self: &Arc<Self>, bucket: BucketId) -> watch::Receiver<Option<u64>> {
-        let mut followed = self.followed();
+        let partition = bucket.partition();
+        let mut followed = self.followed(partition);
         if let Some(head) = followed.heads.get(&bucket) {
             return head.subscribe();
         }
         let (head, receiver) = watch::channel(None);
         followed.heads.insert(bucket, head);
         followed.new.push(bucket);
-        if !std::mem::replace(&mut followed.looks, true) {
-            spawn_shared(self.clone().look());
+        drop(followed);
+        // The root's task also follows the identities.
+        for id in [partition, PartitionId::ROOT] {
+            if !std::mem::replace(&mut self.followed(id).looks, true) {
+                spawn_shared(self.clone().look(id));
+            }
         }
         receiver
     }
 
-    fn followed(&self) -> MutexGuard<'_, Followed> {
-        self.followed.lock().unwrap_or_else(PoisonError::into_inner)
+    fn followed(&self, partition: PartitionId) -> MutexGuard<'_, Followed> {
+        self.followed[partition.number() as usize].lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Looks for as long as anybody waits.
-    async fn look(self: Arc<Self>) {
+    async fn look(self: Arc<Self>, partition: PartitionId) {
         let mut ticks = interval(LOOK_EVERY);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let (mut seen, mut forgot) = (ChangeCursor::default(), Instant::now());
@@ -81,20 +86,22 @@ impl Heads {
         loop {
             if forgot.elapsed() >= FORGET_EVERY {
                 forgot = Instant::now();
-                if !self.is_waited_for() {
+                if !self.is_waited_for(partition) {
                     return;
                 }
             }
-            let looked = self.look_once(&mut seen).await;
+            let looked = self.look_once(partition, &mut seen).await;
             if let Err(error) = &looked {
                 tracing::debug!(%error, "cannot check spaces for changes, will retry");
                 // Watches have no timer. Their checks fail too, which tells devices that they are not up to date.
                 if !is_failing {
-                    self.followed().heads.values().for_each(|head| head.send_modify(|_| {}));
+                    for id in PartitionId::all().filter(|id| *id == partition || partition.is_root()) {
+                        self.followed(id).heads.values().for_each(|head| head.send_modify(|_| {}));
+                    }
                 }
             }
             is_failing = looked.is_err();
-            if checked != seen {
+            if partition.is_root() && checked != seen {
                 match self.identities.catch_up(&self.meta, &mut identity_number).await {
                     // A member that refuses is too old for subscriptions.
                     Ok(()) | Err(MetaError::Refused(_)) => checked = seen,
@@ -106,10 +113,11 @@ impl Heads {
     }
 
     /// Forgets those for whom nobody waits. Whether there are others; if not, whoever comes starts another task.
-    fn is_waited_for(&self) -> bool {
-        let mut followed = self.followed();
+    fn is_waited_for(&self, partition: PartitionId) -> bool {
+        let mut followed = self.followed(partition);
         followed.heads.retain(|_, head| head.receiver_count() > 0);
-        followed.looks = !followed.heads.is_empty();
+        followed.looks = !followed.heads.is_empty()
+            || (partition.is_root() && PartitionId::all().skip(1).any(|id| self.followed(id).looks));
         followed.looks
     }
 
@@ -130,10 +138,10 @@ impl Heads {
     }
 
     /// Looks at the spaces that are new, or that changed since `seen`.
-    async fn look_once(&self, seen: &mut ChangeCursor) -> Result<(), MetaError> {
-        let changes = self.meta.changed_buckets(*seen).await?;
+    async fn look_once(&self, partition: PartitionId, seen: &mut ChangeCursor) -> Result<(), MetaError> {
+        let changes = self.meta.partition(partition).changed_buckets(*seen).await?;
         let due: Vec<BucketId> = {
-            let mut followed = self.followed();
+            let mut followed = self.followed(partition);
             let new = std::mem::take(&mut followed.new);
             match changes.buckets {
                 Some(changed) => {
@@ -144,7 +152,7 @@ impl Heads {
         };
         for some in due.chunks(AT_ONCE) {
             let heads = self.heads_of(some).await.inspect_err(|_| *seen = ChangeCursor::default())?;
-            let followed = self.followed();
+            let followed = self.followed(partition);
             for (bucket, next) in some.iter().zip(heads) {
                 // Of a space that is gone, those who wait are told so when they look.
                 let next = Some(next.unwrap_or(u64::MAX));

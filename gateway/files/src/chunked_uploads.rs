@@ -358,10 +358,10 @@ impl ChunkedUpload {
             self.verify(&version, checksum).await?;
         }
         let (seal, mut extra) = (encryption.as_ref().map(|encryption| &encryption.seal), Extra::default());
-        let content = if self.seal().as_ref() == seal {
+        let content = if self.seal().as_ref() == seal && self.upload.shares_partition(target) {
             NewContent::Segments(segments)
         } else {
-            let (engine, chunker) = (&target.gateway().engine, target.bucket.bucket.chunker);
+            let (engine, chunker) = (target.engine(), target.bucket.bucket.chunker);
             let copy =
                 engine.rewritten(self.record.bucket, &version, self.seal(), seal, PoolId::FIRST, chunker);
             let ingested = copy.await.map_err(|error| explain(error.into()))?;

@@ -85,7 +85,8 @@ impl Space {
         let markers = versions.iter().filter(|shown| shown.key == key && shown.marker && !shown.latest);
         let since = markers.map(|shown| shown.id.0).max().unwrap_or(0);
         // Read second, so that a marker that is pruned meanwhile is in one of the two.
-        let pruned = Attached::new(self.meta(), self.holder_of(node)).get::<u64>(REPLACED_AT).await?;
+        let pruned =
+            Attached::new(self.gateway().meta(), self.holder_of(node)).get::<u64>(REPLACED_AT).await?;
         Ok(since.max(pruned.unwrap_or(0)))
     }
 
@@ -110,7 +111,7 @@ impl Space {
         moved: Vec<(Vec<u8>, NodeId, Vec<u8>)>,
     ) -> Result<()> {
         let holders: Vec<Holder> = moved.iter().map(|(_, node, _)| self.holder_of(*node)).collect();
-        let counts = attached::counts(self.meta(), &holders).await?;
+        let counts = attached::counts(self.gateway().meta(), &holders).await?;
         for ((from, node, to), count) in moved.into_iter().zip(counts) {
             if count > 0 {
                 let mut comments = self.comments_of(&from, node).await?;
@@ -125,7 +126,7 @@ impl Space {
     #[boxed]
     pub(crate) async fn comments_of(&self, key: &[u8], node: NodeId) -> Result<Vec<(String, StoredComment)>> {
         let (records, mut all, mut after) =
-            (Attached::new(self.meta(), self.holder_of(node)), Vec::new(), None);
+            (Attached::new(self.gateway().meta(), self.holder_of(node)), Vec::new(), None);
         loop {
             let page = records.page::<StoredComment>(COMMENT_PREFIX, after, CARRIED_AT_ONCE).await?;
             all.extend(page.records);
@@ -147,7 +148,7 @@ impl Space {
         let (_, found) = self.gateway().lookup(&self.bucket.bucket.name, Some((key, None))).await?;
         let LookedUp::Found(file) = found else { return Ok(()) };
         let VersionId(version) = file.version.id;
-        let records = Attached::new(self.meta(), self.holder_of(file.version.node));
+        let records = Attached::new(self.gateway().meta(), self.holder_of(file.version.node));
         for some in comments.chunks(CARRIED_AT_ONCE as usize) {
             let mut edits = Vec::new();
             for (name, comment) in some {

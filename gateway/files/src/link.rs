@@ -204,7 +204,7 @@ impl Space {
     }
 
     async fn stored_links(&self) -> Result<Vec<(LinkKind, [u8; 32], Link)>> {
-        Ok(stored_links(self.meta(), self.bucket.bucket.id).await?)
+        Ok(stored_links(self.gateway().meta(), self.bucket.bucket.id).await?)
     }
 
     /// The links into the space that have not expired.

@@ -287,7 +287,8 @@ impl Space {
     /// Removes a link, and frees the pieces of its unfinished uploads.
     pub(crate) async fn end_link(&self, id: [u8; 32]) -> Result<()> {
         let bucket = self.bucket.bucket.id;
-        let ledger: Ledger = records_of(self.meta(), bucket, id).get(LEDGER).await?.unwrap_or_default();
+        let ledger: Ledger =
+            records_of(self.gateway().meta(), bucket, id).get(LEDGER).await?.unwrap_or_default();
         self.change_link(Command::RemoveLink { bucket, id }).await?;
         for open in ledger.open.into_values() {
             let Some((id, _, key)) = parse_id(&open.upload) else { continue };

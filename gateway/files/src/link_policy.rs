@@ -55,7 +55,7 @@ impl Space {
                     "only the owner of a space or an administrator can change its link policy",
                 );
             }
-            require_support(self.meta()).await?;
+            require_support(self.gateway().meta()).await?;
             let text = policies.owner.changed(change, unix_ms())?;
             let command = self.bucket.set_document(OWNER_LINK_POLICY, Some(text))?;
             self.gateway().engine.run(command).await.map(drop).map_err(GatewayError::from)

@@ -145,7 +145,7 @@ pub async fn link_settings_and_use(
 impl Space {
     /// Stores the records of a new link. A link works without its stored secret, but not without its settings.
     pub(crate) async fn attach_to_link(&self, secret: &[u8; 16], settings: &LinkSettings) -> Result<()> {
-        let records = records_of(self.meta(), self.bucket.bucket.id, link_id(secret));
+        let records = records_of(self.gateway().meta(), self.bucket.bucket.id, link_id(secret));
         if *settings != LinkSettings::default() {
             records.put(SETTINGS, settings).await?;
         }
@@ -174,8 +174,9 @@ impl Space {
         let (links, bucket) = (self.listed_links().await?, self.bucket.bucket.id);
         self.files.flush_link_use(Some(bucket)).await;
         let ids: Vec<_> = links.iter().map(|(id, _, _)| (bucket, *id)).collect();
-        let stored = link_settings_and_use(self.meta(), &ids).await?;
-        let secrets = attached::get_many::<SealedSecret>(self.meta(), &wanted(&ids, SECRET)).await?;
+        let stored = link_settings_and_use(self.gateway().meta(), &ids).await?;
+        let secrets =
+            attached::get_many::<SealedSecret>(self.gateway().meta(), &wanted(&ids, SECRET)).await?;
         // A key service that is down is asked once for each version, and not for each link.
         let mut seals = HashMap::<u32, Option<Seal>>::new();
         let mut described = Vec::new();
@@ -276,7 +277,7 @@ impl Space {
                 .filter(|new| *new != LinkSettings::default());
             Ok(())
         };
-        records_of(self.meta(), bucket, id).update(SETTINGS, update).await
+        records_of(self.gateway().meta(), bucket, id).update(SETTINGS, update).await
     }
 }
 

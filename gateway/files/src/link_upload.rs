@@ -237,7 +237,7 @@ impl LinkVisit {
         let event =
             Event::Uploaded { link: name_of(&self.id), target, sender: self.sender.clone(), files: 1 };
         let identities = space.gateway().identities.directory.now();
-        notify(space.meta(), &identities, std::slice::from_ref(&self.link.creator), event).await;
+        notify(space.gateway().meta(), &identities, std::slice::from_ref(&self.link.creator), event).await;
     }
 }
 

@@ -31,7 +31,12 @@ pub(crate) fn personal_among(buckets: &[(Bucket, BucketConfig)], user: &str) -> 
     let is_marked = |config: &BucketConfig| {
         config.owner == user && config.documents.get(PERSONAL).is_some_and(|name| name == user)
     };
-    buckets.iter().filter(|(_, config)| is_marked(config)).map(|(bucket, _)| bucket.id).min()
+    buckets
+        .iter()
+        .filter(|(_, config)| is_marked(config))
+        .map(|(bucket, _)| (bucket.created_ms, bucket.id))
+        .min()
+        .map(|(_, id)| id)
 }
 
 /// The bucket names for a user's personal space. Every gateway tries them in the same order, so racing ones collide.

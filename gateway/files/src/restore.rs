@@ -220,7 +220,7 @@ impl Space {
         let encryption = if is_unsealed { self.encryption().await? } else { None };
         let content = match (&encryption, &version.content) {
             (Some(encryption), _) => {
-                let (engine, bucket) = (&self.gateway().engine, self.bucket.bucket.id);
+                let (engine, bucket) = (self.engine(), self.bucket.bucket.id);
                 let pool = engine.pool_for(extra.documents.get(STORAGE_CLASS).map(String::as_str));
                 let (seal, chunker) = (Some(&encryption.seal), self.bucket.bucket.chunker);
                 let sealed = engine.rewritten(bucket, &version, None, seal, pool, chunker).await?;

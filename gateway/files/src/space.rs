@@ -14,6 +14,7 @@ use holdfast_core::{
 use holdfast_gateway_bucket::{
     Action, AuthContext, BucketView, ErrorKind, Gateway, GatewayError, Result, recheck::Recheck,
 };
+use holdfast_gateway_pipeline::Engine;
 use holdfast_meta_raft_machine::{
     ask::{KeyOfNode, NamesAfter},
     cluster_version::{NODE_INDEX, RESTORABLE_DELETES},
@@ -250,8 +251,14 @@ impl Space {
         self.files.gateway()
     }
 
-    pub(crate) fn meta(&self) -> &Meta {
-        self.gateway().meta()
+    /// The metadata, with the space's partition chosen.
+    pub(crate) fn meta(&self) -> Meta {
+        self.gateway().meta().of(self.bucket.bucket.id)
+    }
+
+    /// The pipeline of the space's partition.
+    pub fn engine(&self) -> Engine {
+        self.gateway().engine.of(self.bucket.bucket.id)
     }
 
     pub(crate) async fn directory_at(&self, key: &[u8]) -> Result<Option<NodeId>> {

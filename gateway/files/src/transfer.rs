@@ -80,7 +80,7 @@ impl Space {
         replaced: Option<&Object>,
     ) -> Result<(TreeChange, bool)> {
         self.require(Operation::Write, Some(key))?;
-        let engine = &self.gateway().engine;
+        let engine = self.engine();
         let old_seal = source.read_key(&described).await?;
         let encryption = self.encryption_over(replaced).await?;
         let new_seal = encryption.as_ref().map(|encryption| &encryption.seal);
@@ -91,7 +91,8 @@ impl Space {
         if self.is_allowed(Operation::WriteTags, Some(key)) {
             extra.tags = described.tags;
         }
-        let rewrite = old_seal.as_ref() != new_seal || !engine.is_in(&version.content, PoolId::FIRST).await?;
+        let rewrite = old_seal.as_ref() != new_seal
+            || !engine.is_in(source.bucket.bucket.id, &version.content, PoolId::FIRST).await?;
         let content = match &version.content {
             _ if rewrite => {
                 self.room_for(version.bytes, replaced).await?;

@@ -303,12 +303,19 @@ impl Upload {
         self.commit(Completion { space, path, placement, file: &file, content: &content }).await
     }
 
+    /// Whether a file in `space` can refer to this upload's segments.
+    pub(crate) fn shares_partition(&self, space: &Space) -> bool {
+        self.space.bucket.bucket.id.partition() == space.bucket.bucket.id.partition()
+    }
+
     /// Gives the upload's content a name in any space, and ends the upload.
     pub(crate) async fn commit(&self, completion: Completion<'_>) -> Result<Placed> {
         let Completion { space, path, placement, file, content } = completion;
         let placed = match space.commit_file(path, placement, file, content).await {
             Ok(placed) => placed,
-            Err(error) if is_over_bytes(&error) => return self.exchange(completion).await.map_err(explain),
+            Err(error) if is_over_bytes(&error) && self.shares_partition(space) => {
+                return self.exchange(completion).await.map_err(explain);
+            }
             Err(error) => return Err(explain(error)),
         };
         if let Err(error) = self.abort().await {
@@ -353,7 +360,7 @@ impl Upload {
             space.require_object_room(self.pieces()).await?;
         }
         let pending = space.prepare_file(file, destination, placement).await?;
-        let id = Some(space.gateway().engine.new_request_id().await?);
+        let id = Some(space.engine().new_request_id().await?);
         let put = Request { id, command: pending.command(space, content.clone()) };
         space.check_locks(&put.command).await?;
         let events = space.pending_events(&put.command);

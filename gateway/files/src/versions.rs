@@ -82,7 +82,11 @@ impl Space {
         let LookedUp::Found(newest) = newest else { return Err(no_such_file()) };
         let documents = |name: &str| {
             let wanted = mine.iter().map(|shown| (shown.key.clone(), Some(shown.name))).collect();
-            self.meta().ask(DocumentsOf { bucket: self.bucket.bucket.id, wanted, name: name.to_owned() })
+            self.gateway().meta().ask(DocumentsOf {
+                bucket: self.bucket.bucket.id,
+                wanted,
+                name: name.to_owned(),
+            })
         };
         let (names, authors) = tokio::try_join!(documents(VERSION_NAME), documents(AUTHOR))?;
         let pinned = mine.iter().zip(&names).filter_map(|(shown, name)| name.as_ref().map(|_| shown.id));

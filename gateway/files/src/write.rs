@@ -191,7 +191,7 @@ impl Space {
         let chunker = self.bucket.bucket.chunker;
         let incoming = Incoming { body, length, limit, digest, seal, pool: PoolId::FIRST, chunker };
         let incomplete = "the upload was cut off, and nothing of it was saved: send it again";
-        match self.gateway().engine.ingest(incoming, may_inline).await {
+        match self.engine().ingest(incoming, may_inline).await {
             Ok(ingested) if length.is_none_or(|length| length == ingested.bytes) => Ok(ingested),
             Err(EngineError::Body(source)) => match source.downcast::<GatewayError>() {
                 Ok(revoked) => Err(*revoked),

@@ -14,6 +14,7 @@ use holdfast_gateway_common::seal::{Purpose, Seal};
 use holdfast_meta_raft_server::{Meta, MetaError};
 use lru::LruCache;
 use std::{
+    collections::HashMap,
     num::NonZeroUsize,
     sync::{Arc, Mutex, PoisonError},
 };
@@ -102,11 +103,13 @@ pub struct Keyring {
     directory: Arc<Directory>,
     /// By wrapped material: whatever else of a record changes, that is what makes the key.
     opened: Mutex<LruCache<String, Seal>>,
+    /// The newest version of each key that is known to be safe for new data.
+    archived: Mutex<HashMap<String, u32>>,
 }
 
 impl Keyring {
     pub fn new(meta: Meta, directory: Arc<Directory>) -> Self {
-        Self { meta, directory, opened: Mutex::new(LruCache::new(REMEMBERED)) }
+        Self { meta, directory, opened: Mutex::new(LruCache::new(REMEMBERED)), archived: Mutex::default() }
     }
 
     /// The key's newest version, and its number. The system's own keys are made when they are first asked for.
@@ -122,6 +125,13 @@ impl Keyring {
         }
         let key = self.find(id)?;
         let number = key.versions.len().saturating_sub(1) as u32;
+        let archived = || self.archived.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_safe = [SESSION_KEY, LINK_KEY, ACME_KEY].contains(&id) || archived().get(id) == Some(&number);
+        if !is_safe {
+            let created_ms = key.versions.last().map_or(0, |version| version.created_ms);
+            self.meta.until_root_archived(created_ms).await?;
+            archived().insert(id.to_owned(), number);
+        }
         Ok((number, self.open(&key, number).await?))
     }
 

@@ -2,7 +2,7 @@
 
 use crate::{Event, Target, notify};
 use async_recursion::async_recursion as boxed;
-use holdfast_core::ids::BucketId;
+use holdfast_core::ids::{BucketId, PartitionId};
 use holdfast_gateway_identity::{
     IdentityError,
     attached::{Attached, Holder, is_available},
@@ -10,10 +10,9 @@ use holdfast_gateway_identity::{
 };
 use holdfast_meta_raft_machine::{
     ask::{AccountOf, BucketById, BucketsAfter, StoredIn},
-    changes::ChangeCursor,
     records::{Bucket, BucketConfig, BucketQuota},
 };
-use holdfast_meta_raft_server::Meta;
+use holdfast_meta_raft_server::{ChangeCursors, Meta};
 use std::{
     collections::BTreeSet,
     time::{Duration, Instant},
@@ -93,25 +92,32 @@ async fn check_bucket(
     Ok(())
 }
 
-#[boxed]
-async fn round(meta: &Meta, cursor: ChangeCursor) -> Result<ChangeCursor, IdentityError> {
-    if !is_available(meta).await? {
-        return Ok(cursor);
-    }
-    let changes = meta.changed_buckets(cursor).await?;
-    let Some(changed) = changes.buckets else {
-        let mut after = String::new();
-        loop {
-            let (page, more) = meta.ask(BucketsAfter { owner: None, after: after.clone() }).await?;
-            let mut seen = BTreeSet::new();
-            for (bucket, config) in page {
-                after.clone_from(&bucket.name);
-                check_bucket(meta, bucket, config, &mut seen).await?;
-            }
-            if !more {
-                return Ok(changes.cursor);
-            }
+async fn check_partition(meta: &Meta, partition: PartitionId) -> Result<(), IdentityError> {
+    let mut after = String::new();
+    loop {
+        let (page, more) = meta.ask_in(partition, BucketsAfter { owner: None, after: after.clone() }).await?;
+        let mut seen = BTreeSet::new();
+        for (bucket, config) in page {
+            after.clone_from(&bucket.name);
+            check_bucket(meta, bucket, config, &mut seen).await?;
         }
+        if !more {
+            return Ok(());
+        }
+    }
+}
+
+#[boxed]
+async fn round(meta: &Meta, cursor: &ChangeCursors) -> Result<ChangeCursors, IdentityError> {
+    if !is_available(meta).await? {
+        return Ok(cursor.clone());
+    }
+    let (next, changed) = meta.changed_anywhere(cursor).await?;
+    let Some(changed) = changed else {
+        for partition in &next.up {
+            check_partition(meta, *partition).await?;
+        }
+        return Ok(next);
     };
     let mut seen = BTreeSet::new();
     for id in changed {
@@ -123,16 +129,16 @@ async fn round(meta: &Meta, cursor: ChangeCursor) -> Result<ChangeCursor, Identi
             }
         }
     }
-    Ok(changes.cursor)
+    Ok(next)
 }
 
 /// Never returns.
 pub(crate) async fn watch(meta: &Meta) {
-    let (mut cursor, mut pause) = (ChangeCursor::default(), PAUSE);
+    let (mut cursor, mut pause) = (ChangeCursors::default(), PAUSE);
     loop {
         tokio::time::sleep(pause).await;
         let start = Instant::now();
-        match round(meta, cursor).await {
+        match round(meta, &cursor).await {
             Ok(next) => cursor = next,
             Err(error) => tracing::debug!(%error, "cannot check quotas"),
         }

@@ -129,7 +129,7 @@ impl Engine {
             Content::Segments(segments) => wanted_segments(segments, &range),
         };
         let (node, version) = (version.node, version.id);
-        let shared = self.shared.clone();
+        let shared = self.of(bucket).shared;
         let resolve = shared.clone();
         let of_runs = opener.clone();
         let runs = stream::iter(segments).enumerate().then(move |(nth, (at, segment, wanted))| {

@@ -12,7 +12,7 @@ use crate::{
 use async_recursion::async_recursion as boxed;
 use holdfast_core::{
     buffer::BufferPool,
-    ids::{LeaseId, PackId, PgId, PoolId, RequestId, SegmentId, UploadId},
+    ids::{BucketId, DomainId, LeaseId, PackId, PartitionId, PgId, PoolId, RequestId, SegmentId, UploadId},
     kv::KvError,
 };
 use holdfast_gateway_common::clock::{MetaClock, Stopwatch, unix_ms};
@@ -20,6 +20,7 @@ use holdfast_meta_raft_machine::{
     ask::{HeaderNow, SegmentOf, Topology},
     command::{Command, Outcome, Rejection, Request},
     records::Content,
+    scope::{Scope, Scoped},
 };
 use holdfast_meta_raft_server::{Meta, MetaError};
 use holdfast_storage_node_server::Foreground;
@@ -138,18 +139,36 @@ impl EngineError {
     }
 }
 
-/// The pipeline of one gateway. Cheap to clone.
+type PartitionState = OnceLock<(Arc<Shared>, Packer)>;
+
+/// The pipeline of one gateway for one partition. [`Engine::of`] gives a bucket's. Cheap to clone.
 #[derive(Clone)]
 pub struct Engine {
     pub shared: Arc<Shared>,
     pub packer: Packer,
+    /// The pipelines of all partitions, each made when it is first needed.
+    all: Arc<[PartitionState; PartitionId::COUNT]>,
 }
 
+/// The state of one partition's pipeline.
 pub struct Shared {
-    pub config: EngineConfig,
     pub meta: Meta,
     pub placement: Placement,
     pub clock: MetaClock,
+    resources: Arc<Resources>,
+}
+
+impl std::ops::Deref for Shared {
+    type Target = Resources;
+
+    fn deref(&self) -> &Resources {
+        &self.resources
+    }
+}
+
+/// The budgets and caches that the pipelines of all partitions share.
+pub struct Resources {
+    pub config: EngineConfig,
     pub latency: Latency,
     pub stragglers: Stragglers,
     pub hedges: HedgeBudget,
@@ -178,8 +197,7 @@ impl Engine {
         devices: DeviceSlots,
         metrics: GatewayMetrics,
     ) -> Result<Self, EngineError> {
-        let placement = Placement::new(meta.clone(), devices).await?;
-        let shared = Arc::new(Shared {
+        let resources = Arc::new(Resources {
             md5: Md5Lanes::start().map_err(EngineError::Thread)?,
             buffers: BufferPool::with_huge_pages((config.upload_budget_mib / 8).min(IDLE_BUFFERS_MAX)),
             read_cache: ReadCache::open(&config.read_cache, metrics.read_cache.clone())?,
@@ -188,17 +206,50 @@ impl Engine {
             download_memory: Arc::new(Semaphore::new(config.download_budget_mib)),
             config,
             fallback: OnceLock::new(),
-            clock: MetaClock::default(),
             latency: Latency::default(),
             stragglers: Stragglers::default(),
             hedges: HedgeBudget::default(),
             started: Stopwatch::start(),
-            meta,
-            placement,
             metrics,
         });
-        let packer = Packer::new(shared.clone());
-        Ok(Self { shared, packer })
+        let (shared, packer) = Shared::start(meta, devices, resources);
+        shared.placement.refresh().await?;
+        let engine = Self { shared: shared.clone(), packer: packer.clone(), all: Arc::default() };
+        engine.all[engine.partition().number() as usize].get_or_init(|| (shared, packer));
+        Ok(engine)
+    }
+
+    pub fn partition(&self) -> PartitionId {
+        self.shared.meta.chosen()
+    }
+
+    /// The pipeline of a partition. Before its first write it needs [`Self::load_placement`], which every lookup of a bucket calls.
+    #[must_use]
+    pub fn in_partition(&self, id: PartitionId) -> Self {
+        let start = || {
+            Shared::start(self.meta().partition(id), self.devices().clone(), self.shared.resources.clone())
+        };
+        let (shared, packer) = self.all[id.number() as usize].get_or_init(start).clone();
+        Self { shared, packer, all: self.all.clone() }
+    }
+
+    /// The pipeline that stores a bucket's content.
+    #[must_use]
+    pub fn of(&self, bucket: BucketId) -> Self {
+        self.in_partition(bucket.partition())
+    }
+
+    /// The deduplication domain of this partition in a pool.
+    pub fn domain(&self, pool: PoolId) -> DomainId {
+        self.partition().domain(pool)
+    }
+
+    /// Reads the placement table, unless there is one.
+    ///
+    /// # Errors
+    /// If the metadata cannot be read.
+    pub async fn load_placement(&self) -> Result<(), MetaError> {
+        if self.shared.placement.table().is_empty() { self.refresh_placement().await } else { Ok(()) }
     }
 
     /// Whether readers wait for memory that others hold who take long.
@@ -224,9 +275,11 @@ impl Engine {
     /// Where the metadata refuses the first.
     #[boxed]
     pub async fn run_with(&self, command: Command, another: Option<Request>) -> Result<Outcome, EngineError> {
-        let request = Request { id: Some(self.new_request_id().await?), command };
+        let engine =
+            self.in_partition(if let Scope::In(id) = command.scope() { id } else { self.partition() });
+        let request = Request { id: Some(engine.new_request_id().await?), command };
         let requests = [request].into_iter().chain(another).collect();
-        let first = self.shared.meta.submit(requests).await?.into_iter().next();
+        let first = engine.shared.meta.submit(requests).await?.into_iter().next();
         Ok(first.ok_or(MetaError::Stopped)?.accepted()?)
     }
 
@@ -263,12 +316,20 @@ impl Engine {
         &self.shared.config.foreground
     }
 
-    /// Whether a version's bytes are in a pool, or in no pool at all.
+    /// Whether a version of `bucket` has its bytes in this partition's part of a pool, or in no pool at all.
     ///
     /// # Errors
     /// Where the metadata cannot be read.
-    pub async fn is_in(&self, content: &Content, pool: PoolId) -> Result<bool, EngineError> {
+    pub async fn is_in(
+        &self,
+        bucket: BucketId,
+        content: &Content,
+        pool: PoolId,
+    ) -> Result<bool, EngineError> {
         let Content::Segments(segments) = content else { return Ok(true) };
+        if bucket.partition() != self.partition() {
+            return Ok(false);
+        }
         if !self.shared.placement.has_class_pools() {
             return Ok(true);
         }
@@ -293,6 +354,12 @@ impl Engine {
 }
 
 impl Shared {
+    fn start(meta: Meta, devices: DeviceSlots, resources: Arc<Resources>) -> (Arc<Self>, Packer) {
+        let placement = Placement::new(meta.clone(), devices);
+        let shared = Arc::new(Self { meta, placement, clock: MetaClock::default(), resources });
+        (shared.clone(), Packer::new(shared))
+    }
+
     /// The metadata's own clock, in milliseconds, as of a moment ago.
     pub async fn clock_ms(&self) -> Result<u64, EngineError> {
         if let Some(clock_ms) = self.clock.now() {

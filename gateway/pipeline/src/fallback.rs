@@ -11,7 +11,7 @@ use crate::{
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use holdfast_core::{
-    ids::{Epoch, PackId},
+    ids::{Epoch, PackId, PartitionId},
     pack::Contents,
 };
 use holdfast_meta_raft_machine::ask::PackOf;
@@ -71,7 +71,7 @@ pub enum BackupCopy {
 /// The backup, as the pipeline reads it.
 pub trait BackupSource: Send + Sync {
     /// The answer may be a few seconds old.
-    fn mode(&self) -> ReadFuture<'_, Result<BackupMode, MetaError>>;
+    fn mode(&self, partition: PartitionId) -> ReadFuture<'_, Result<BackupMode, MetaError>>;
 
     fn get(&self, id: PackId) -> BoxFuture<'_, BackupCopy>;
 }
@@ -218,7 +218,7 @@ impl Shared {
     /// If the metadata does not answer.
     pub async fn backup_mode(&self) -> Result<BackupMode, MetaError> {
         match self.fallback.get() {
-            Some(fallback) => fallback.source.mode().await,
+            Some(fallback) => fallback.source.mode(self.meta.chosen()).await,
             None => Ok(BackupMode::Off),
         }
     }
@@ -239,7 +239,7 @@ impl Shared {
     ) -> ReadFuture<'_, Result<Option<WholePack>, EngineError>> {
         Box::pin(async move {
             let Some(fallback) = self.fallback.get() else { return Ok(None) };
-            if fallback.source.mode().await? == BackupMode::Off {
+            if fallback.source.mode(self.meta.chosen()).await? == BackupMode::Off {
                 return Ok(None);
             }
             let mut result = match fallback.known(id) {

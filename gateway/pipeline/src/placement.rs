@@ -171,16 +171,12 @@ pub struct Placement {
 }
 
 impl Placement {
-    /// # Errors
-    /// Where the table cannot be read.
-    pub async fn new(meta: Meta, devices: DeviceSlots) -> Result<Self, MetaError> {
+    /// The table is empty until it is refreshed.
+    pub fn new(meta: Meta, devices: DeviceSlots) -> Self {
         let table = ArcSwap::default();
         let (given_up, holders) = (ArcSwap::default(), ArcSwap::default());
         let taking = Mutex::default();
-        let placement =
-            Self { meta, devices, table, given_up, holders, taking, lacking: ArcSwapOption::empty() };
-        placement.refresh().await?;
-        Ok(placement)
+        Self { meta, devices, table, given_up, holders, taking, lacking: ArcSwapOption::empty() }
     }
 
     /// Reads the table again: an epoch was refused.
@@ -264,13 +260,12 @@ impl Placement {
         ids.filter(|id| *id < table.first(id.pool()) && is_ready(id)).collect()
     }
 
-    /// The groups that were retired and dropped. They have no packs, but a device may still have shards of them.
+    /// This partition's groups that were retired and dropped. They have no packs, but a device may still have shards of them.
     pub fn dropped_groups(&self) -> Vec<PgId> {
         let table = self.table.load();
-        let earlier = table
-            .layouts
-            .iter()
-            .flat_map(|(pool, layout)| (0..layout.first).map(|number| pool.group(number)));
+        let earlier = table.layouts.iter().flat_map(|(pool, layout)| {
+            (self.meta.chosen().groups().start..layout.first).map(|number| pool.group(number))
+        });
         earlier.filter(|id| table.pg(*id).is_none()).collect()
     }
 

@@ -48,7 +48,7 @@ impl Engine {
         let mut moved = Vec::with_capacity(segments.len());
         for segment in segments {
             let record = shared.meta.ask(SegmentOf { id: segment.id }).await?.ok_or(EngineError::Gone)?;
-            let (from, to, written) = (record.domain, to.domain(), HashSet::new());
+            let (from, to, written) = (record.domain, self.domain(to), HashSet::new());
             let mut transfer = Transfer { shared, from, to, builder: None, written };
             for some in runs(&record.chunks) {
                 lease.keep(shared).await?;

@@ -210,7 +210,7 @@ impl Engine {
         }
         digest.body_ended();
         let whole = first.unwrap_or_else(|| joined.freeze());
-        let mut ingested = self.ingest_bytes(whole, inline, seal, pool.domain()).await?;
+        let mut ingested = self.ingest_bytes(whole, inline, seal, self.domain(pool)).await?;
         ingested._memory = Some(memory);
         Ok(ingested)
     }
@@ -298,7 +298,8 @@ impl Engine {
         Ok(Checksum { algorithm, value: sum.finish(), composite_parts: None })
     }
 
-    /// Writes a version's bytes again, opened with one key and sealed with another, or in another pool.
+    /// Writes a version's bytes again, opened with one key and sealed with another, or in another pool. The copy is in this
+    /// pipeline's partition, wherever `bucket` is.
     ///
     /// # Errors
     /// Where they cannot be read or made durable.
@@ -346,7 +347,7 @@ impl Engine {
     ) -> Result<(), EngineError> {
         let register = |segment: &NewSegment| segment.register(domain);
         let requests = segments.iter().flat_map(register).collect();
-        for outcome in self.shared.meta.submit(requests).await? {
+        for outcome in self.meta().partition(domain.partition()).submit(requests).await? {
             match outcome.accepted() {
                 // See [`NewSegment::register`].
                 Err(Rejection::NeedsClusterVersion(_)) => {}
@@ -365,20 +366,21 @@ impl Engine {
         mut ingested: Ingested,
         command: impl Fn(NewContent) -> Command,
     ) -> Result<Outcome, EngineError> {
+        let engine = self.in_partition(ingested.domain.partition());
         for _ in 0..COMMIT_RETRIES {
             let register = |segment: &NewSegment| segment.register(ingested.domain);
             let mut requests: Vec<Request> = ingested.segments.iter().flat_map(register).collect();
             // A name of its own for each attempt: the rejection of the one before is remembered under its name.
             let command = command(ingested.content.clone());
-            requests.push(Request { id: Some(self.new_request_id().await?), command });
-            let mut outcomes = self.shared.meta.submit(requests).await?;
+            requests.push(Request { id: Some(engine.new_request_id().await?), command });
+            let mut outcomes = engine.meta().submit(requests).await?;
             let outcome = outcomes.pop().unwrap_or(Outcome::Done);
             let lost =
                 outcomes.iter().any(|outcome| matches!(outcome, Outcome::Rejected(Rejection::ChunkGone(_))));
             if !lost {
                 // Not before: what a commit that is tried again leans on must stay.
                 if let Some(lease) = ingested.lease.take() {
-                    tokio::spawn(self.shared.meta.submit(vec![lease.release()]));
+                    tokio::spawn(engine.meta().submit(vec![lease.release()]));
                 }
                 return Ok(outcome.accepted()?);
             }
@@ -389,7 +391,7 @@ impl Engine {
             } else if ingested.small.is_empty() {
                 return Err(EngineError::Gone);
             } else {
-                self.packer.store(ingested.domain, ingested.small.clone()).await.map_err(unshare)?;
+                engine.packer.store(ingested.domain, ingested.small.clone()).await.map_err(unshare)?;
             }
         }
         Err(EngineError::Gone)

@@ -158,7 +158,7 @@ pub fn rejection(rejection: &Rejection) -> S3Error {
             hyper::StatusCode::FORBIDDEN,
             "The bucket owner's storage quota is used up. Delete data or ask an administrator to raise the quota.",
         ),
-        Rejection::Superseded => {
+        Rejection::Superseded | Rejection::WrongPartition => {
             custom("ServiceUnavailable", hyper::StatusCode::SERVICE_UNAVAILABLE, &rejection.to_string())
         }
         Rejection::Full => full("The metadata disk is nearly full. Delete data or enlarge the disk."),

@@ -240,8 +240,9 @@ pub async fn copy_object(
         }
         let origin = ("Copy", extensions.get());
         let mut copy = door.prepare(&scene, &input.key, origin, encryption.as_ref(), extra).await?;
-        let pool = door.engine.pool_for(class_of(copy.extra()));
-        let stays = match door.engine.is_in(&version.content, pool).await {
+        let engine = door.engine.of(target.bucket.id);
+        let pool = engine.pool_for(class_of(copy.extra()));
+        let stays = match engine.is_in(source.bucket.bucket.id, &version.content, pool).await {
             Err(EngineError::Gone) => continue,
             stays => stays.map_err(error::engine)?,
         };
@@ -252,7 +253,7 @@ pub async fn copy_object(
         } else {
             let (from, bucket) = (opening.map(|opening| opening.seal), source.bucket.bucket.id);
             let to = encryption.as_ref().map(|encryption| &encryption.seal);
-            let rewriting = door.engine.rewritten(bucket, version, from, to, pool, target.bucket.chunker);
+            let rewriting = engine.rewritten(bucket, version, from, to, pool, target.bucket.chunker);
             match unless_revoked(rewriting, RECHECK_AFTER, authorize).await? {
                 Ok(ingested) => {
                     source.recheck(door, &scene, &input.key).await?;
@@ -388,16 +389,17 @@ pub async fn upload_part_copy(
     let expected = Expected::new(&HeaderMap::new(), None, Some(upload_checksums::kept(&upload).0), None)?;
     let mut digest = expected.digest(&door.engine, Some(length));
     let seal = encryption.as_ref().map(|encryption| &encryption.seal);
+    let engine = door.engine.of(bucket.id);
     let incoming = Incoming {
         body,
         length: Some(length),
         limit: PUT_BYTES_MAX,
         digest: &mut digest,
         seal,
-        pool: door.engine.pool_for(class_of(&extra)),
+        pool: engine.pool_for(class_of(&extra)),
         chunker: bucket.chunker,
     };
-    let ingesting = Box::pin(door.engine.ingest(incoming, false));
+    let ingesting = Box::pin(engine.ingest(incoming, false));
     let authorize = || source.recheck(door, &scene, &input.key);
     let ingested = unless_revoked(ingesting, RECHECK_AFTER, authorize).await?.map_err(error::engine)?;
     let Verified { md5, kept: checksum, .. } = expected.verify(digest).await?;

@@ -188,10 +188,11 @@ pub async fn delete_objects(
     let (mut requests, mut asked) = (Vec::with_capacity(objects.len()), Vec::with_capacity(objects.len()));
     let (mut deleted, mut errors) = (Vec::new(), Vec::new());
     let author = marker_author(door, &scene, bucket).await?;
+    let engine = door.engine.of(bucket.bucket.id);
     for object in objects {
         match one(door, &scene, bucket, &object, bypass, author.clone()).await {
             Ok(command) => {
-                let id = door.engine.new_request_id().await.map_err(error::engine)?;
+                let id = engine.new_request_id().await.map_err(error::engine)?;
                 requests.push(Request { id: Some(id), command });
                 asked.push(object);
             }
@@ -206,7 +207,7 @@ pub async fn delete_objects(
             Err(failed) => errors.push(failure(object, &failed)),
         }
     }
-    let outcomes = door.engine.meta().submit(requests).await.map_err(|e| error::engine(e.into()))?;
+    let outcomes = engine.meta().submit(requests).await.map_err(|e| error::engine(e.into()))?;
     for (object, outcome) in asked.into_iter().zip(outcomes) {
         match outcome.accepted() {
             // A key that cannot exist is as absent as any other.

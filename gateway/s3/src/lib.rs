@@ -48,6 +48,7 @@ pub use logging::FLUSH_EVERY;
 
 use access::{Guard, Query, Scene};
 use addressing::Hosts;
+use holdfast_core::ids::BucketId;
 use holdfast_gateway_bucket::{
     BucketView, Gateway,
     encryption::Encryption,
@@ -153,6 +154,11 @@ impl S3Door {
     /// The answer of the metadata to a question.
     async fn ask<Q: Question>(&self, question: Q) -> S3Result<Q::Answer> {
         self.engine.meta().ask(question).await.map_err(|failed| error::engine(failed.into()))
+    }
+
+    /// Asks a bucket's partition a query that does not name the bucket.
+    async fn ask_in<Q: Question>(&self, bucket: BucketId, question: Q) -> S3Result<Q::Answer> {
+        self.engine.meta().of(bucket).ask(question).await.map_err(|failed| error::engine(failed.into()))
     }
 }
 

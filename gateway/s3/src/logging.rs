@@ -58,7 +58,7 @@ impl S3Door {
             pool: PoolId::FIRST,
             chunker: bucket.bucket.chunker,
         };
-        let ingested = self.engine.ingest(incoming, true).await?;
+        let ingested = self.engine.of(bucket.bucket.id).ingest(incoming, true).await?;
         let (md5, _) = digest.finish().await.ok_or(EngineError::ShuttingDown)?;
         let mut extra = Extra { owner: bucket.config.owner.clone(), ..Extra::default() };
         // Of a user who is gone since, nobody reads it.

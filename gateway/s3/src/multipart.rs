@@ -173,16 +173,17 @@ pub async fn upload_part(
     let length = declared_length(input.content_length, &body)?;
     let body = door.while_allowed(&scene, &input.key, Transfer::Write, body, |revoked| revoked.into());
     let mut digest = expected.digest(&door.engine, length);
+    let engine = door.engine.of(bucket.id);
     let incoming = Incoming {
         body,
         length,
         limit: length.unwrap_or(PUT_BYTES_MAX).min(PUT_BYTES_MAX),
         digest: &mut digest,
         seal: encryption.as_ref().map(|encryption| &encryption.seal),
-        pool: door.engine.pool_for(class_of(&extra)),
+        pool: engine.pool_for(class_of(&extra)),
         chunker: bucket.chunker,
     };
-    let ingested = door.engine.ingest(incoming, false).await.map_err(error::ingesting(length))?;
+    let ingested = engine.ingest(incoming, false).await.map_err(error::ingesting(length))?;
     check_length(length, ingested.bytes)?;
     door.engine.metrics().body_bytes_in.inc_by(ingested.bytes);
     let Verified { md5, shown, kept } = expected.verify(digest).await?;
@@ -249,7 +250,7 @@ pub async fn list_parts(
             "Argument part-number-marker must be an integer between 0 and 2147483647",
         ));
     }
-    let parts = door.ask(PartsOf { id }).await?;
+    let parts = door.ask_in(scene.bucket()?.bucket.id, PartsOf { id }).await?;
     let mut wanted = parts.into_iter().filter(|(number, _)| i32::from(*number) > after).peekable();
     let page: Vec<(u16, Part)> = wanted.by_ref().take(max).collect();
     let truncated = max > 0 && wanted.peek().is_some();
@@ -462,7 +463,7 @@ pub async fn complete_multipart_upload(
         Ok(found) => found,
         Err(missing) => return repeated(door, &scene, &input, &whole).await.ok_or(missing),
     };
-    let stored: BTreeMap<u16, Part> = door.ask(PartsOf { id }).await?.into_iter().collect();
+    let stored: BTreeMap<u16, Part> = door.ask_in(bucket.id, PartsOf { id }).await?.into_iter().collect();
     encryption::check_completion(door, &scene, &extra, upload.checksum.is_some()).await?;
     refuse_overtaken(door, &input, condition, &upload).await?;
     let turn = replication::turn(door, view, &input.key, &request.headers, &extra).await?;

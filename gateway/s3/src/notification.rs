@@ -148,7 +148,7 @@ pub async fn put_bucket_notification_configuration(
     let known = subscriptions(&bucket.config);
     let has = |all: &[Subscription], one: &Subscription| all.iter().any(|other| other.id == one.id);
     // In this order: what is written in between is no news, and not wrong news.
-    let next_version = door.ask(HeaderNow {}).await?.map_or(0, |header| header.next_version);
+    let next_version = door.ask_in(id, HeaderNow {}).await?.map_or(0, |header| header.next_version);
     let usage = door.ask(UsageOf { bucket: id }).await?.unwrap_or_default();
     for new in wanted.iter().filter(|wanted| !has(&known, wanted)) {
         let (cursor, fresh) = cursors(&new.id);

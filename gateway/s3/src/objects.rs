@@ -82,16 +82,17 @@ pub async fn put_object(
 
     let body = door.while_allowed(&scene, &input.key, Transfer::Write, body, |revoked| revoked.into());
     let mut digest = expected.digest(&door.engine, length);
+    let engine = door.engine.of(bucket.bucket.id);
     let incoming = Incoming {
         body,
         length,
         limit: length.unwrap_or(PUT_BYTES_MAX).min(*allowed.end()),
         digest: &mut digest,
         seal: encryption.as_ref().map(|encryption| &encryption.seal),
-        pool: door.engine.pool_for(class_of(version.extra())),
+        pool: engine.pool_for(class_of(version.extra())),
         chunker: bucket.bucket.chunker,
     };
-    let ingested = door.engine.ingest(incoming, true).await.map_err(error::ingesting(length))?;
+    let ingested = engine.ingest(incoming, true).await.map_err(error::ingesting(length))?;
     check_length(length, ingested.bytes)?;
     check_least(*allowed.start(), ingested.bytes)?;
     door.engine.metrics().body_bytes_in.inc_by(ingested.bytes);

@@ -218,7 +218,8 @@ impl Session {
         segments: &[NewSegment],
         changes: Vec<Guarded>,
     ) -> Result<Vec<Changed>, Refused> {
-        let (sent, named) = (self.door.sent.by(&at.who), changes.iter().flat_map(segments_of).collect());
+        let (sent, named) =
+            (self.door.sent.by(&at.who, at.bucket()), changes.iter().flat_map(segments_of).collect());
         let command = at.batch(changes).await?;
         at.check_locks(&command).await?;
         match self.submit(at, shelf, segments, &command).await {
@@ -229,7 +230,7 @@ impl Session {
             Ok(_) => refuse(Code::Internal, "the metadata service gave an unexpected answer"),
             Err(refused) => {
                 if refused.0.code() == Code::Quota {
-                    sent.staged.release(&self.door.gateway().engine.shared, named).await?;
+                    sent.staged.release(&at.engine().shared, named).await?;
                 }
                 Err(refused)
             }
@@ -244,7 +245,7 @@ impl Session {
         segments: &[NewSegment],
         command: &Command,
     ) -> Result<Outcome, Refused> {
-        let (engine, sent) = (&self.door.gateway().engine, self.door.sent.by(&at.who));
+        let (engine, sent) = (&at.engine(), self.door.sent.by(&at.who, at.bucket()));
         let is_gone = |outcome: &Result<Outcome, Rejection>| {
             matches!(outcome, Err(Rejection::SegmentGone | Rejection::ChunkGone(_)))
         };
@@ -283,7 +284,7 @@ impl Session {
 
     /// Refuses a commit for one of its changes. Nothing keeps what was sent for that.
     async fn give_up(&self, at: &At, writing: &Writing, changes: &[NameChange], refused: Refused) -> Answer {
-        let (sent, shared) = (self.door.sent.by(&at.who), &self.door.gateway().engine.shared);
+        let (sent, shared) = (self.door.sent.by(&at.who, at.bucket()), &at.engine().shared);
         let found = puts_of(changes).find(|(number, _)| *number == refused.0.at);
         if let Some((_, put)) = found {
             let chunks = put.chunks.iter().filter_map(|chunk| ChunkId::from_slice(&chunk.id)).collect();
@@ -371,7 +372,7 @@ impl Session {
         let plain = |chunk: &sync::ChunkRef| Ok(ChunkRef { id: chunk_id(&chunk.id)?, plain: chunk.bytes });
         let chunks = chunks.iter().map(plain).collect::<Result<Vec<_>, Refused>>()?;
         check_cuts(chunks.len(), chunks.iter().map(|chunk| u64::from(chunk.plain)).sum())?;
-        let sent = self.door.sent.by(&at.who);
+        let sent = self.door.sent.by(&at.who, at.bucket());
         let find = |chunk: &ChunkRef| sent.find(shelf, chunk.id).filter(|found| found.plain == *chunk);
         chunks.iter().map(find).collect::<Option<_>>().ok_or_else(|| not_sent(number))
     }

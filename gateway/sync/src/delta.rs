@@ -160,9 +160,9 @@ impl Session {
         };
         let Content::Segments(segments) = &version.content else { return Err(gone()) };
         let seal = at.cipher_of(extra).await?;
-        let (sent, mut refs) = (self.door.sent.by(&at.who), Vec::new());
+        let (sent, mut refs) = (self.door.sent.by(&at.who, at.bucket()), Vec::new());
         for segment in segments {
-            let (domain, chunks) = self.named(segment.id, extra).await?.ok_or_else(gone)?;
+            let (domain, chunks) = self.named(at, segment.id, extra).await?.ok_or_else(gone)?;
             if Shelf::new(domain, seal.as_ref()) != writing.shelf {
                 return Err(gone());
             }

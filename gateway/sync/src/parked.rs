@@ -4,10 +4,17 @@
 //! A lease cannot do that, for it keeps all that anybody deletes meanwhile.
 
 use super::{SyncDoor, stage::KEPT};
-use holdfast_core::{ids::SegmentId, limits::SEGMENTS_ASKED_MAX};
+use holdfast_core::{
+    ids::{PartitionId, SegmentId},
+    limits::SEGMENTS_ASKED_MAX,
+};
 use holdfast_gateway_pipeline::engine::{EngineError, Shared};
-use holdfast_meta_raft_machine::command::{Command, Request};
-use std::time::Duration;
+use holdfast_meta_raft_machine::{
+    command::{Command, Request},
+    records::Partition,
+};
+use std::{collections::BTreeSet, time::Duration};
+use tokio::task::JoinSet;
 
 /// Segments that refer to a device's uncommitted chunks, and that the collector leaves alone for some days.
 #[derive(Default)]
@@ -49,11 +56,28 @@ pub(super) async fn keep_for(shared: &Shared, ids: &[SegmentId], time: Duration)
 impl SyncDoor {
     /// Parks what quiet devices have sent, well before their leases end.
     pub(super) async fn park_uploads(self) {
-        let shared = &self.gateway().engine.shared;
-        let pause = (shared.config.gc_grace / 16).max(Duration::from_millis(50));
+        // Each partition has a loop of its own, so that one that is down delays no other.
+        let (mut loops, mut known) = (JoinSet::new(), BTreeSet::new());
+        let pause = (self.gateway().engine.config().gc_grace / 16).max(Duration::from_millis(50));
+        loop {
+            for id in self
+                .meta()
+                .other_partitions(Partition::is_running)
+                .into_iter()
+                .chain([PartitionId::ROOT])
+                .filter(|id| known.insert(*id))
+            {
+                loops.spawn(self.clone().park_in(id, pause));
+            }
+            tokio::time::sleep(pause).await;
+        }
+    }
+
+    async fn park_in(self, partition: PartitionId, pause: Duration) {
+        let shared = &self.gateway().engine.in_partition(partition).shared;
         loop {
             tokio::time::sleep(pause).await;
-            let all = self.sent.all();
+            let all = self.sent.all_in(partition);
             if all.is_empty() || self.gateway().is_before(Command::KEEP_SEGMENTS_SINCE).await.unwrap_or(true)
             {
                 continue;

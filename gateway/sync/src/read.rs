@@ -50,7 +50,7 @@ impl Session {
             }
             Content::Segments(segments) => {
                 for segment in segments {
-                    let Some((_, chunks)) = self.named(segment.id, &extra).await? else {
+                    let Some((_, chunks)) = self.named(&at, segment.id, &extra).await? else {
                         return Err(unnamed(&extra).into());
                     };
                     refs.extend(chunks.into_iter().map(show_chunk));

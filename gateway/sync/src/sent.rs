@@ -8,9 +8,10 @@ use super::{
     stage::Staged,
 };
 use holdfast_core::{
-    ids::{ChunkId, DomainId, SegmentId},
+    ids::{ChunkId, DomainId, PartitionId, SegmentId},
     limits::SEGMENT_CHUNKS_MAX,
 };
+use holdfast_gateway_bucket::BucketView;
 use holdfast_gateway_pipeline::{
     engine::{EngineError, Shared, new_segment_id},
     upload::LeaseKeeper,
@@ -40,10 +41,13 @@ const REMEMBERED_FOR: Duration = Duration::from_secs(7 * 24 * 3600);
 /// And after so long where its owner has no room for more.
 const KEPT_WITHOUT_ROOM: Duration = Duration::from_secs(3600);
 
+/// A device in one partition. Leases and segments do not reach beyond a partition.
+type Sender = (String, PartitionId);
+
 /// Devices that have sent something lately.
 #[derive(Default)]
 pub(super) struct Sent {
-    devices: Mutex<HashMap<String, Arc<SentBy>>>,
+    devices: Mutex<HashMap<Sender, Arc<SentBy>>>,
     /// Chunks that are remembered of all.
     total: Arc<AtomicUsize>,
 }
@@ -121,9 +125,10 @@ impl Chunk {
 }
 
 impl Sent {
-    pub fn by(&self, device: &Signed) -> Arc<SentBy> {
+    pub fn by(&self, device: &Signed, bucket: &BucketView) -> Arc<SentBy> {
+        let sender = (device.device.clone(), bucket.bucket.id.partition());
         let mut devices = self.devices.lock().unwrap_or_else(PoisonError::into_inner);
-        let known = match devices.get(&device.device) {
+        let known = match devices.get(&sender) {
             Some(known) => {
                 known.known().touched = Some(Instant::now());
                 known.clone()
@@ -139,7 +144,7 @@ impl Sent {
                     arriving: Arriving::default(),
                     total: self.total.clone(),
                 });
-                devices.insert(device.device.clone(), fresh.clone());
+                devices.insert(sender, fresh.clone());
                 fresh
             }
         };
@@ -149,18 +154,19 @@ impl Sent {
         known
     }
 
-    pub fn all(&self) -> Vec<Arc<SentBy>> {
-        self.devices.lock().unwrap_or_else(PoisonError::into_inner).values().cloned().collect()
+    pub fn all_in(&self, partition: PartitionId) -> Vec<Arc<SentBy>> {
+        let devices = self.devices.lock().unwrap_or_else(PoisonError::into_inner);
+        devices.iter().filter(|((_, of), _)| *of == partition).map(|(_, sent)| sent.clone()).collect()
     }
 }
 
 /// Forgets devices that were heard of least lately, but for one; whoever is at work goes on with what it has.
-fn make_room(devices: &mut HashMap<String, Arc<SentBy>>, but: &Arc<SentBy>) {
-    let size = |(name, by): (&String, &Arc<SentBy>)| {
+fn make_room(devices: &mut HashMap<Sender, Arc<SentBy>>, but: &Arc<SentBy>) {
+    let size = |(name, by): (&Sender, &Arc<SentBy>)| {
         let known = by.known();
         (known.touched, known.chunks.len() + 1, name.clone())
     };
-    let mut sizes: Vec<(Option<Instant>, usize, String)> =
+    let mut sizes: Vec<(Option<Instant>, usize, Sender)> =
         devices.iter().filter(|(_, by)| !Arc::ptr_eq(by, but)).map(size).collect();
     sizes.sort();
     let mut all = but.known().chunks.len() + sizes.iter().map(|(_, size, _)| size).sum::<usize>();

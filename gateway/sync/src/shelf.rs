@@ -102,7 +102,7 @@ impl Session {
     pub(super) async fn writing(&self, at: &At) -> Result<Writing, Refused> {
         let encryption = at.encryption().await?;
         let seal = encryption.as_ref().map(|encryption| &encryption.seal);
-        Ok(Writing { shelf: Shelf::new(PoolId::FIRST.domain(), seal), encryption })
+        Ok(Writing { shelf: Shelf::new(at.engine().domain(PoolId::FIRST), seal), encryption })
     }
 
     /// How files are encrypted by whose choice it was, as the space does not, by the numbers of the changes that replace them.
@@ -149,8 +149,8 @@ impl Session {
         extra: &mut Extra,
     ) -> Result<(), Refused> {
         let NewContent::Segments(segments) = &object.content else { return Ok(()) };
-        let engine = &self.door.gateway().engine;
-        engine.register_segments(sent, PoolId::FIRST.domain()).await?;
+        let engine = &at.engine();
+        engine.register_segments(sent, engine.domain(PoolId::FIRST)).await?;
         let unsealed = Version {
             id: VersionId(0),
             node: NodeId(0),
@@ -175,14 +175,15 @@ impl Session {
     /// they are sealed.
     pub(super) async fn named(
         &self,
+        at: &At,
         segment: SegmentId,
         extra: &Extra,
     ) -> Result<Option<(DomainId, Vec<Named>)>, Refused> {
-        let Some(record) = self.door.meta().ask(SegmentOf { id: segment }).await? else { return Ok(None) };
+        let Some(record) = at.engine().meta().ask(SegmentOf { id: segment }).await? else { return Ok(None) };
         if !extra.documents.contains_key(ENCRYPTION) {
             return Ok(Some((record.domain, record.chunks.into_iter().map(Named::from).collect())));
         }
-        let plain = self.door.gateway().engine.shared.plain_chunks(segment).await?;
+        let plain = at.engine().shared.plain_chunks(segment).await?;
         let named = |plain: Vec<ChunkRef>| {
             let pairs = plain.into_iter().zip(record.chunks);
             (record.domain, pairs.map(|(plain, stored)| Named { plain, stored }).collect())

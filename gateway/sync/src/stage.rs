@@ -153,10 +153,10 @@ impl Session {
                  are upgraded",
             )?;
         }
-        let sent = self.door.sent.by(&at.who);
+        let sent = self.door.sent.by(&at.who, at.bucket());
         let is_full = || sent.staged.waiting().len() > 2 * SEGMENTS_MAX;
         if is_full() {
-            sent.make_room(&self.door.gateway().engine.shared, None).await?;
+            sent.make_room(&at.engine().shared, None).await?;
         }
         if is_full() {
             refuse(
@@ -185,7 +185,7 @@ impl Session {
         let bytes = named.iter().map(|chunk| u64::from(chunk.plain.plain)).sum();
         let segment = self.staged(&at, shelf, &Segment { content, bytes });
         let kept = self.submit(&at, shelf, &[shelf.segment(segment.id, &named)], &keep(&[segment])).await?;
-        let (sent, owner) = (self.door.sent.by(&at.who), &at.bucket().config.owner);
+        let (sent, owner) = (self.door.sent.by(&at.who, at.bucket()), &at.bucket().config.owner);
         sent.staged.add(&[segment], &kept, owner);
         sent.staged.goes_on(owner, Instant::now());
         say_done(stream).await
@@ -207,7 +207,7 @@ impl Session {
             return Err(Rejection::OverQuota.into());
         }
         let _one = self.large.acquire().await;
-        let (engine, sent) = (&self.door.gateway().engine, self.door.sent.by(&at.who));
+        let (engine, sent) = (&at.engine(), self.door.sent.by(&at.who, at.bucket()));
         let segments: Vec<_> =
             asked.segments.iter().map(|segment| self.staged(&at, shelf, segment)).collect();
         let ids: Vec<SegmentId> = segments.iter().map(|segment| segment.id).collect();
@@ -228,7 +228,7 @@ impl Session {
     async fn is_durable(&self, shelf: Shelf, id: SegmentId) -> Result<bool, Refused> {
         // Where the metadata is in this process, nothing else here lets other calls have their turn.
         tokio::task::yield_now().await;
-        let shared = &self.door.gateway().engine.shared;
+        let shared = self.door.gateway().engine.in_partition(shelf.domain.partition()).shared;
         let Some(segment) = shared.meta.ask(SegmentOf { id }).await? else { return Ok(false) };
         let is_named = !shelf.is_sealed() || shared.plain_chunks(id).await?.is_some();
         let ids = segment.chunks.iter().map(|chunk| chunk.id).collect();
@@ -238,7 +238,7 @@ impl Session {
     /// The chunks of a segment as devices know them.
     async fn plain_chunks(&self, shelf: Shelf, id: SegmentId) -> Result<Option<Vec<ChunkRef>>, Refused> {
         tokio::task::yield_now().await;
-        let shared = &self.door.gateway().engine.shared;
+        let shared = self.door.gateway().engine.in_partition(shelf.domain.partition()).shared;
         Ok(match shelf.is_sealed() {
             true => shared.plain_chunks(id).await?,
             false => shared.meta.ask(SegmentOf { id }).await?.map(|segment| segment.chunks),

@@ -84,9 +84,9 @@ impl Session {
         if asked.chunks.len() > ASKED_MAX || asked.versions.len() > VERSIONS_MAX {
             refuse(Code::Malformed, "the request lists too many items")?;
         }
-        let (shared, writing) = (&self.door.gateway().engine.shared, self.writing(&at).await?);
+        let (shared, writing) = (&at.engine().shared, self.writing(&at).await?);
         let shelf = writing.shelf;
-        let sent = self.door.sent.by(&at.who);
+        let sent = self.door.sent.by(&at.who, at.bucket());
         let wanted = asked.chunks.iter().map(|id| chunk_id(id)).collect::<Result<Vec<_>, _>>()?;
         // An upload that goes on may bring more and more of them, as of a file whose copy this asks about.
         let _unknown_are_sent_again = timeout(2 * GATHERED_FOR, sent.arriving.written(&wanted)).await;
@@ -155,7 +155,7 @@ impl Session {
                 continue;
             }
             *segments -= 1;
-            let named = self.named(part.id, extra).await?;
+            let named = self.named(at, part.id, extra).await?;
             // Of another domain they are not what a commit here can lean on.
             let here = named.filter(|(domain, _)| *domain == writing.shelf.domain);
             for chunk in here.into_iter().flat_map(|(_, chunks)| chunks) {
@@ -185,13 +185,13 @@ impl Session {
             account.as_ref().is_some_and(|account| wanted(account.used) > account.quota)
         };
         if is_over(sent.uncommitted_bytes(owner)) {
-            sent.make_room(&self.door.gateway().engine.shared, Some(owner)).await?;
+            sent.make_room(&at.engine().shared, Some(owner)).await?;
         }
         if is_over(sent.uncommitted_bytes(owner)) {
             return Err(Rejection::OverQuota.into());
         }
         if sent.is_full() {
-            sent.make_room(&self.door.gateway().engine.shared, None).await?;
+            sent.make_room(&at.engine().shared, None).await?;
         }
         match sent.all_uncommitted_bytes() > UNCOMMITTED_MAX || sent.is_full() {
             true => refuse(
@@ -226,13 +226,13 @@ impl Session {
         let _one = self.one_of_few()?;
         let mut at = self.at(&asked.space).await?;
         at.require_write_access()?;
-        let sent = self.door.sent.by(&at.who);
+        let sent = self.door.sent.by(&at.who, at.bucket());
         self.check_room(&at, &sent, asked.bytes).await?;
         let writing = self.writing(&at).await?;
         let (who, shelf, mut receipted) = (at.who.device.clone(), writing.shelf, 0);
         let done = |receipts| Done { receipts, receipt_bytes: Receipts::bytes_of(shelf) };
         let mut arrived = Arrived {
-            engine: self.door.gateway().engine.clone(),
+            engine: at.engine(),
             how: writing,
             owner: at.bucket().config.owner.as_str().into(),
             batch: Batch::of(&sent),

@@ -157,6 +157,8 @@ pub async fn leads(meta: &MetaHandle) -> bool {
 /// All followers of all buckets, while the member in this process leads.
 pub struct Journals {
     meta: MetaHandle,
+    /// Reaches the root's leader, which stores the delivery report. The member's partition is chosen.
+    cluster: Meta,
     kinds: Vec<Box<dyn Follows>>,
     /// By bucket and reader.
     unread: IntGaugeVec,
@@ -216,8 +218,8 @@ enum Step {
 
 impl Journals {
     /// `unread` shows how many lines each follower has not read, by bucket and reader.
-    pub fn new(meta: MetaHandle, kinds: Vec<Box<dyn Follows>>, unread: IntGaugeVec) -> Self {
-        Self { meta, kinds, unread }
+    pub fn new(meta: MetaHandle, cluster: Meta, kinds: Vec<Box<dyn Follows>>, unread: IntGaugeVec) -> Self {
+        Self { meta, cluster, kinds, unread }
     }
 
     /// Works until the future is dropped.
@@ -255,7 +257,7 @@ impl Journals {
 
     /// Starts followers, or stops all of them during a pause, and reports those that fail or lag.
     async fn tend(&self, state: &mut LeaderState, reporter: &mut Option<Reporter>) -> Result<(), MetaError> {
-        let meta = Meta::Local(self.meta.clone());
+        let meta = self.cluster.clone();
         let reporter = match reporter {
             Some(reporter) => reporter,
             None => reporter.insert(Reporter::load(&meta).await?),
@@ -490,7 +492,7 @@ impl Reader {
         }
         let wanted = records.iter().map(|(_, line)| (line.record.node, line.record.version)).collect();
         let versions = self.meta.ask(VersionsOf { bucket, wanted }).await?;
-        let page = Page { from, records, versions, identities: look.identities };
+        let page = Page { from, records, versions, identities: identity_number(&self.meta).await? };
         let taken = self.follower.take(&page).await?;
         let (position, mut requests) = (page.position(taken.refused), taken.before);
         if position > from {
@@ -521,4 +523,9 @@ pub(crate) async fn identity_record<T: serde::de::DeserializeOwned>(
         .await?;
     let text = page.records.into_iter().find(|(found, _)| *found == name).and_then(|(_, text)| text);
     Ok((page.number, text.and_then(|text| serde_json::from_str(&text).ok())))
+}
+
+/// The number of the last change of identities, which only the root knows.
+pub(crate) async fn identity_number(meta: &MetaHandle) -> Result<u64, MetaError> {
+    Ok(meta.root().ask(LookAt::identities()).await?.identities)
 }

@@ -470,7 +470,8 @@ impl Lifecycle {
         let moved = match &object.version.content {
             // A class without a pool of its own is a name alone: the bytes stay where they are.
             Content::Segments(segments)
-                if pool != PoolId::FIRST && !self.engine.is_in(&object.version.content, pool).await? =>
+                if pool != PoolId::FIRST
+                    && !self.engine.is_in(bucket.id, &object.version.content, pool).await? =>
             {
                 let command = |segments| Command::MoveContent {
                     bucket: id,

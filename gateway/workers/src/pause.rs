@@ -6,7 +6,7 @@ use holdfast_meta_raft_server::MetaHandle;
 
 /// Whether the workers must do nothing. They also wait while the state cannot be read.
 pub(crate) fn is_paused(meta: &MetaHandle) -> bool {
-    match meta.glance(&BackupNow {}) {
+    match meta.root().glance(&BackupNow {}) {
         Ok(backup) => backup.is_some_and(|backup| pauses_jobs(&backup.phase, backup.jobs_paused)),
         Err(_) => true,
     }

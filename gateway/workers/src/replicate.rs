@@ -303,7 +303,7 @@ impl Copier {
 
     /// The backup may have been enabled after the rule was saved.
     async fn check_backup(&mut self) -> Result<(), MetaError> {
-        let meta = Meta::Local(self.meta.clone());
+        let meta = Meta::Local(self.meta.root().clone());
         self.is_backup = holds_backup(&meta, &self.url, &self.to.bucket).await?;
         Ok(())
     }
@@ -391,7 +391,7 @@ impl Copier {
 
     /// Whether what was not taken may be later. While something else is wrong with where it goes, that says nothing of it.
     async fn hope(&self, task: &Task<'_>, fault: &Fault) -> Hope {
-        let shared = &self.gateway.engine.shared;
+        let shared = self.gateway.engine.of(self.bucket.bucket.id).shared;
         let is_away = || shared.placement.awaits_devices() || shared.awaits_backup();
         // What cannot be read while a device is away can be when it is back.
         if fault.is_of_all() || matches!(fault, Fault::Source(_)) && is_away() {

@@ -6,7 +6,7 @@ use crate::{
 };
 use holdfast_core::{
     codec,
-    ids::{DeviceId, HostId, PoolId},
+    ids::{DeviceId, HostId, PartitionId, PoolId},
 };
 use holdfast_meta_raft_machine::{
     ask::Topology,
@@ -60,6 +60,11 @@ pub struct Origin {
 }
 
 impl Origin {
+    /// The partition whose archive it is.
+    pub fn partition(&self) -> PartitionId {
+        PoolId::FIRST.group(self.first_group).partition()
+    }
+
     pub fn of(topology: &Topology) -> Self {
         let layout = topology.layout(PoolId::FIRST);
         Self { first_group: layout.first, changed_at: layout.changed_at }
@@ -96,7 +101,14 @@ impl Root {
     /// # Errors
     /// Where the key is another cluster's, or the root is damaged.
     pub fn open(&self, recovery: &RecoveryKey) -> Result<(ArchiveKey, Contents), SealError> {
-        let key = ArchiveKey::unwrap(recovery, &self.wrapped)?;
+        self.open_with(ArchiveKey::unwrap(recovery, &self.wrapped)?)
+    }
+
+    /// [`Self::open`] for a caller that has the archive's key.
+    ///
+    /// # Errors
+    /// As that.
+    pub fn open_with(&self, key: ArchiveKey) -> Result<(ArchiveKey, Contents), SealError> {
         let plain = open(WHAT, &key.contents(), &about(&self.cluster, self.version), &self.sealed)?;
         let decoded = codec::decode(WHAT, &plain).map_err(|_| SealError::Malformed(WHAT))?;
         let contents = match decoded {

@@ -10,6 +10,7 @@ mod backup;
 mod chunks;
 mod collect;
 mod counters;
+mod directory;
 mod ends;
 mod expiring;
 mod file_log;
@@ -24,6 +25,7 @@ mod links;
 mod names;
 mod namespace;
 mod nodes;
+mod partition;
 mod people;
 mod placement;
 mod quotas;
@@ -211,8 +213,11 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
         if command.since_version() > self.header.cluster_version {
             return Err(Rejection::NeedsClusterVersion(command.since_version()).into());
         }
+        self.check_scope(&command)?;
         self.check_not_superseded(&command)?;
         match command {
+            Command::Directory(change) => self.change_directory(*change),
+            Command::Partition(change) => self.change_partition(*change),
             Command::Attached(change) => self.change_attached(*change),
             Command::EditLink(edit) => self.edit_link(*edit),
             Command::Backup(change) => self.change_backup(*change),
@@ -392,9 +397,13 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
                 let by = (owner, Some(author));
                 self.delete_object(bucket, &key, precondition, by, Change::Delete, None).map(Outcome::Removed)
             }
-            Command::SetCaps { owner, caps } => self.set_caps(&owner, caps),
+            Command::SetCaps { owner, caps } => {
+                self.unsettle(&owner).and_then(|()| self.set_caps(&owner, caps))
+            }
             Command::BackfillNodes(limit) => Ok(self.request_backfill(limit)),
-            Command::SetQuota { owner, bytes } => self.set_quota(&owner, bytes),
+            Command::SetQuota { owner, bytes } => {
+                self.unsettle(&owner).and_then(|()| self.set_quota(&owner, bytes))
+            }
             Command::Share { bucket, path, user, writes } => self.share(bucket, path, &user, writes, None),
             Command::ChangeShares { bucket, change } => self.change_shares(bucket, change),
             Command::MakeLink { bucket, id, link } => self.make_link(bucket, keys::link(bucket, &id), &link),

@@ -3,6 +3,10 @@
 //! A question is evaluated where the state is, on one consistent view. The variants of [`Ask`] and the shapes of their
 //! answers are a wire format: a changed question is a new variant behind the others.
 
+mod topology;
+
+pub use topology::{PoolShown, Topology, TopologyV2, TopologyV5, TopologyV20};
+
 use crate::{
     activity::{self, EventPage},
     attached::{self, AttachedPage, Holder},
@@ -17,37 +21,36 @@ use crate::{
     layout::{self, Rewrite},
     list::{self, ListRequest, Page, VersionPage},
     names::{self, ChangesPage, Named, NamesPage},
-    nodes, people,
+    nodes, partitions, people,
     prefetch::{Prefetched, prefetch},
     query,
     queues::{self, Queue},
     quotas,
     records::{
-        AccessKey, Account, AdminToken, Archive, AuditState, Authority, Bucket, BucketConfig, BucketUsage,
-        ChecksumAlgorithm, Chunk, ClassPool, Device, Extra, FileLogState, FileShare, Header, Host,
-        IssuedFileShare, IssuedShares, JournalLine, JournalRecord, Keyring, Layout, Link, Maintenance, Pack,
-        Part, Pg, PgBefore3, PlainChunks, Pool, STORAGE_CLASS, Segment, Settings, Shares, Token, Tombstone,
-        Upload, Version, VersionName,
+        AccessKey, Account, AdminToken, Archive, AuditEntry, AuditState, Authority, Bucket, BucketConfig,
+        BucketRoute, BucketUsage, ChecksumAlgorithm, Chunk, Extra, FileLogState, FileShare, Header, Host,
+        IssuedFileShare, IssuedShares, JournalLine, JournalRecord, Keyring, Link, Maintenance, Mirror, Pack,
+        Part, PlainChunks, Presence, STORAGE_CLASS, Segment, Settings, Shares, Token, Tombstone, Upload,
+        Version, VersionName,
     },
     renames::{self, RenamesPage},
+    scope::Scoped,
     search::{self, SearchPage},
 };
 use holdfast_core::{
     codec::{self, DecodeError},
     ids::{
-        BucketId, ChunkId, DeviceId, DomainId, HostId, NodeId, PackId, PgId, PoolId, SegmentId, UploadId,
-        VersionId,
+        BucketId, ChunkId, DeviceId, DomainId, HostId, NodeId, PackId, PartitionId, PgId, PoolId, SegmentId,
+        UploadId, VersionId,
     },
     kv::{KvError, View},
-    profile::Profile,
-    roles::Role,
 };
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A question with an answer of one type.
-pub trait Question: Into<Ask> + Send + Sync {
-    type Answer: Serialize + DeserializeOwned + Send;
+pub trait Question: Into<Ask> + Scoped + Clone + Send + Sync + 'static {
+    type Answer: Serialize + DeserializeOwned + Send + Sync + 'static;
 
     /// One lookup, or several at once, which need no snapshot to be consistent.
     const SINGLE: bool;
@@ -114,129 +117,6 @@ impl Ask {
     }
 }
 
-/// What gateways and devices need to know of each other.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct Topology {
-    pub pool: Option<Pool>,
-    pub pgs: Vec<(PgId, Pg)>,
-    pub devices: Vec<(DeviceId, Device)>,
-    pub hosts: Vec<(HostId, Host)>,
-    /// Pools beside the first one.
-    pub class_pools: Vec<(PoolId, ClassPool)>,
-    /// The classes of devices that have one.
-    pub device_classes: Vec<(DeviceId, String)>,
-    /// How the pools have changed.
-    pub layouts: Vec<(PoolId, Layout)>,
-}
-
-/// A [`Topology`] as versions 6 to 20 sent it.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct TopologyV20 {
-    pub pool: Option<Pool>,
-    pub pgs: Vec<(PgId, Pg)>,
-    pub devices: Vec<(DeviceId, Device)>,
-    pub hosts: Vec<(HostId, Host)>,
-    pub class_pools: Vec<(PoolId, ClassPool)>,
-    pub device_classes: Vec<(DeviceId, String)>,
-}
-
-impl From<TopologyV20> for Topology {
-    fn from(TopologyV20 { pool, pgs, devices, hosts, class_pools, device_classes }: TopologyV20) -> Self {
-        Self { pool, pgs, devices, hosts, class_pools, device_classes, layouts: Vec::new() }
-    }
-}
-
-/// A [`Topology`] as version 5 sent it.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct TopologyV5 {
-    pub pool: Option<Pool>,
-    pub pgs: Vec<(PgId, Pg)>,
-    pub devices: Vec<(DeviceId, Device)>,
-    pub hosts: Vec<(HostId, Host)>,
-}
-
-impl From<TopologyV5> for Topology {
-    fn from(TopologyV5 { pool, pgs, devices, hosts }: TopologyV5) -> Self {
-        Self { pool, pgs, devices, hosts, ..Self::default() }
-    }
-}
-
-/// A [`Topology`] as version 2 sent it.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct TopologyV2 {
-    pub pool: Option<Pool>,
-    pub pgs: Vec<(PgId, PgBefore3)>,
-    pub devices: Vec<(DeviceId, Device)>,
-    pub hosts: Vec<(HostId, Host)>,
-}
-
-impl From<TopologyV2> for Topology {
-    fn from(TopologyV2 { pool, pgs, devices, hosts }: TopologyV2) -> Self {
-        let pgs = pgs.into_iter().map(|(id, pg)| (id, pg.into())).collect();
-        Self { pool, pgs, devices, hosts, ..Self::default() }
-    }
-}
-
-/// A pool, and what belongs to it.
-#[derive(Debug)]
-pub struct PoolShown<'a> {
-    pub id: PoolId,
-    pub pool: &'a Pool,
-    /// The storage class that it is for, but for the first one.
-    pub class: Option<&'a str>,
-    /// The class of devices that it is on; `None` for those that have none.
-    pub on: Option<&'a str>,
-    pub devices: BTreeMap<DeviceId, Device>,
-    /// The groups with these settings. [`Topology::retired_pools`] has the others.
-    pub groups: &'a [(PgId, Pg)],
-}
-
-impl Topology {
-    /// All pools. Devices of a class serve the pools that name it, and the others those that name none.
-    pub fn pools(&self) -> impl Iterator<Item = PoolShown<'_>> {
-        let first = self.pool.iter().map(|pool| (PoolId::FIRST, pool, None, None));
-        let others = self.class_pools.iter();
-        let others = others.map(|(id, of)| (*id, &of.pool, Some(of.class.as_str()), of.devices.as_deref()));
-        first.chain(others).map(|(id, pool, class, on)| {
-            let groups = self.groups_from(id, self.layout(id).first, pool.pg_count);
-            PoolShown { id, pool, class, on, devices: self.devices_of(on), groups }
-        })
-    }
-
-    /// The number that the next pool beside the first one has; `None` where there are as many as there can be.
-    pub fn next_pool(&self) -> Option<PoolId> {
-        let last = self.class_pools.iter().map(|(id, _)| id.0).max().unwrap_or(PoolId::FIRST.0);
-        last.checked_add(1).map(PoolId)
-    }
-
-    /// The erasure profile of a pool's new packs. For stored packs, see [`Topology::profile_of_group`].
-    pub fn profile_of(&self, id: PoolId) -> Option<Profile> {
-        if id == PoolId::FIRST {
-            return self.pool.as_ref().map(|pool| pool.profile);
-        }
-        self.class_pools.iter().find(|(known, _)| *known == id).map(|(_, of)| of.pool.profile)
-    }
-
-    /// The devices of a class, or those that have none.
-    pub fn devices_of(&self, class: Option<&str>) -> BTreeMap<DeviceId, Device> {
-        let class_of = |id: &DeviceId| {
-            let found = self.device_classes.iter().find(|(device, _)| device == id);
-            found.map(|(_, class)| class.as_str())
-        };
-        self.devices.iter().filter(|(id, _)| class_of(id) == class).cloned().collect()
-    }
-
-    /// The hosts that keep the metadata, or are about to.
-    pub fn members(&self) -> impl Iterator<Item = (HostId, &Host)> {
-        let meant = |host: &Host| host.roles.has(Role::Meta) && !host.revoked;
-        self.hosts.iter().filter(move |(_, host)| meant(host)).map(|(id, host)| (*id, host))
-    }
-
-    pub fn host(&self, id: HostId) -> Option<&Host> {
-        self.hosts.iter().find(|(known, _)| *known == id).map(|(_, host)| host)
-    }
-}
-
 /// What the cluster's own work has before it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Backlog {
@@ -250,6 +130,19 @@ pub struct Backlog {
     pub reclaimable_packs: u64,
     /// There is more than was looked at.
     pub truncated: bool,
+}
+
+impl std::iter::Sum for Backlog {
+    fn sum<I: Iterator<Item = Self>>(all: I) -> Self {
+        all.fold(Self::default(), |a, b| Self {
+            degraded_packs: a.degraded_packs + b.degraded_packs,
+            degraded_bytes: a.degraded_bytes + b.degraded_bytes,
+            moving_packs: a.moving_packs + b.moving_packs,
+            moving_bytes: a.moving_bytes + b.moving_bytes,
+            reclaimable_packs: a.reclaimable_packs + b.reclaimable_packs,
+            truncated: a.truncated || b.truncated,
+        })
+    }
 }
 
 /// A chunk, and the pack it is in, of one view.
@@ -316,6 +209,13 @@ pub struct Look {
     /// Of the last change of identities.
     pub identities: u64,
     pub object: LookedUp,
+}
+
+impl LookAt {
+    /// Asks the root only for [`Look::identities`]. No bucket has an empty name.
+    pub fn identities() -> Self {
+        Self { bucket: String::new(), seen: None, key: None }
+    }
 }
 
 fn look(view: &dyn View, question: &LookAt) -> Result<Look, KvError> {
@@ -668,6 +568,18 @@ questions! {
     /// See [`crate::lookups::answers`].
     false Lookups { lookups: Vec<crate::lookups::Lookup> } => Vec<Option<Vec<u8>>>:
         |question, view| Ok(crate::lookups::answers(view, &question.lookups));
+    false PartitionsNow {} => partitions::Partitions: |_question, view| partitions::all(view);
+    true RouteOf { name: String } => Option<BucketRoute>: |question, view| partitions::route(view, &question.name);
+    true PresenceOf { subject: String } => Presence: |question, view| partitions::presence(view, &question.subject);
+    false OwnerStateOf { owner: String } => partitions::OwnerState: |question, view| partitions::owner_state(view, &question.owner);
+    /// See [`partitions::unsettled`].
+    false UnsettledOwners { after: String } => Vec<(String, u64)>: |question, view| partitions::unsettled(view, &question.after);
+    /// See [`partitions::mirror`].
+    false MirrorNow {} => (u64, Mirror): |_question, view| partitions::mirror(view);
+    /// The number of the last entry of a partition's audit log that the root has.
+    true AuditImported { partition: PartitionId } => u64: |question, view| partitions::imported(view, question.partition);
+    /// See [`audit_log::following`].
+    false AuditAfter { after: u64 } => Vec<AuditEntry>: |question, view| audit_log::following(view, question.after);
 }
 
 #[cfg(test)]

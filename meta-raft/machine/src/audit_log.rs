@@ -83,15 +83,10 @@ pub fn page<V: View + ?Sized>(
     // The newest unread entry of each class, found by binary search.
     let mut heads = Vec::new();
     for class in AuditClass::ALL {
-        let (mut low, mut high) = queues[class as usize];
-        while low < high {
-            let middle = low + (high - low) / 2;
-            match entry(view, class, middle)?.number < before.unwrap_or(u64::MAX) {
-                true => low = middle + 1,
-                false => high = middle,
-            }
-        }
-        heads.extend(previous(class, low)?);
+        heads.extend(previous(
+            class,
+            position_of(view, class, queues[class as usize], before.unwrap_or(u64::MAX))?,
+        )?);
     }
     let mut page = AuditPage::default();
     for _ in 0..EXAMINED_MAX {
@@ -107,4 +102,39 @@ pub fn page<V: View + ?Sized>(
         }
     }
     Ok(page)
+}
+
+/// The position in a class's queue of the first entry whose number is at least `number`.
+fn position_of<V: View + ?Sized>(
+    view: &V,
+    class: AuditClass,
+    (mut low, mut high): (u64, u64),
+    number: u64,
+) -> Result<u64, KvError> {
+    while low < high {
+        let middle = low + (high - low) / 2;
+        match entry(view, class, middle)?.number < number {
+            true => low = middle + 1,
+            false => high = middle,
+        }
+    }
+    Ok(low)
+}
+
+/// Some of the entries that follow the number `after`, oldest first.
+///
+/// # Errors
+/// If the state cannot be read.
+pub fn following<V: View + ?Sized>(view: &V, after: u64) -> Result<Vec<AuditEntry>, KvError> {
+    const COUNT: usize = 200;
+    let (state, mut found) = (state(view)?, Vec::new());
+    for class in AuditClass::ALL.into_iter().filter(|_| state.last_number > after) {
+        let queue = state.queues[class as usize];
+        for position in (position_of(view, class, queue, after + 1)?..queue.1).take(COUNT) {
+            found.push(entry(view, class, position)?);
+        }
+    }
+    found.sort_unstable_by_key(|entry| entry.number);
+    found.truncate(COUNT);
+    Ok(found)
 }

@@ -2,7 +2,7 @@
 
 use crate::{
     backup::{self, BackupState},
-    records::{BackupLimits, BackupPhase, BackupProgress, BackupTotals},
+    records::{BackupLimits, BackupPhase, BackupProgress, BackupTotals, Verification},
 };
 use holdfast_core::kv::{KvError, View};
 use serde::{Deserialize, Serialize};
@@ -22,6 +22,41 @@ pub struct BackupReport {
 }
 
 impl BackupReport {
+    /// Adds another partition's report to the root's, so that the worse of the two shows. `None` is a partition that is silent,
+    /// or has not begun its backup. Log indexes remain the root's.
+    pub fn merge(&mut self, other: Option<&Self>) {
+        self.refilling |= other.is_some_and(|other| other.refilling);
+        let Some(other) = other.filter(|other| other.phase.ships()) else {
+            self.progress.checkpoint = None;
+            return;
+        };
+        if matches!(self.phase, BackupPhase::Following { .. })
+            && !matches!(other.phase, BackupPhase::Following { .. })
+        {
+            self.phase = other.phase;
+        }
+        self.totals.queued_packs += other.totals.queued_packs;
+        self.totals.queued_bytes += other.totals.queued_bytes;
+        self.totals.shipped_packs += other.totals.shipped_packs;
+        self.totals.shipped_bytes += other.totals.shipped_bytes;
+        self.totals.lost_packs += other.totals.lost_packs;
+        self.totals.shipped_ms = self.totals.shipped_ms.max(other.totals.shipped_ms);
+        let (own, point_ms, other) = (&mut self.progress, other.recovery_point_ms(), other.progress.clone());
+        own.checkpoint = own.checkpoint.take().zip(point_ms).map(|(mut checkpoint, point_ms)| {
+            checkpoint.mark.time_ms = checkpoint.mark.time_ms.min(point_ms);
+            checkpoint
+        });
+        own.verification = match (own.verification.take(), other.verification) {
+            (Some(own), Some(other)) => Some(merged_verification(own, other)),
+            (own, other) => own.or(other),
+        };
+        own.verify_request = own.verify_request.or(other.verify_request);
+        own.checkpoint_request = own.checkpoint_request.or(other.checkpoint_request);
+        own.requeued = own.requeued.or(other.requeued);
+        own.problem = own.problem.take().into_iter().chain(other.problem).max_by_key(|problem| problem.at_ms);
+        own.prune_problem = own.prune_problem.take().or(other.prune_problem);
+    }
+
     /// Every change that was acknowledged before this time can be restored.
     pub fn recovery_point_ms(&self) -> Option<u64> {
         self.progress.checkpoint.as_ref().map(|checkpoint| checkpoint.mark.time_ms)
@@ -45,4 +80,18 @@ pub fn read(view: &(impl View + ?Sized)) -> Result<Option<BackupReport>, KvError
             applied_index: header.applied_index,
         }
     }))
+}
+
+fn merged_verification(a: Verification, b: Verification) -> Verification {
+    Verification {
+        began_ms: a.began_ms.min(b.began_ms),
+        ended_ms: a.ended_ms.min(b.ended_ms),
+        packs: a.packs + b.packs,
+        packs_read: a.packs_read + b.packs_read,
+        packs_missing: a.packs_missing + b.packs_missing,
+        packs_damaged: a.packs_damaged + b.packs_damaged,
+        metadata_damaged: a.metadata_damaged + b.metadata_damaged,
+        history_damaged: a.history_damaged + b.history_damaged,
+        first_fault: a.first_fault.or(b.first_fault),
+    }
 }

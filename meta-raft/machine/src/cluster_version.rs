@@ -25,7 +25,7 @@
 //! 5. Add a row to `docs/formats/cluster-versions.md` and an entry to `CHANGELOG.md`.
 
 /// The newest cluster version that this binary can apply.
-pub const CLUSTER_VERSION: u32 = 27;
+pub const CLUSTER_VERSION: u32 = 28;
 
 /// The version of an empty state: buckets, objects, multipart uploads, packs, leases and garbage collection.
 pub const INITIAL: u32 = 1;
@@ -255,8 +255,11 @@ pub const MINIO_COMPATIBILITY: u32 = 26;
 pub const SEARCH_INDEX: u32 = 27;
 
 /// Every member answers `Lookups`, a batch of small queries. Only callers check this constant.
-pub const BATCHED_LOOKUPS: u32 = 27;
+pub const BATCHED_LOOKUPS: u32 = 28;
 
 /// Every member reports a bucket as changed when its shares change, which sync subscriptions need. Only gateways check this
 /// constant.
-pub const SUBSCRIPTIONS: u32 = 27;
+pub const SUBSCRIPTIONS: u32 = 28;
+
+/// The metadata can have several partitions, and each rejects the commands of the others.
+pub const PARTITIONS: u32 = 28;

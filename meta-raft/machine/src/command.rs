@@ -3,11 +3,13 @@
 //! Commands are idempotent: a repeated [`Request`] with the same id gets the first answer, and the commands without an
 //! id (packs, segments, collection) change nothing when they are applied again.
 
-use crate::cluster_version;
-use crate::records::{
-    AccessKey, Archive, Attributes, Authority, BucketConfig, Checksum, ChecksumAlgorithm, ChunkRef,
-    ClassPool, DeviceSpec, Duty, Etag, Extra, Host, Keyring, Link, LockMode, PartSummary, PgSpec, PoolSpec,
-    Retention, SegmentRef, Settings, VersionName, Versioning,
+use crate::{
+    cluster_version,
+    records::{
+        AccessKey, Archive, Attributes, Authority, BucketConfig, Checksum, ChecksumAlgorithm, ChunkRef,
+        ClassPool, DeviceSpec, Duty, Etag, Extra, Host, Keyring, Link, LockMode, PgSpec, PoolSpec, Retention,
+        SegmentRef, Settings, VersionName, Versioning,
+    },
 };
 use holdfast_core::{
     chunker::ChunkerProfile,
@@ -16,8 +18,6 @@ use holdfast_core::{
         BucketId, DeviceId, DomainId, Epoch, HostId, Incarnation, LeaseId, PackId, PgId, PoolId, RequestId,
         SegmentId, UploadId, VersionId,
     },
-    pack::Entry as PackEntry,
-    profile::Profile,
     roles::Roles,
     topology::{FailureDomain, Place},
 };
@@ -25,6 +25,7 @@ use serde::{Deserialize, Serialize};
 
 mod audited;
 mod backup;
+mod content;
 mod demand;
 mod file_log;
 mod kinds;
@@ -33,16 +34,19 @@ mod shares;
 
 pub use shares::ShareChange;
 mod outcome;
+mod partition;
 mod pool;
 mod tree;
 pub mod upload_commit;
 
 pub use audited::Audited;
 pub use backup::{BackupChange, BackupStep, Shipment};
+pub use content::{NamedPart, NewContent, NewObject, NewPack, PackChunk};
 pub use demand::Demand;
 pub use file_log::FileLogChange;
 pub use link_edit::LinkEdit;
 pub use outcome::{Collected, Committed, Outcome, Rejection, Removed};
+pub use partition::{DirectoryChange, PartitionChange};
 pub use pool::PoolChange;
 pub use tree::{Actor, Changed, Guarded, TreeChange, Within};
 
@@ -181,52 +185,6 @@ pub enum ConfigChange {
     Document(String, Option<String>),
     /// Hands the bucket to another owner, whose quota it counts towards from now on.
     Owner(String),
-}
-
-/// An object to be committed.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct NewObject {
-    pub bytes: u64,
-    pub etag: Etag,
-    pub content: NewContent,
-    pub attributes: Attributes,
-    pub checksum: Option<Checksum>,
-    /// Where it is a copy of an object that was made of parts.
-    pub parts: Vec<PartSummary>,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum NewContent {
-    Inline(Vec<u8>),
-    Segments(Vec<SegmentRef>),
-}
-
-/// A pack whose shards are durable.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct NewPack {
-    pub id: PackId,
-    pub domain: DomainId,
-    pub profile: Profile,
-    /// Of the placement group, as the devices that took the shards knew it.
-    pub epoch: Epoch,
-    pub shard_len: u32,
-    /// Bit `i`: shard `i` is not durable.
-    pub missing: u32,
-    pub chunks: Vec<PackChunk>,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PackChunk {
-    pub entry: PackEntry,
-    /// Compaction: the chunk is moved only if it is still there.
-    pub moved_from: Option<PackId>,
-}
-
-/// A part that a client names when it completes an upload.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct NamedPart {
-    pub number: u16,
-    pub md5: [u8; 16],
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -695,4 +653,6 @@ pub enum Command {
     Backup(Box<BackupChange>),
     Attached(Box<crate::attached::AttachedChange>),
     EditLink(Box<LinkEdit>),
+    Directory(Box<DirectoryChange>),
+    Partition(Box<PartitionChange>),
 }

@@ -1,6 +1,6 @@
 //! The layout of the state: every key starts with its table and its partition.
 //!
-//! The partition is always 0.
+//! The partition's two bytes are always 0, because each partition has a database of its own.
 
 use crate::records::AuditClass;
 use holdfast_core::ids::{
@@ -116,6 +116,8 @@ pub enum Table {
     Backup = b'&',
     /// Comments, notifications and the like: see [`crate::attached`].
     Attached = b'*',
+    /// See [`crate::partitions`].
+    Partition = b'=',
 }
 
 /// A tree of names. Each has directories of its own; a name with versions is in one of them.

@@ -24,6 +24,18 @@ pub struct Rewrite {
     pub truncated: bool,
 }
 
+impl std::iter::Sum for Rewrite {
+    fn sum<I: Iterator<Item = Self>>(all: I) -> Self {
+        all.fold(Self::default(), |a, b| Self {
+            groups: a.groups + b.groups,
+            groups_left: a.groups_left + b.groups_left,
+            packs_left: a.packs_left + b.packs_left,
+            bytes_left: a.bytes_left + b.bytes_left,
+            truncated: a.truncated || b.truncated,
+        })
+    }
+}
+
 fn read<R: Record>(view: &(impl View + ?Sized), key: &[u8]) -> Result<Option<R>, KvError> {
     view.get(key)?.map(|bytes| R::from_bytes(&bytes)).transpose()
 }

@@ -32,6 +32,7 @@ pub mod matching;
 pub mod names;
 pub mod node_state;
 pub mod nodes;
+pub mod partitions;
 pub mod people;
 pub mod prefetch;
 pub mod query;
@@ -40,6 +41,7 @@ pub mod quotas;
 pub mod records;
 pub mod renames;
 pub mod restore;
+pub mod scope;
 pub mod search;
 pub mod trash;
 

@@ -61,6 +61,7 @@ mod cluster;
 mod file_log;
 mod import;
 mod layout;
+mod partition;
 mod people;
 mod quotas;
 mod settings;
@@ -84,6 +85,7 @@ pub use file_log::{
 };
 pub use import::{IMPORT, IMPORTED, Import};
 pub use layout::{Layout, Retired};
+pub use partition::{Allowance, BucketRoute, Mirror, OwnerUse, Partition, PartitionPhase, Presence};
 pub use people::{Account, DatedShares, FileShare, IssuedFileShare, IssuedShares, Link, Share, Shares};
 pub use quotas::{BucketCounts, BucketQuota, CUSTOM_PROPERTIES, Caps, OwnerCounts, QUOTA};
 pub use settings::{AdminToken, Job, Maintenance, Settings};

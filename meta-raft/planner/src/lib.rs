@@ -9,6 +9,7 @@ pub mod budget;
 mod change;
 mod defaults;
 pub mod durability;
+pub mod partitions;
 pub mod schedule;
 mod shares;
 

@@ -234,6 +234,9 @@ pub(crate) fn attribute_to_operator(requests: &mut [Request], version: u32) -> V
             }
             continue;
         }
+        if command.is_routing_step() {
+            continue;
+        }
         // Only the name of the variant: its fields can be secret.
         let kind: String = format!("{command:?}").chars().take_while(char::is_ascii_alphanumeric).collect();
         let Action(event) = Action::new(AuditClass::Admin, OPERATOR, &source, format!("rpc.{kind}"));

@@ -1,11 +1,11 @@
 //! Who was heard of, and when: kept in memory by every member, and believed by the leader.
 
 use crate::health_delta::Stamps;
-use holdfast_core::ids::{DeviceId, HostId};
+use holdfast_core::ids::{DeviceId, HostId, PartitionId};
 use holdfast_meta_raft_machine::ask::Topology;
 use holdfast_proto::{
     Beat, DeviceBeat, DeviceExceptions, DeviceHealth, HealthCursor, HealthDelta, HostFacts, HostHealth,
-    JobBytes,
+    JobBytes, PartitionMember,
 };
 use std::{
     collections::BTreeMap,
@@ -92,6 +92,12 @@ fn numbers(done: &JobBytes) -> [u64; 4] {
 }
 
 impl HostBeat {
+    fn member(&self, partition: PartitionId) -> Option<&PartitionMember> {
+        let facts =
+            self.facts.as_ref().filter(|_| !self.stopped && self.at.elapsed() < crate::steward::UP)?;
+        facts.partitions.iter().find(|member| member.partition == partition.number())
+    }
+
     /// How fast the host works, given what it had done when it was last heard of.
     fn follow(before: Option<&Self>, now: Instant, beat: &Beat) -> Self {
         let done = beat.done.unwrap_or_default();
@@ -175,6 +181,27 @@ impl Beats {
     /// The newest cluster version that a host said it understands.
     pub fn version(&self, id: HostId) -> Option<u32> {
         self.table().hosts.get(&id).map(|host| host.version)
+    }
+
+    /// What a host that is up says about its member of a partition.
+    pub(crate) fn member(&self, host: HostId, partition: PartitionId) -> Option<PartitionMember> {
+        self.table().hosts.get(&host)?.member(partition).cloned()
+    }
+
+    /// Whether a host is up and runs a member of the partition.
+    pub fn runs(&self, host: HostId, partition: PartitionId) -> bool {
+        self.member(host, partition).is_some_and(|member| !member.lost)
+    }
+
+    pub(crate) fn leader_of(&self, partition: PartitionId) -> Option<PartitionMember> {
+        let table = self.table();
+        table
+            .hosts
+            .values()
+            .filter_map(|host| host.member(partition))
+            .filter(|member| member.leads)
+            .max_by_key(|member| member.term)
+            .cloned()
     }
 
     /// Where a host said that others reach it.

@@ -3,7 +3,7 @@
 //! It is a record among the identities, so that every host can assess health from it and a new leader continues it.
 
 use crate::{Meta, MetaError};
-use holdfast_core::ids::BucketId;
+use holdfast_core::ids::{BucketId, PartitionId};
 use holdfast_meta_raft_machine::{
     ask::IdentitiesAfter,
     command::{Command, Request},
@@ -58,14 +58,31 @@ pub struct DeliveryReport {
 }
 
 impl DeliveryReport {
-    /// The stored report.
+    /// The stored reports of all partitions, as one.
     ///
     /// # Errors
     /// If the metadata service does not answer.
     pub async fn read(meta: &Meta) -> Result<Self, MetaError> {
-        let page = meta.ask(question()).await?;
-        let text = page.records.into_iter().find(|(name, _)| name == RECORD).and_then(|(_, text)| text);
-        Ok(text.and_then(|text| serde_json::from_str(&text).ok()).unwrap_or_default())
+        Self::read_where(meta, |_| true).await
+    }
+
+    /// The stored report of the chosen partition, which [`Self::write`] replaces.
+    ///
+    /// # Errors
+    /// If the metadata service does not answer.
+    pub async fn read_own(meta: &Meta) -> Result<Self, MetaError> {
+        Self::read_where(meta, |name| name == record_of(meta.chosen())).await
+    }
+
+    async fn read_where(meta: &Meta, is_wanted: impl Fn(&str) -> bool) -> Result<Self, MetaError> {
+        let (page, mut all) = (meta.ask(question()).await?, Self::default());
+        for (_, text) in page.records.into_iter().filter(|(name, _)| is_wanted(name)) {
+            let report: Self = text.and_then(|text| serde_json::from_str(&text).ok()).unwrap_or_default();
+            all.delays.extend(report.delays);
+            all.omitted += report.omitted;
+        }
+        all.delays.sort_by_key(|delay| delay.since_ms);
+        Ok(all)
     }
 
     /// Stores the report. Returns false if another change of identities came first.
@@ -75,11 +92,15 @@ impl DeliveryReport {
     pub async fn write(&self, meta: &Meta) -> Result<bool, MetaError> {
         let number = meta.ask(question()).await?.number;
         let text = serde_json::to_string(self).ok().filter(|_| !self.delays.is_empty());
-        let command = Command::ChangeIdentities { number, changes: vec![(RECORD.to_owned(), text)] };
+        let command = Command::ChangeIdentities { number, changes: vec![(record_of(meta.chosen()), text)] };
         Ok(meta.request(Request::idempotent(command)).await?.accepted().is_ok())
     }
 }
 
 fn question() -> IdentitiesAfter {
     IdentitiesAfter { prefix: RECORD.to_owned(), after: String::new() }
+}
+
+fn record_of(partition: PartitionId) -> String {
+    if partition.is_root() { RECORD.to_owned() } else { format!("{RECORD}/{partition}") }
 }

@@ -20,6 +20,8 @@ mod meta;
 mod metrics;
 mod node;
 mod paced;
+mod partitions;
+mod permissions;
 mod proposals;
 mod reads;
 mod remote;
@@ -40,11 +42,14 @@ pub use driver::{GroupStatus, NoPeers, Peers};
 pub use meta::Meta;
 pub use metrics::MetaMetrics;
 pub use node::{MetaHandle, MetaNode};
-pub use remote::RemoteMeta;
+pub use partitions::{
+    ChangeCursors, DirectoryKeeper, PartitionMembers, RemoteMeta, Survey, found_partition, partition_dir,
+};
+pub use remote::GroupClient;
 pub use restore::{Restore, survive};
 pub use room::Room;
 pub use service::{MetaService, NetPeers};
-pub use steward::{Steward, StewardConfig};
+pub use steward::{PartitionSteward, Steward, StewardConfig};
 
 use holdfast_core::kv::KvError;
 use holdfast_kv::Tuning;
@@ -135,5 +140,11 @@ impl MetaError {
             | Self::Stopped
             | Self::Refused(_) => false,
         }
+    }
+}
+
+impl From<holdfast_meta_raft_router::Contended> for MetaError {
+    fn from(_: holdfast_meta_raft_router::Contended) -> Self {
+        Self::Busy
     }
 }

@@ -83,7 +83,7 @@ impl Meta {
         Ok(Arc::unwrap_or_clone(self.shared_topology().await?))
     }
 
-    /// The buckets in which anything changed after a cursor.
+    /// The buckets of the chosen partition in which anything changed after a cursor.
     ///
     /// # Errors
     /// If the metadata service does not answer.
@@ -119,14 +119,14 @@ impl Meta {
         }
     }
 
-    /// The ids of all buckets. They are read in pages, and other tasks run in between.
+    /// The ids of the chosen partition's buckets. They are read in pages, and other tasks run in between.
     ///
     /// # Errors
     /// If the metadata service does not answer.
     pub async fn bucket_ids(&self) -> Result<Vec<BucketId>, MetaError> {
         let (mut ids, mut after) = (Vec::new(), String::new());
         loop {
-            let (page, more) = self.ask(BucketsAfter { owner: None, after }).await?;
+            let (page, more) = self.ask_in(self.chosen(), BucketsAfter { owner: None, after }).await?;
             ids.extend(page.iter().map(|(bucket, _)| bucket.id));
             let Some((last, _)) = page.last().filter(|_| more) else { return Ok(ids) };
             after = last.name.clone();

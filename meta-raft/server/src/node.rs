@@ -15,14 +15,20 @@ use crate::{
     watermark,
 };
 use crossbeam_channel::{Sender, TrySendError, bounded};
-use holdfast_core::{codec, ids::HostId, kv::View};
-use holdfast_kv::{Family, durable, fail_stop};
+use holdfast_core::{
+    codec,
+    ids::{HostId, PartitionId},
+    kv::View,
+};
+use holdfast_kv::{BlockCache, Family, durable, fail_stop};
 use holdfast_meta_raft_machine::{
     CLUSTER_VERSION,
     ask::{Ask, BucketsChanged, Question, Topology, TopologyNow, TopologyUnless},
     changes::{BucketChanges, ChangeCursor},
     command::{Outcome, Request},
     query,
+    records::Header,
+    scope::{Scope, Scoped},
 };
 use holdfast_meta_raft_pump::{
     LogError, LoggedEntry, MemberChange, MemberId, Pump, PumpConfig, RaftLog, read_entries,
@@ -35,7 +41,7 @@ use std::{
         atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering},
     },
     thread::{self, JoinHandle},
-    time::Instant,
+    time::{Duration, Instant},
 };
 use tokio::sync::oneshot;
 
@@ -68,6 +74,10 @@ pub struct MetaHandle {
     known: Arc<Known>,
     /// What it submits may use what others leave free.
     has_reserve: bool,
+    partition: PartitionId,
+    /// The root's member in this process, if this is another partition's.
+    root: Option<Arc<MetaHandle>>,
+    cache: BlockCache,
 }
 
 /// What a member's thread and those who use it tell each other.
@@ -96,12 +106,37 @@ impl MetaNode {
         peers: Arc<dyn Peers>,
         metrics: MetaMetrics,
     ) -> Result<Self, MetaError> {
+        Self::start_with(config, peers, metrics, PartitionId::ROOT, None)
+    }
+
+    /// [`Self::start`] for another partition. It shares the block cache of `root`, the root's member in this process.
+    ///
+    /// # Errors
+    /// As that, and if the store is another partition's.
+    pub fn start_partition(
+        config: &MetaConfig,
+        peers: Arc<dyn Peers>,
+        id: PartitionId,
+        root: &MetaHandle,
+    ) -> Result<Self, MetaError> {
+        let metrics = MetaMetrics::new(&prometheus::Registry::new()).expect("a new registry has no series");
+        Self::start_with(config, peers, metrics, id, Some(root))
+    }
+
+    fn start_with(
+        config: &MetaConfig,
+        peers: Arc<dyn Peers>,
+        metrics: MetaMetrics,
+        partition: PartitionId,
+        root: Option<&MetaHandle>,
+    ) -> Result<Self, MetaError> {
         let io = |source| MetaError::Io { path: config.dir.clone(), source };
         durable::create_dir(&config.dir).map_err(io)?;
         let mark_path = config.dir.join("watermark");
         let mark = watermark::read(&mark_path)
             .map_err(|source| MetaError::Io { path: mark_path.clone(), source })?;
-        let mut store = MetaStore::open(&config.dir.join("db"), &config.tuning)?;
+        let cache = root.map_or_else(|| BlockCache::new(&config.tuning), |root| root.cache.clone());
+        let mut store = MetaStore::open_with(&config.dir.join("db"), &config.tuning, &cache)?;
         if store.database.table_bytes() <= VERIFY_AT_START_BYTES {
             store.database.verify()?;
         }
@@ -111,10 +146,13 @@ impl MetaNode {
         let bootstrap: &[MemberId] = if config.founds { &first } else { &[] };
         let log = RaftLog::open(store.log.clone(), snapshots.clone(), bootstrap, mark)?;
         store.install(log.compacted())?;
-        let version = {
-            let state = store.state.read().unwrap_or_else(PoisonError::into_inner);
-            query::header(&*state)?.map_or(0, |header| header.cluster_version)
-        };
+        let header = query::header(&*store.state.read().unwrap_or_else(PoisonError::into_inner))?;
+        if let Some(found) = header.as_ref().map(Header::partition).filter(|found| *found != partition) {
+            return Err(io(std::io::Error::other(format!(
+                "it holds partition {found}, and not partition {partition}"
+            ))));
+        }
+        let version = header.map_or(0, |header| header.cluster_version);
         // It would apply what it does not know as something else, and its state would be another than the others'.
         if version > CLUSTER_VERSION {
             return Err(MetaError::Version(version));
@@ -153,6 +191,9 @@ impl MetaNode {
             metrics: metrics.clone(),
             log: store.log.clone(),
             has_reserve: false,
+            partition,
+            root: root.cloned().map(Arc::new),
+            cache,
             known: Arc::new(Known {
                 archived: AtomicU64::new(u64::MAX),
                 archived_until: AtomicU64::default(),
@@ -230,6 +271,25 @@ impl Drop for MetaNode {
 }
 
 impl MetaHandle {
+    pub fn partition(&self) -> PartitionId {
+        self.partition
+    }
+
+    /// The root's member in this process. Every metadata host has one.
+    pub fn root(&self) -> &Self {
+        self.root.as_deref().unwrap_or(self)
+    }
+
+    /// The root answers the queries about its own records, such as identities and keys.
+    fn answering(&self, query: &impl Scoped) -> &Self {
+        if query.scope() == Scope::ROOT { self.root() } else { self }
+    }
+
+    /// The time that this member has spent applying entries.
+    pub fn busy_time(&self) -> Duration {
+        Duration::from_secs_f64(self.metrics.apply_seconds.get_sample_sum())
+    }
+
     /// The same for what keeps the metadata safe: where there is little room, it goes on.
     pub fn with_reserve(self) -> Self {
         Self { has_reserve: true, ..self }
@@ -305,8 +365,8 @@ impl MetaHandle {
     /// # Errors
     /// Where the state cannot be read, or the member stops.
     pub async fn ask<Q: Question>(&self, question: Q) -> Result<Q::Answer, MetaError> {
-        self.catch_up().await?;
-        self.read(Q::SINGLE, |view| question.answer(view))
+        self.answering(&question).catch_up().await?;
+        self.glance(&question)
     }
 
     /// As [`MetaHandle::ask`], encoded.
@@ -371,7 +431,7 @@ impl MetaHandle {
     /// # Errors
     /// Where the state cannot be read.
     pub fn glance<Q: Question>(&self, question: &Q) -> Result<Q::Answer, MetaError> {
-        self.read(Q::SINGLE, |view| question.answer(view))
+        self.answering(question).read(Q::SINGLE, |view| question.answer(view))
     }
 
     fn read<T>(
@@ -469,7 +529,8 @@ impl MetaHandle {
         self.known.archived_until.store(unix_ms, Ordering::Release);
     }
 
-    pub(crate) fn known_archived_until(&self) -> u64 {
+    /// What [`Self::archived_until`] last noted.
+    pub fn known_archived_until(&self) -> u64 {
         self.known.archived_until.load(Ordering::Acquire)
     }
 

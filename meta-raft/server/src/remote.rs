@@ -1,20 +1,27 @@
-//! The metadata, asked over the network: finds the leader, and tries again where that is safe.
+//! One raft group, asked over the network: finds the leader, and tries again where that is safe.
 //!
 //! Every request may be sent twice: those with a name are carried out once, and the others change nothing the second
 //! time. So a request goes on until it is answered or its patience ends, whoever leads meanwhile.
 
 mod batching;
+mod siblings;
 
 use crate::{
-    BucketChange, MetaError, MetaHandle, changes::SharedTopology, conditions, gate::Gated,
-    health_delta::Report, room::Room,
+    BucketChange, MetaError, MetaHandle, PartitionMembers, changes::SharedTopology, conditions, gate::Gated,
+    health_delta::Report, partitions::wire, room::Room,
 };
 use arc_swap::{ArcSwap, ArcSwapOption};
 use async_recursion::async_recursion as boxed;
 use batching::Batcher;
 use bytes::Bytes;
 use futures::future::Either;
-use holdfast_core::{buffer::BufferPool, codec, ids::HostId, kv::KvError, roles::Role};
+use holdfast_core::{
+    buffer::BufferPool,
+    codec,
+    ids::{HostId, PartitionId},
+    kv::KvError,
+    roles::Role,
+};
 use holdfast_meta_raft_machine::{
     CLUSTER_VERSION,
     ask::{
@@ -67,6 +74,9 @@ const CALL_BYTES: usize = 4 << 20;
 /// Submissions that wait.
 const QUEUE: usize = 16_384;
 
+/// Calls to one partition other than the root. Partitions share connections, which one without a quorum must not fill.
+const PARTITION_CALLS: usize = 64;
+
 struct Job {
     requests: Vec<Request>,
     bytes: usize,
@@ -91,6 +101,10 @@ fn parts_of(requests: Vec<Request>) -> Vec<(Vec<Request>, usize)> {
 }
 
 struct Inner {
+    partition: PartitionId,
+    calls: Semaphore,
+    /// Selects the member that answers lookups. While it is 0, the leader does.
+    reader: AtomicUsize,
     tls: Tls,
     pool: BufferPool,
     seeds: Vec<Remote>,
@@ -112,23 +126,36 @@ struct Inner {
     shared: OnceLock<Arc<dyn Any + Send + Sync>>,
 }
 
-/// The metadata behind the network. Cheap to clone.
+/// One partition's members behind the network. Cheap to clone.
 #[derive(Clone)]
-pub struct RemoteMeta {
+pub struct GroupClient {
     inner: Arc<Inner>,
     queue: mpsc::Sender<Job>,
     lookups: Batcher,
-    /// The member in this process, if there is one.
-    member: Option<Arc<MetaHandle>>,
+    /// The members in this process.
+    pub(crate) local: PartitionMembers,
 }
 
-impl RemoteMeta {
+impl GroupClient {
     /// The metadata whose members are at `seeds`, at least one of them. Must be called within a runtime.
-    pub fn start(tls: Tls, seeds: &[String], pool: BufferPool) -> Self {
+    pub(crate) fn start(tls: Tls, seeds: &[String], pool: BufferPool) -> Self {
+        Self::start_for(PartitionId::ROOT, tls, seeds, pool, PartitionMembers::default())
+    }
+
+    fn start_for(
+        partition: PartitionId,
+        tls: Tls,
+        seeds: &[String],
+        pool: BufferPool,
+        local: PartitionMembers,
+    ) -> Self {
         let seed = |address: &String| {
             Remote::new(tls.clone(), Target::Any(Role::Meta), address.clone(), pool.clone())
         };
         let inner = Arc::new(Inner {
+            partition,
+            calls: Semaphore::new(if partition.is_root() { Semaphore::MAX_PERMITS } else { PARTITION_CALLS }),
+            reader: AtomicUsize::new(0),
             seeds: seeds.iter().map(seed).collect(),
             tls,
             pool,
@@ -145,13 +172,7 @@ impl RemoteMeta {
         });
         let (queue, jobs) = mpsc::channel(QUEUE);
         tokio::spawn(run(inner.clone(), jobs));
-        Self { lookups: Batcher::start(inner.clone()), inner, queue, member: None }
-    }
-
-    /// Calls `member`, which runs in this process, without the network for as long as it is the only voter.
-    #[must_use]
-    pub fn with_member(self, member: Option<MetaHandle>) -> Self {
-        Self { member: member.map(Arc::new), ..self }
+        Self { lookups: Batcher::start(inner.clone()), inner, queue, local }
     }
 
     pub(crate) fn shared<T: Any + Default + Send + Sync>(&self) -> Arc<T> {
@@ -167,15 +188,15 @@ impl RemoteMeta {
         members.into_iter().map(|(_, member)| member).collect()
     }
 
-    fn only_voter(&self) -> Option<&MetaHandle> {
-        self.member.as_deref().filter(|member| member.leads_alone())
+    fn only_voter(&self) -> Option<Arc<MetaHandle>> {
+        self.local.get(self.inner.partition).filter(|member| member.leads_alone())
     }
 
     /// See [`crate::MetaHandle::submit`].
     ///
     /// # Errors
     /// The future's: where nobody answered in time, when it is unknown whether the requests are carried out.
-    pub fn submit(
+    pub(crate) fn submit(
         &self,
         requests: Vec<Request>,
     ) -> impl Future<Output = Result<Vec<Outcome>, MetaError>> + Send + use<> {
@@ -217,7 +238,7 @@ impl RemoteMeta {
     ///
     /// # Errors
     /// Where nobody answered in time.
-    pub async fn ask<Q: Question>(&self, question: Q) -> Result<Q::Answer, MetaError> {
+    pub(crate) async fn ask<Q: Question>(&self, question: Q) -> Result<Q::Answer, MetaError> {
         if let Some(member) = self.only_voter() {
             return member.ask(question).await;
         }
@@ -336,7 +357,7 @@ impl RemoteMeta {
     ///
     /// # Errors
     /// Where nobody answered in time.
-    pub async fn topology(&self) -> Result<Arc<Topology>, MetaError> {
+    pub(crate) async fn topology(&self) -> Result<Arc<Topology>, MetaError> {
         if let Some(member) = self.only_voter() {
             return member.topology().await;
         }
@@ -373,7 +394,7 @@ impl RemoteMeta {
     ///
     /// # Errors
     /// Where nobody answered in time.
-    pub async fn refresh(&self) -> Result<Arc<Topology>, MetaError> {
+    pub(crate) async fn refresh(&self) -> Result<Arc<Topology>, MetaError> {
         let topology = self.topology().await?;
         if self.inner.version.load(Ordering::Acquire) < CLUSTER_VERSION {
             let version = self.ask(HeaderNow {}).await?.map_or(0, |header| header.cluster_version);
@@ -484,6 +505,10 @@ impl Inner {
     ) -> Result<(reply::Result, Bytes), MetaError> {
         let deadline = Instant::now() + patience;
         let mut tries = 0;
+        let Ok(_place) = tokio::time::timeout_at(deadline, self.calls.acquire()).await else {
+            return Err(MetaError::Busy);
+        };
+        let method = wire::wrap(self.partition, method);
         loop {
             let Some(remote) = self.pick() else {
                 return Err(MetaError::Unreachable("no address of a metadata member is known".to_owned()));
@@ -499,7 +524,7 @@ impl Inner {
                 return Err(refused);
             }
             if Instant::now() + PAUSE >= deadline {
-                return Err(MetaError::Unreachable(error.to_string()));
+                return Err(self.unreachable(&error));
             }
             tries += 1;
             // A hint is followed at once; a whole round without an answer is followed by a pause.
@@ -508,7 +533,7 @@ impl Inner {
             }
             while let Err(wait) = self.retries.take(self.started.elapsed()) {
                 if Instant::now() + wait >= deadline {
-                    return Err(MetaError::Unreachable(error.to_string()));
+                    return Err(self.unreachable(&error));
                 }
                 tokio::time::sleep(wait).await;
             }
@@ -541,9 +566,12 @@ async fn run(inner: Arc<Inner>, mut jobs: mpsc::Receiver<Job>) {
         // The first try is sent from here, so that calls leave in order.
         let method = || Method::Submit(proto::Submit {});
         let first = match inner.pick() {
-            Some(remote) => {
-                Some((span.handle().wrap(remote.start(method(), payload.clone(), TRY)).await, remote))
-            }
+            Some(remote) => Some((
+                span.handle()
+                    .wrap(remote.start(wire::wrap(inner.partition, method()), payload.clone(), TRY))
+                    .await,
+                remote,
+            )),
             None => None,
         };
         let inner = inner.clone();
@@ -630,7 +658,7 @@ mod tests {
             tokio::spawn(serve(listener, member.clone(), BufferPool::new(0)));
             members.push(member);
         }
-        let meta = RemoteMeta::start(tls(&authority, 9, Role::Gateway), &seeds, BufferPool::new(0));
+        let meta = GroupClient::start(tls(&authority, 9, Role::Gateway), &seeds, BufferPool::new(0));
         for _ in 0..3 {
             // An even number: each that fails makes it another member's turn.
             let answers =

@@ -37,6 +37,24 @@ impl Restore {
         Ok(Self { store, state, applied: 0, term: 1 })
     }
 
+    /// The state of a member that does not run, if it has a store.
+    ///
+    /// # Errors
+    /// If the store is damaged.
+    pub fn peek(config: &MetaConfig) -> Result<Option<Family>, MetaError> {
+        let path = config.dir.join(DATABASE);
+        if !path.join("CURRENT").exists() {
+            return Ok(None);
+        }
+        Ok(Some(
+            MetaStore::open(&path, &config.tuning)?
+                .state
+                .read()
+                .unwrap_or_else(PoisonError::into_inner)
+                .clone(),
+        ))
+    }
+
     /// Takes records of the whole state.
     ///
     /// # Errors

@@ -1,17 +1,22 @@
 //! What a metadata member answers to others: requests and questions, raft, joining, heartbeats.
 
-use crate::{Beats, MetaError, MetaHandle, Peers, audit_log, callers::check_on_member};
+use crate::{
+    Beats, MetaError, MetaHandle, PartitionMembers, Peers, audit_log,
+    callers::check_on_member,
+    partitions::wire,
+    permissions::{may_know, permitted},
+};
 use arc_swap::ArcSwap;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use holdfast_core::{
     buffer::BufferPool,
-    ids::HostId,
+    ids::{HostId, PartitionId},
     roles::{Role, Roles},
 };
 use holdfast_meta_raft_machine::{
     ask::{Ask, AuthorityNow, HostOf, IsToken, Topology, TopologyNow},
-    command::{self, BackupChange, Command, FileLogChange, Outcome, Rejection, Request},
+    command::{self, Command, Outcome, Rejection, Request},
     records::{AuditClass, Authority, Host},
 };
 use holdfast_meta_raft_pump::MemberId;
@@ -19,29 +24,32 @@ use holdfast_net::{Answer, Caller, Handler, Remote, Target, Tls, at_once, author
 use holdfast_proto::{
     self as proto, Done, Failure, HealthNow, Joined, Message, Renewed, call::Method, failure::Code, reply,
 };
-use std::{
-    collections::BTreeMap,
-    sync::{Arc, OnceLock},
-    time::Duration,
-};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 /// How long another member may take over a page of a snapshot.
 const PAGE_PATIENCE: Duration = Duration::from_secs(30);
 
 /// Bytes of a host's name and address, at most.
-const NAME_MAX: usize = 64;
-const ADDRESS_MAX: usize = 255;
+pub(crate) const NAME_MAX: usize = 64;
+pub(crate) const ADDRESS_MAX: usize = 255;
 
 /// The other members, as their addresses are known.
 pub struct NetPeers {
     tls: Tls,
     pool: BufferPool,
-    members: ArcSwap<BTreeMap<HostId, Remote>>,
+    members: Arc<ArcSwap<BTreeMap<HostId, Remote>>>,
+    partition: PartitionId,
 }
 
 impl NetPeers {
     pub fn new(tls: Tls, pool: BufferPool) -> Self {
-        Self { tls, pool, members: ArcSwap::default() }
+        Self { tls, pool, members: Arc::default(), partition: PartitionId::ROOT }
+    }
+
+    /// The peers of another partition's member. They share the root's addresses and connections.
+    #[must_use]
+    pub fn of_partition(&self, partition: PartitionId) -> Self {
+        Self { tls: self.tls.clone(), pool: self.pool.clone(), members: self.members.clone(), partition }
     }
 
     /// Speaks with the members of a topology from now on: where they were last `heard` to be, if they were.
@@ -77,7 +85,7 @@ impl NetPeers {
 impl Peers for NetPeers {
     fn tell(&self, to: MemberId, message: Vec<u8>) {
         if let Some(remote) = self.members.load().get(&HostId(to.0)) {
-            remote.tell(Method::Raft(proto::Raft {}), message.into());
+            remote.tell(wire::wrap(self.partition, Method::Raft(proto::Raft {})), message.into());
         }
     }
 
@@ -88,9 +96,11 @@ impl Peers for NetPeers {
         after: Vec<u8>,
     ) -> BoxFuture<'static, Result<Vec<u8>, String>> {
         let remote = self.members.load().get(&HostId(from.0)).cloned();
+        let method =
+            wire::wrap(self.partition, Method::SnapshotPage(proto::SnapshotPage { snapshot, after }));
         Box::pin(async move {
             let remote = remote.ok_or_else(|| "the member's address is not known yet".to_owned())?;
-            let method = Method::SnapshotPage(proto::SnapshotPage { snapshot, after });
+
             let answer = remote.call(method, Bytes::new(), PAGE_PATIENCE).await;
             answer.map(|(_, page)| page.to_vec()).map_err(|error| error.to_string())
         })
@@ -100,7 +110,7 @@ impl Peers for NetPeers {
 /// A member's side of the network. Raft's thread is known once it runs.
 #[derive(Clone, Default)]
 pub struct MetaService {
-    handle: Arc<OnceLock<MetaHandle>>,
+    members: PartitionMembers,
     beats: Beats,
 }
 
@@ -111,7 +121,12 @@ impl MetaService {
 
     /// Serves from now on.
     pub fn open(&self, handle: MetaHandle) {
-        let _opened_before = self.handle.set(handle);
+        self.members.set(PartitionId::ROOT, Some(handle));
+    }
+
+    /// The members that calls are passed to.
+    pub fn members(&self) -> &PartitionMembers {
+        &self.members
     }
 
     pub fn beats(&self) -> &Beats {
@@ -123,7 +138,8 @@ impl MetaService {
     /// # Errors
     /// As [`check_caller`](crate::check_caller), and while the member is starting.
     pub fn check(&self, from: Caller) -> Result<Caller, Failure> {
-        check_on_member(self.handle.get().ok_or_else(starting)?, from)
+        let root = self.members.get(PartitionId::ROOT).ok_or_else(starting)?;
+        check_on_member(&root, from)
     }
 }
 
@@ -158,253 +174,26 @@ fn done(payload: Vec<u8>) -> Answer {
     Ok((reply::Result::Done(Done {}), payload.into()))
 }
 
-/// Who may give a command.
-fn permitted(command: &Command, caller: Caller) -> bool {
-    let (operator, meta) = (caller.has(Role::Operator), caller.has(Role::Meta));
-    let (storage, gateway) = (caller.has(Role::Storage), caller.has(Role::Gateway));
-    match command {
-        Command::CreateBucket { .. }
-        | Command::DeleteBucket { .. }
-        | Command::PutObject { .. }
-        | Command::DeleteObject { .. }
-        | Command::CreateUpload { .. }
-        | Command::PutPart { .. }
-        | Command::CompleteUpload { .. }
-        | Command::AbortUpload { .. }
-        | Command::PutVersion { .. }
-        | Command::DeleteVersion { .. }
-        | Command::ChangeTree { .. }
-        | Command::ChangeTreeAs { .. }
-        | Command::DeleteObjectAs { .. }
-        | Command::KeepSegments { .. }
-        | Command::Share { .. }
-        | Command::ShareFile { .. }
-        | Command::ImportMarker { .. }
-        | Command::MakeLink { .. }
-        | Command::MakeUploadLink { .. }
-        | Command::CountDownload { .. }
-        | Command::EditLink(_)
-        | Command::SwapExpiring { .. }
-        | Command::StartUpload { .. } => gateway,
-        Command::ChangeIdentities { .. }
-        | Command::Attached(_)
-        | Command::ChangeShares { .. }
-        | Command::RemoveLink { .. }
-        | Command::SetQuota { .. }
-        | Command::SetCaps { .. }
-        | Command::MakeBucket { .. }
-        | Command::ConfigureBucket { .. } => gateway || operator || meta,
-        // Members serve the admin API.
-        Command::RemoveBucket { .. } => gateway || meta,
-        Command::CommitUpload(commit) => {
-            gateway && commit.command().is_ok_and(|command| permitted(&command, caller))
-        }
-        Command::Audited(audited) => {
-            let inner = |command: Option<Command>| command.is_none_or(|command| permitted(&command, caller));
-            (gateway || operator || meta) && audited.command().is_ok_and(inner)
-        }
-        Command::FileLog(FileLogChange::Append(_)) => gateway,
-        Command::SetAuditRetention { .. } | Command::FileLog(FileLogChange::Configure { .. }) => {
-            operator || meta
-        }
-        // Members carry out lifecycle rules, which move objects between pools.
-        Command::MoveContent { .. } => meta,
-        Command::NoteCursor { .. }
-        | Command::ChangeVersion { .. }
-        | Command::RegisterSegment { .. }
-        | Command::NameChunks { .. }
-        | Command::HoldLease { .. }
-        | Command::DropLease { .. } => gateway || meta,
-        Command::RegisterPack(_) => gateway || storage || meta,
-        Command::ReportShards { .. } | Command::ReportMissing { .. } => gateway || storage || meta,
-        Command::DeletePacks { .. }
-        | Command::TombstonePacks { .. }
-        | Command::RepairShards { .. }
-        | Command::ReplaceDevice { .. }
-        | Command::PlacePack { .. }
-        | Command::RestoreShards { .. }
-        | Command::SettlePg { .. } => storage,
-        Command::Backup(change) => match **change {
-            BackupChange::Shipped { .. } => storage,
-            BackupChange::Problem(_) => storage || gateway || meta,
-            BackupChange::Enable { .. }
-            | BackupChange::Disable
-            | BackupChange::SetLimits(_)
-            | BackupChange::RequestVerification { .. }
-            | BackupChange::RequestCheckpoint
-            | BackupChange::ResumeJobs => operator || meta,
-            BackupChange::Restored { .. } | BackupChange::Step { .. } => false,
-        },
-        // Only of itself.
-        Command::MoveHost { id, address, .. } => caller.host() == Some(*id) && address.len() <= ADDRESS_MAX,
-        Command::UpdateHost { id, name, .. } => caller.host() == Some(*id) && name.len() <= NAME_MAX,
-        Command::ReplaceFoundingKey { .. } => meta,
-        Command::AddDevice { host, .. } => caller.host() == Some(*host),
-        Command::MakeToken { .. }
-        | Command::RevokeHost { .. }
-        | Command::SetDuty { .. }
-        | Command::ChangeDuty { .. }
-        | Command::SetSettings { .. }
-        | Command::MakeAdminToken { .. }
-        | Command::DropAdminToken { .. }
-        | Command::SetKeyring { .. }
-        | Command::ChangeRoles { .. }
-        | Command::SetMaintenance { .. }
-        | Command::Reweigh { .. }
-        | Command::AllowReplacement { .. }
-        | Command::FoundPool { .. }
-        | Command::FoundClassPool { .. }
-        | Command::ChangePool { .. }
-        | Command::SetDeviceClass { .. }
-        | Command::StopCollection { .. }
-        | Command::ResumeCollection => operator || meta,
-        // Members do these themselves, and nobody from outside.
-        Command::FoundCluster { .. }
-        | Command::AdmitHost { .. }
-        | Command::LetHostIn { .. }
-        | Command::NoteArchive { .. }
-        | Command::TakeOver { .. }
-        | Command::ReassignPg { .. }
-        | Command::RestoreDevice { .. }
-        | Command::Collect { .. }
-        | Command::BackfillNodes(_)
-        | Command::PutDevice { .. }
-        | Command::CreatePool { .. }
-        | Command::RaiseClusterVersion { .. } => false,
-    }
-}
-
-/// Who may know an answer: secrets are for those who need them.
-fn may_know(ask: &Ask, caller: Caller) -> bool {
-    match ask {
-        Ask::AuthorityNow(_) | Ask::TokenOf(_) | Ask::IsToken(_) | Ask::KeyringNow(_) => false,
-        Ask::AdminTokenOf(_) => false,
-        Ask::DamagedObjects(_) | Ask::BucketUsageAfter(_) | Ask::LinksAfter(_) => {
-            caller.has(Role::Operator) || caller.has(Role::Meta)
-        }
-        Ask::BackupNow(_) | Ask::BackupStateNow(_) | Ask::BackupDeletions(_) => {
-            caller.has(Role::Operator) || caller.has(Role::Meta)
-        }
-        Ask::AdminTokens(_) => caller.has(Role::Operator),
-        Ask::AuditStateNow(_) | Ask::AuditEntries(_) | Ask::FileLogEntries(_) | Ask::ShareListing(_) => {
-            caller.has(Role::Operator) || caller.has(Role::Meta)
-        }
-        Ask::AccessKeys(_)
-        | Ask::IdentitiesNow(_)
-        | Ask::IdentitiesAfter(_)
-        | Ask::IdentityChanges(_)
-        | Ask::AttachedValues(_)
-        | Ask::AttachedCounts(_)
-        | Ask::AttachedRecords(_)
-        | Ask::NodeStates(_) => {
-            [Role::Gateway, Role::Operator, Role::Meta].iter().any(|role| caller.has(*role))
-        }
-        Ask::HeaderNow(_)
-        | Ask::BackupPackAccess(_)
-        | Ask::BackupReportNow(_)
-        | Ask::HasKeyring(_)
-        | Ask::BackupQueue(_)
-        | Ask::BackupPackStates(_)
-        | Ask::BucketNamed(_)
-        | Ask::AllBuckets(_)
-        | Ask::CurrentVersion(_)
-        | Ask::InlineBytes(_)
-        | Ask::SegmentOf(_)
-        | Ask::OwnersOf(_)
-        | Ask::RenamesSince(_)
-        | Ask::NodesIndexed(_)
-        | Ask::FolderStatsOf(_)
-        | Ask::KeyOfNode(_)
-        | Ask::PlainChunksOf(_)
-        | Ask::UsedByOwners(_)
-        | Ask::ChunksOf(_)
-        | Ask::Locate(_)
-        | Ask::Deduplicates(_)
-        | Ask::PackOf(_)
-        | Ask::Packs(_)
-        | Ask::DegradedPacks(_)
-        | Ask::PackDamageNow(_)
-        | Ask::MaintenanceNow(_)
-        | Ask::ReclaimablePacks(_)
-        | Ask::TopologyNow(_)
-        | Ask::TopologyBefore3(_)
-        | Ask::TopologyBefore6(_)
-        | Ask::TopologyBefore21(_)
-        | Ask::RewriteLeft(_)
-        | Ask::DocumentsOf(_)
-        | Ask::NamesAfter(_)
-        | Ask::NamesIn(_)
-        | Ask::NamesMatching(_)
-        | Ask::RecentEvents(_)
-        | Ask::DetailedEvents(_)
-        | Ask::TrashBelow(_)
-        | Ask::ExpiringValue(_)
-        | Ask::DirectoryTimes(_)
-        | Ask::NamesChanged(_)
-        | Ask::AccountOf(_)
-        | Ask::StoredIn(_)
-        | Ask::CapsOf(_)
-        | Ask::SharesFor(_)
-        | Ask::SharesOf(_)
-        | Ask::LinkOf(_)
-        | Ask::LinksOf(_)
-        | Ask::UploadLinkOf(_)
-        | Ask::UploadLinksOf(_)
-        | Ask::FileShareOf(_)
-        | Ask::FileSharesOf(_)
-        | Ask::UploadOf(_)
-        | Ask::UploadsAfter(_)
-        | Ask::PartsOf(_)
-        | Ask::Listing(_)
-        | Ask::ArchiveNow(_)
-        | Ask::SettingsNow(_)
-        | Ask::TombstoneOf(_)
-        | Ask::BacklogNow(_)
-        | Ask::HostOf(_)
-        | Ask::LookAt(_)
-        | Ask::LookToRead(_)
-        | Ask::Lookups(_)
-        | Ask::VersionListing(_)
-        | Ask::UsageOf(_)
-        | Ask::JournalHeads(_)
-        | Ask::OwnedUploadsAfter(_)
-        | Ask::UploadOwner(_)
-        | Ask::UploadsShown(_)
-        | Ask::BucketsAfter(_)
-        | Ask::ConfiguredBuckets(_)
-        | Ask::UploadWith(_)
-        | Ask::JournalFrom(_)
-        | Ask::JournalLines(_)
-        | Ask::CursorOf(_)
-        | Ask::TopologyUnless(_)
-        | Ask::BucketsChanged(_)
-        | Ask::QueuedPacks(_)
-        | Ask::GrantingBuckets(_)
-        | Ask::BucketById(_)
-        | Ask::BucketOwners(_)
-        | Ask::IssuedSharesFor(_)
-        | Ask::DatedSharesFor(_)
-        | Ask::IssuedSharesOf(_)
-        | Ask::IssuedFileShareOf(_)
-        | Ask::IssuedFileSharesOf(_)
-        | Ask::FileLogStateNow(_)
-        | Ask::MatchingVersions(_)
-        | Ask::VersionsOf(_) => true,
-    }
-}
-
 impl Handler for MetaService {
     fn call(&self, from: Caller, method: Method, payload: Bytes) -> BoxFuture<'static, Answer> {
-        let Some(handle) = self.handle.get().cloned() else {
+        let Some((partition, method)) = wire::unwrap(method) else {
+            return at_once(Err(Failure::new(Code::Unimplemented, "this host does not know the request")));
+        };
+        let raft = matches!(method, Method::Raft(_) | Method::SnapshotPage(_));
+        // A partition's new member has no state until its first snapshot arrives.
+        let member = self
+            .members
+            .get(partition)
+            .filter(|member| raft || partition.is_root() || member.cluster_version() > 0);
+        let Some(handle) = member.map(Arc::unwrap_or_clone) else {
             return at_once(Err(starting()));
         };
         // A member that was revoked takes part until the group has agreed to go on without it.
-        let raft = matches!(method, Method::Raft(_) | Method::SnapshotPage(_));
         let member = raft && from.host().is_some_and(|host| handle.is_member(host));
         if raft && !member && !may_become_member(&handle, from) {
             return at_once(Err(denied("metadata members")));
         }
-        let known = if member { Ok(from) } else { check_on_member(&handle, from) };
+        let known = if member { Ok(from) } else { check_on_member(handle.root(), from) };
         let from = match known {
             Ok(from) => from,
             Err(refused) => return at_once(Err(refused)),
@@ -434,7 +223,10 @@ impl Handler for MetaService {
             Method::Renew(wanted) => Box::pin(renew(handle, from, wanted)),
             Method::Beat(beat) => {
                 if let Some(host) = from.host().filter(|_| beat.address.len() <= ADDRESS_MAX) {
-                    handle.note_room(host, beat.meta_room.into());
+                    self.members
+                        .all()
+                        .iter()
+                        .for_each(|member| member.note_room(host, beat.meta_room.into()));
                     self.beats.heard(host, beat);
                 }
                 at_once(done(Vec::new()))
@@ -472,6 +264,8 @@ impl Handler for MetaService {
             | Method::ListDevices(_)
             | Method::ListShards(_)
             | Method::WriteRoot(_)
+            | Method::WritePartitionRoot(_)
+            | Method::Partition(_)
             | Method::AddDisk(_)
             | Method::Admin(_)
             | Method::ReadRoot(_) => {

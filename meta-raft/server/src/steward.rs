@@ -3,7 +3,10 @@
 //! Each round looks at the state and at who was heard of, and takes the next step towards what should be. A round that
 //! is lost with its leader is done again by the next one.
 
+mod partition;
 mod pools;
+
+pub use partition::PartitionSteward;
 
 use crate::{Beats, MetaError, MetaHandle, NetPeers};
 use async_recursion::async_recursion as boxed;
@@ -37,7 +40,7 @@ const CATCH_UP: Duration = Duration::from_secs(120);
 const REASSIGNED_AT_ONCE: usize = 256;
 
 /// A host that was heard of within this time is up.
-const UP: Duration = Duration::from_secs(5);
+pub(crate) const UP: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Clone, Copy)]
 pub struct StewardConfig {
@@ -115,8 +118,16 @@ impl Steward {
             return Ok(());
         }
         self.raise_version(topology).await?;
-        self.members(topology).await?;
+        self.members(topology.members().map(|(id, _)| id.0).collect()).await?;
         self.devices(topology, leading_since).await?;
+        self.plan(topology, planned).await
+    }
+
+    async fn plan(
+        &self,
+        topology: &Arc<Topology>,
+        planned: &mut Option<(Arc<Topology>, u32)>,
+    ) -> Result<(), MetaError> {
         let version = self.meta.cluster_version();
         let is_new =
             planned.as_ref().is_none_or(|(known, at)| !Arc::ptr_eq(known, topology) || *at != version);
@@ -156,10 +167,16 @@ impl Steward {
     }
 
     /// Hosts that should vote and do not become learners, then voters; those that were revoked go.
-    async fn members(&self, topology: &Topology) -> Result<(), MetaError> {
+    async fn members(&self, wanted: BTreeSet<u64>) -> Result<(), MetaError> {
         let status = self.meta.status();
-        let wanted: BTreeSet<u64> = topology.members().map(|(id, _)| id.0).collect();
-        let up = |id: u64| self.beats.host(HostId(id)) < UP;
+        let partition = self.meta.partition();
+        let up = |id: u64| {
+            if partition.is_root() {
+                self.beats.host(HostId(id)) < UP
+            } else {
+                self.beats.runs(HostId(id), partition)
+            }
+        };
         let known = |id: &u64| status.voters.contains(id) || status.learners.contains(id);
         // Whoever does not know the cluster's version would apply what it decides as something else.
         let version = self.meta.cluster_version();

@@ -9,7 +9,7 @@ use holdfast_core::{
     codec,
     kv::{Batch, Durability, Record, Store, View},
 };
-use holdfast_kv::{Database, Family, Tuning};
+use holdfast_kv::{BlockCache, Database, Family, Tuning};
 use holdfast_meta_raft_machine::query;
 use std::{
     path::Path,
@@ -79,7 +79,13 @@ impl MetaStore {
     /// # Errors
     /// Where the database is damaged or cannot be read.
     pub fn open(path: &Path, tuning: &Tuning) -> Result<Self, MetaError> {
-        let database = Database::open(path, tuning, &[STATES[0], STATES[1], LOG])?;
+        Self::open_with(path, tuning, &BlockCache::new(tuning))
+    }
+
+    /// # Errors
+    /// As [`Self::open`].
+    pub fn open_with(path: &Path, tuning: &Tuning, cache: &BlockCache) -> Result<Self, MetaError> {
+        let database = Database::open_with(path, tuning, &[STATES[0], STATES[1], LOG], cache)?;
         let log = database.family(LOG);
         let current = usize::from(log.get(CURRENT)?.is_some_and(|name| name == [1]));
         let state = Arc::new(RwLock::new(database.family(STATES[current])));

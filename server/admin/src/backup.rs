@@ -8,7 +8,7 @@ use crate::{Admin, AdminError, Cluster, Code, error::fail, submit, submit_all};
 use holdfast_gateway_backup::store::{Location, Protection};
 use holdfast_gateway_common::{REGION, clock::unix_ms};
 use holdfast_meta_raft_machine::{
-    ask::{BackupNow, HasKeyring},
+    ask::{BackupNow, BackupReportNow, HasKeyring},
     cluster_version,
     command::{BackupChange, Request},
     records::{Backup, BackupKey, BackupLimits, BackupPhase},
@@ -200,7 +200,13 @@ impl Admin {
             let message = format!("a backup needs cluster version {version}: upgrade every host first");
             return fail(Code::UpgradeRequired, message);
         }
-        Ok(meta.ask(BackupNow {}).await?)
+        let Some(mut backup) = meta.ask(BackupNow {}).await? else { return Ok(None) };
+        self.meta.refresh().await?;
+        for (_, answer) in meta.ask_others(BackupReportNow {}).await? {
+            // A partition that is down may still need the backup's data.
+            backup.refilling |= answer.is_none_or(|report| report.is_some_and(|report| report.refilling));
+        }
+        Ok(Some(backup))
     }
 
     async fn shipping_backup(&self) -> Result<Backup, AdminError> {
@@ -211,7 +217,13 @@ impl Admin {
     }
 
     async fn change_backup(&self, change: BackupChange) -> Result<BackupStatus, AdminError> {
-        submit(&self.metadata(), change.into()).await?;
+        // The other partitions copy the settings from the root, but not its requests.
+        let is_request =
+            matches!(change, BackupChange::RequestCheckpoint | BackupChange::RequestVerification { .. });
+        submit(&self.metadata(), change.clone().into()).await?;
+        if is_request {
+            crate::partitions::submit_to_others(&self.metadata(), &change.into()).await?;
+        }
         self.backup_status().await
     }
 
@@ -263,6 +275,7 @@ impl Admin {
         let requests: Vec<Request> =
             changes.into_iter().map(|change| Request::idempotent(change.into())).collect();
         submit_all(&meta, requests).await?;
+        self.until_partitions_follow_backup().await?;
         let hosts = self.look().await?.topology.hosts.iter().filter(|(_, host)| !host.revoked).count();
         notes.extend(advice(&location, limits, hosts));
         let status = self.backup_status().await?;

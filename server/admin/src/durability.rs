@@ -15,14 +15,21 @@ impl Cluster {
     async fn figures(&self, facts: &Facts) -> Result<Option<Figures>, AdminError> {
         let mut packs = Vec::new();
         if facts.packs.degraded > 0 {
-            let worst = self.meta.ask(DegradedPacks { after: None, limit: PACKS_READ }).await?;
+            let worst =
+                self.metadata().ask_each(DegradedPacks { after: None, limit: PACKS_READ }).await?.concat();
             let reads: Vec<_> = worst.iter().map(|(_, id)| self.meta.ask(PackOf { id: *id })).collect();
             let found = futures::future::try_join_all(reads).await?;
             packs.extend(worst.iter().zip(found).filter_map(|((_, id), pack)| Some((*id, pack?))));
         }
         let Some(mut figures) = Figures::of(facts, &packs) else { return Ok(None) };
         match self.meta.ask(BackupStateNow { queued_from: u64::MAX }).await {
-            Ok(Some(state)) => figures.observe_backup(&state, facts.now_ms),
+            Ok(Some(mut state)) => {
+                // The report covers all partitions.
+                if let Some(report) = &facts.backup {
+                    (state.totals, state.progress) = (report.totals, report.progress.clone());
+                }
+                figures.observe_backup(&state, facts.now_ms);
+            }
             // A member of an older release refuses the question. Its cluster has no backup.
             Ok(None) | Err(MetaError::Refused(_)) => {}
             Err(error) => return Err(error.into()),

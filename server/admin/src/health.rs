@@ -88,7 +88,13 @@ pub struct UsagePage {
 impl Cluster {
     /// The inputs of the health model, without the planner's.
     pub async fn facts(&self) -> Result<Facts, AdminError> {
-        Ok(Facts::gather(&self.metadata(), self.topology.clone(), self.health().await?, COUNTED).await?)
+        Ok(Facts::gather(
+            &self.metadata(),
+            (self.topology.clone(), self.partitions.clone()),
+            self.health().await?,
+            COUNTED,
+        )
+        .await?)
     }
 
     async fn impact(&self, mut facts: Facts, loss: &Loss) -> Result<Impact, AdminError> {
@@ -116,7 +122,7 @@ impl Cluster {
         self.impact(facts, &loss).await
     }
 
-    async fn require_version(&self, version: u32, what: &str) -> Result<(), AdminError> {
+    pub(crate) async fn require_version(&self, version: u32, what: &str) -> Result<(), AdminError> {
         if self.metadata().has_version(version).await? {
             return Ok(());
         }
@@ -198,7 +204,10 @@ impl Cluster {
             let live = facts.liveness();
             (live.groups().unreadable, live.unreachable())
         };
-        if facts.packs.lost + facts.packs.blocked == 0 && unreadable_groups == 0 {
+        if facts.packs.lost + facts.packs.blocked == 0
+            && unreadable_groups == 0
+            && self.partitions.silent.is_empty()
+        {
             return Ok(DamagedPage::default());
         }
         let (limit, began) = (limit.clamp(1, DAMAGED_MAX), Instant::now());

@@ -24,6 +24,7 @@ pub mod local;
 mod mail;
 mod objects;
 mod operations;
+mod partitions;
 mod people;
 pub(crate) mod problem;
 mod purging;
@@ -274,6 +275,7 @@ fn routes() -> OpenApiRouter<Admin> {
         .merge(health::routes())
         .merge(history::routes())
         .merge(kms::routes())
+        .merge(partitions::routes())
         .merge(limits::routes())
         .merge(links::routes())
         .merge(mail::routes())

@@ -31,6 +31,7 @@ pub mod object_requests;
 pub mod objects;
 mod orders;
 pub mod overview;
+pub mod partitions;
 pub mod people;
 pub mod pools;
 pub mod purging;
@@ -52,7 +53,7 @@ use holdfast_meta_raft_machine::{
     ask::Topology,
     command::{Command, Request},
 };
-use holdfast_meta_raft_server::{Meta, MetaHandle, RemoteMeta};
+use holdfast_meta_raft_server::{Meta, MetaHandle, RemoteMeta, Survey};
 use holdfast_net::Tls;
 use holdfast_server_config::host_identity::{HostIdentity, IdentityError};
 use std::{
@@ -142,7 +143,9 @@ pub struct Cluster {
     pub meta: RemoteMeta,
     /// What it calls itself.
     pub name: String,
+    /// With the placement groups of all partitions.
     pub topology: Topology,
+    pub partitions: Survey,
 }
 
 impl Cluster {
@@ -151,8 +154,9 @@ impl Cluster {
     /// # Errors
     /// Where its metadata cannot be reached.
     pub async fn look(meta: RemoteMeta, name: String) -> Result<Self, AdminError> {
-        let topology = Topology::clone(&*meta.refresh().await?);
-        Ok(Self { meta, name, topology })
+        let mut topology = Topology::clone(&*meta.refresh().await?);
+        let partitions = Meta::Remote(meta.clone()).survey(&mut topology).await?;
+        Ok(Self { meta, name, topology, partitions })
     }
 
     fn metadata(&self) -> Meta {

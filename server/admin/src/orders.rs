@@ -184,6 +184,7 @@ impl Cluster {
         let health = self.health().await?;
         let others: Vec<u64> = health.voters.iter().copied().filter(|id| *id != host.0).collect();
         let live = Liveness::new(&self.topology, &health);
+        self.check_partitions_without(host, &health, &live)?;
         let up = others.iter().filter(|id| live.is_member_up(HostId(**id))).count();
         if others.len() == health.voters.len() || 2 * up > others.len() {
             return Ok(());
@@ -288,6 +289,7 @@ impl Cluster {
     /// Ends a stop of garbage collection: the auditor looks again within the hour.
     pub async fn resume_collection(&self) -> Said {
         self.order(Command::ResumeCollection).await?;
+        crate::partitions::submit_to_others(&self.metadata(), &Command::ResumeCollection).await?;
         Ok("garbage collection is resumed".to_owned())
     }
 
@@ -308,9 +310,11 @@ impl Cluster {
         Ok("a scrub of all devices has started: \"holdfast job list\" shows the progress".to_owned())
     }
 
-    /// Whether any placement group has shards on a device.
-    fn uses(&self, id: DeviceId) -> bool {
-        self.topology.pgs.iter().any(|(_, pg)| pg.uses(id))
+    /// Whether any placement group has shards on a device, or may have.
+    pub(crate) fn uses(&self, id: DeviceId) -> bool {
+        !self.partitions.silent.is_empty()
+            || self.partitions.unmirrored.contains(&id)
+            || self.topology.pgs.iter().any(|(_, pg)| pg.uses(id))
     }
 
     /// The host that people call so.

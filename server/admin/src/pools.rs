@@ -4,7 +4,7 @@ use super::Cluster;
 use crate::{AdminError, Code, error::fail};
 use bytesize::ByteSize;
 use holdfast_core::{
-    ids::{DeviceId, PgId, PoolId},
+    ids::{DeviceId, PartitionId, PgId, PoolId},
     profile::Profile,
     topology::FailureDomain,
 };
@@ -12,11 +12,12 @@ use holdfast_meta_raft_machine::{
     ask::{HeaderNow, PoolShown, RewriteLeft, SettingsNow},
     cluster_version,
     command::{Command, PoolChange},
+    layout::Rewrite,
     records::{Device, Duty, Job, Layout, PgSpec, Pool},
 };
 use holdfast_meta_raft_planner::{GROUPS_MAX, default_groups, domains_that_stop_writes, first_table, lint};
 use holdfast_server_health::model;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Packs that are counted for the progress of a change.
 const COUNTED: u32 = 100_000;
@@ -114,7 +115,8 @@ impl Cluster {
             if layout.retired.is_empty() {
                 continue;
             }
-            let left = self.meta.ask(RewriteLeft { pool: id, limit: COUNTED }).await?;
+            let left: Rewrite =
+                self.metadata().ask_each(RewriteLeft { pool: id, limit: COUNTED }).await?.into_iter().sum();
             let header = self.meta.ask(HeaderNow {}).await?.unwrap_or_default();
             let waits_for = if layout.awaits_archive {
                 Some("the metadata archive")
@@ -123,8 +125,14 @@ impl Cluster {
             } else {
                 header.collection_stopped.map(|_| "garbage collection, which is stopped")
             };
+            let mut seen = BTreeSet::new();
             row.change = Some(model::PoolProgress {
-                from: layout.retired.iter().map(|retired| describe(&retired.pool)).collect(),
+                from: layout
+                    .retired
+                    .iter()
+                    .map(|retired| describe(&retired.pool))
+                    .filter(|text| seen.insert(text.clone()))
+                    .collect(),
                 groups: left.groups,
                 groups_left: left.groups_left,
                 packs_left: left.packs_left,
@@ -164,7 +172,9 @@ impl Cluster {
             );
         }
         let (layout, rewrites) = (self.topology.layout(shown.id), shown.pool.is_rewritten_by(&pool));
-        if rewrites && layout.retired.len() >= Layout::RETIRED_MAX {
+        let unfinished =
+            layout.retired.iter().filter(|retired| PartitionId::ROOT.groups().contains(&retired.first));
+        if rewrites && unfinished.count() >= Layout::RETIRED_MAX {
             return fail(
                 Code::Conflict,
                 "too many changes of this pool are unfinished: wait until \"holdfast pool list\" shows none",

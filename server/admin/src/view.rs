@@ -100,7 +100,7 @@ impl Cluster {
                 place: device.place.to_string(),
                 duty: duty_name(device.duty).to_owned(),
                 up: live.is_up(*id),
-                empty: groups + leaving == 0 && device.duty != Duty::Serving,
+                empty: device.duty != Duty::Serving && !self.uses(*id),
                 weight: device.weight,
                 groups,
                 leaving,
@@ -239,7 +239,8 @@ impl Cluster {
     async fn job_rows(&self, health: &HealthNow) -> Result<Vec<JobStatus>, AdminError> {
         // Members of the version before know of no jobs.
         let settings = unless_refused(self.meta.ask(SettingsNow {}).await)?;
-        let backlog = unless_refused(self.meta.ask(BacklogNow { limit: COUNTED }).await)?;
+        let backlog =
+            unless_refused(self.metadata().ask_each(BacklogNow { limit: COUNTED }).await)?.into_iter().sum();
         let rates = health.rates.unwrap_or_default();
         let row = |job: Job| JobStatus::of(job, settings.is_paused(job), &backlog, &rates, health);
         Ok(Job::ALL.into_iter().map(row).collect())

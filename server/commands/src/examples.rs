@@ -168,3 +168,9 @@ Examples:
   export HOLDFAST_REMOTE_SECRET_KEY=SECRET
   holdfast remote create backup --url https://s3.example.org --access-key KEY \\
       --user alice --data ./data";
+
+pub const PARTITION: &str = "\
+Examples:
+  holdfast partition add
+  holdfast partition list
+  holdfast partition list --bucket photos";

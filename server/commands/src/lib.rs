@@ -5,6 +5,7 @@ pub mod examples;
 pub mod kms;
 pub mod mail;
 pub mod migrate;
+pub mod partition;
 pub mod people;
 pub mod search;
 pub mod units;

@@ -160,6 +160,9 @@ pub struct RecoverArgs {
     /// Recovery key file [default: recovery.key in the operator or data directory]
     #[arg(long, value_name = "FILE")]
     pub key: Option<PathBuf>,
+    /// A second recovery key, for partitions that were not yet archived again after the key was replaced
+    #[arg(long, value_name = "FILE")]
+    pub other_key: Option<PathBuf>,
     /// Local device directory to read; its server must be stopped; can be repeated
     #[arg(long, value_name = "DIR")]
     pub device: Vec<PathBuf>,

@@ -29,6 +29,7 @@ impl Cluster {
             secret: String::new(),
         };
         cluster.restart(options);
+        super::leave_root_partition(|args| cluster.order(args));
         cluster
     }
 

@@ -109,6 +109,17 @@ pub fn resource_settings() -> impl Iterator<Item = (&'static str, &'static str)>
     settings.into_iter().filter(|(name, _)| std::env::var_os(name).is_none())
 }
 
+/// With `HOLDFAST_TEST_PARTITIONS=N`, grows a cluster to N partitions and closes the root, so that a suite's buckets are elsewhere.
+fn leave_root_partition(order: impl Fn(&[&str]) -> String) {
+    let wanted = random::number("HOLDFAST_TEST_PARTITIONS", 1) as usize;
+    let present =
+        || hosts::length(&serde_json::from_str(&order(&["partition", "list", "--json"])).expect("JSON"));
+    while wanted > 1 && present() < wanted {
+        order(&["partition", "add"]);
+        order(&["partition", "close", "0"]);
+    }
+}
+
 /// `holdfast dev` on ports of the system's choice.
 pub fn command(data: &Path, extra: &[&str]) -> Command {
     let mut command = Command::new(holdfast());
@@ -141,14 +152,16 @@ impl Server {
             part.split_once("://").expect("a scheme").1.to_owned()
         };
         let web = ready.contains(" web=").then(|| address("web="));
-        Self {
+        let server = Self {
             child,
             s3: address("s3="),
             metrics: address("metrics="),
             web,
             setup_token,
             data: data.to_owned(),
-        }
+        };
+        leave_root_partition(|args| server.order(args));
+        server
     }
 
     pub fn client(&self) -> Client {

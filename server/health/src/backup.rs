@@ -31,7 +31,15 @@ pub(crate) const UNVERIFIED_AFTER_MS: u64 = 3 * 24 * 60 * 60 * 1000;
 /// # Errors
 /// If the metadata does not answer.
 pub async fn read(meta: &Meta) -> Result<Option<BackupReport>, MetaError> {
-    super::facts::unless_refused(meta.ask(BackupReportNow {}).await)
+    let Some(mut report) = super::facts::unless_refused(meta.ask(BackupReportNow {}).await)? else {
+        return Ok(None);
+    };
+    if report.phase != BackupPhase::Off {
+        for (_, other) in meta.ask_others(BackupReportNow {}).await? {
+            report.merge(other.flatten().as_ref());
+        }
+    }
+    Ok(Some(report))
 }
 
 /// When the backup last advanced. Before the first recovery point, an upload counts.

@@ -17,7 +17,7 @@ use holdfast_meta_raft_machine::{
     health::PackDamage,
     records::{ARCHIVE_DOMAIN, Duty, Header, Maintenance, Pack, Pg, Settings},
 };
-use holdfast_meta_raft_server::{Meta, MetaError, delivery::DeliveryReport};
+use holdfast_meta_raft_server::{Meta, MetaError, Survey, delivery::DeliveryReport};
 use holdfast_proto::{DeviceBeat, HealthNow, HostFacts, HostHealth};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -65,7 +65,9 @@ async fn without_archive(meta: &Meta, mut damage: PackDamage) -> Result<(PackDam
 /// What is known about a cluster at one moment.
 #[derive(Debug, Clone, Default)]
 pub struct Facts {
+    /// With the placement groups of all partitions.
     pub topology: Topology,
+    pub partitions: Survey,
     pub heartbeats: HealthNow,
     pub header: Header,
     pub settings: Settings,
@@ -100,14 +102,15 @@ impl Facts {
     /// If the metadata does not answer.
     pub async fn gather(
         meta: &Meta,
-        topology: Topology,
-        heartbeats: HealthNow,
+        (topology, partitions): (Topology, Survey),
+        mut heartbeats: HealthNow,
         limit: u32,
     ) -> Result<Self, MetaError> {
+        heartbeats.archived_until_ms = crate::partitions::archived_until_ms(&partitions, &heartbeats);
         let backup = backup::read(meta).await?;
         let unreachable = Liveness::new(&topology, &heartbeats).with_backup(backup.as_ref()).unreachable();
-        let (header, settings, maintenance, packs) = tokio::join!(
-            meta.ask(HeaderNow {}),
+        let (headers, settings, maintenance, packs) = tokio::join!(
+            meta.ask_each(HeaderNow {}),
             meta.ask(SettingsNow {}),
             meta.ask(MaintenanceNow {}),
             Self::count_damage(meta, unreachable, limit)
@@ -119,10 +122,16 @@ impl Facts {
         maintenance.retain(|(id, window)| {
             window.until_ms > now_ms && topology.host(*id).is_some_and(|host| !host.revoked)
         });
-        let (header, settings) = (header?.unwrap_or_default(), unless_refused(settings)?);
+        let merge = |root: Header, other: Header| Header {
+            collection_stopped: root.collection_stopped.or(other.collection_stopped),
+            ..root
+        };
+        let (header, settings) =
+            (headers?.into_iter().flatten().reduce(merge).unwrap_or_default(), unless_refused(settings)?);
         let (packs, lost_archive_pieces) = packs?;
         Ok(Self {
             topology,
+            partitions,
             heartbeats,
             header,
             settings,
@@ -151,6 +160,24 @@ impl Facts {
 
     /// [`Self::count_packs`], and the lost pieces of the metadata archive.
     async fn count_damage(
+        meta: &Meta,
+        unreachable: Vec<DeviceId>,
+        limit: u32,
+    ) -> Result<(PackDamage, u64), MetaError> {
+        let query = PackDamageNow { unreachable: unreachable.clone(), limit };
+        let (mut sum, mut pieces) = Self::count_root_damage(meta, unreachable, limit).await?;
+        for (id, damage) in meta.ask_others(query).await? {
+            let (damage, more) = without_archive(&meta.partition(id), damage.unwrap_or_default()).await?;
+            sum.degraded += damage.degraded;
+            sum.lost += damage.lost;
+            sum.blocked += damage.blocked;
+            sum.worst_spare = sum.worst_spare.into_iter().chain(damage.worst_spare).min();
+            pieces += more;
+        }
+        Ok((sum, pieces))
+    }
+
+    async fn count_root_damage(
         meta: &Meta,
         unreachable: Vec<DeviceId>,
         limit: u32,

@@ -114,12 +114,12 @@ impl Impact {
             reasons.insert(0, Reason::new(Code::NoQuorum, message, "see `holdfast meta members`"));
         }
         let none_of = |codes: &[Code]| !reasons.iter().any(|reason| codes.contains(&reason.code));
-        let serves = none_of(&[Code::NoQuorum, Code::NoGateway]);
+        let serves = none_of(&[Code::NoQuorum, Code::PartitionUnavailable, Code::NoGateway]);
         let reads = serves && none_of(&[Code::GroupsUnreadable, Code::PacksUnreadable]);
         let writes = serves && none_of(&[Code::WritesRefused, Code::MetadataFull, Code::NoPool]);
         Self {
             ok: reads && writes,
-            quorum,
+            quorum: quorum && none_of(&[Code::PartitionUnavailable]),
             reads,
             writes,
             hosts: loss.hosts.iter().map(|id| live.host_name(*id)).collect(),

@@ -19,6 +19,7 @@ pub mod limits;
 pub mod load;
 pub mod mail;
 pub mod model;
+pub mod partitions;
 pub mod quorum;
 #[cfg(test)]
 pub(crate) mod tests;
@@ -74,6 +75,7 @@ macro_rules! codes {
 codes! {
     NoQuorum "no_quorum" Critical,
     MetadataUnavailable "metadata_unavailable" Critical,
+    PartitionUnavailable "partition_unavailable" Critical,
     NoPool "no_pool" Critical,
     BackupSuperseded "backup_superseded" Critical,
     DataLost "data_lost" Critical,
@@ -88,6 +90,7 @@ codes! {
     HostUnreachable "host_unreachable" Warning,
     KeyServiceFailing "key_service_failing" Warning,
     MemberStopped "member_stopped" Warning,
+    PartitionDegraded "partition_degraded" Warning,
     ClockSkew "clock_skew" Warning,
     DeviceDown "device_down" Warning,
     DeviceOut "device_out" Warning,
@@ -129,6 +132,7 @@ codes! {
     HostsNearLimit "hosts_near_limit" Warning,
     DevicesNearLimit "devices_near_limit" Warning,
     MetadataNearLimit "metadata_near_limit" Warning,
+    PartitionAdvised "partition_advised" Warning,
 }
 
 impl Serialize for Code {
@@ -175,6 +179,7 @@ impl Reason {
                 | Code::HostsNearLimit
                 | Code::DevicesNearLimit
                 | Code::MetadataNearLimit
+                | Code::PartitionAdvised
         );
         // Rolling restarts wait for `healthy`, so it must not depend on what costs no redundancy.
         let costs_no_redundancy = matches!(
@@ -254,6 +259,7 @@ pub fn assess(facts: &Facts) -> Health {
     reasons.extend(layout::check(&facts.topology));
     reasons.extend(clocks::check(facts, &live));
     reasons.extend(limits::check(facts, &live));
+    reasons.extend(partitions::check(facts, &live));
     reasons.extend(key_service::check(facts, &live));
     reasons.extend(delivery::check(facts));
     reasons.extend(mail::check(facts, &live));

@@ -78,11 +78,15 @@ pub(super) fn check(facts: &Facts, live: &Liveness<'_>) -> Vec<Reason> {
         let has_room = live.host(id).is_some_and(|host| Room::from(host.meta_room) == Room::All);
         let found = [metadata_disk(&name, own).filter(|_| has_room), sync_connections(&name, own)];
         reasons.extend(found.into_iter().flatten().map(|reason| reason.on_host(&name)));
-        metadata_bytes = metadata_bytes.max(own.meta_bytes);
+        metadata_bytes = own
+            .partitions
+            .iter()
+            .map(|member| member.bytes)
+            .fold(metadata_bytes.max(own.meta_bytes), u64::max);
     }
     if is_near(metadata_bytes, METADATA_BYTES_MAX) {
         let [size, max] = [metadata_bytes, METADATA_BYTES_MAX].map(ByteSize);
-        let message = format!("the metadata takes {size}, and one cluster is designed for {max}");
+        let message = format!("the metadata takes {size}, and one Raft group is designed for {max}");
         let action =
             "expire old versions, create buckets of large objects with large chunks, or plan another cluster";
         reasons.push(Reason::new(Code::MetadataNearLimit, message, action));
@@ -92,7 +96,8 @@ pub(super) fn check(facts: &Facts, live: &Liveness<'_>) -> Vec<Reason> {
 
 fn metadata_disk(name: &str, own: &HostFacts) -> Option<Reason> {
     let (total, free) = (own.meta_disk_total, own.meta_disk_free);
-    let margin = (own.meta_bytes / 4).max(GROWTH_MIN).min(total / 10);
+    let bytes = own.meta_bytes.max(own.partitions.iter().map(|member| member.bytes).sum());
+    let margin = (bytes / 4).max(GROWTH_MIN).min(total / 10);
     (total > 0 && Room::on(total, free.saturating_sub(margin)) != Room::All).then(|| {
         let (free, total) = (ByteSize(free), ByteSize(total));
         let message = format!("the metadata disk of {name} is nearly full: {free} of {total} free");

@@ -17,7 +17,7 @@ use holdfast_kv::durable;
 use holdfast_meta_raft_planner::plan;
 use holdfast_meta_raft_server::{Meta, MetaError, MetaHandle};
 use holdfast_net::{Tls, authority};
-use holdfast_proto::{CertificateLife, HealthNow, HostFacts};
+use holdfast_proto::{CertificateLife, HealthNow, HostFacts, PartitionMember};
 use holdfast_server_admin::http::HealthSource;
 use holdfast_server_config::{
     host::HostConfig,
@@ -132,6 +132,11 @@ impl Monitor {
         self.sync_connections.get_or_init(|| limit);
     }
 
+    /// Sets what the host's heartbeats say about its members of partitions.
+    pub fn report_partitions(&self, partitions: &[PartitionMember]) {
+        self.own.rcu(|own| HostFacts { partitions: partitions.to_vec(), ..HostFacts::clone(own) });
+    }
+
     /// Adds the gateway's ACME certificate to the host's heartbeats and metrics.
     pub fn report_acme(&self, acme: Acme) {
         self.acme.get_or_init(|| acme);
@@ -219,8 +224,9 @@ impl Monitor {
         loop {
             let before = self.snapshot.load_full();
             let gather = async {
-                let topology = meta.topology().await?;
-                Facts::gather(&meta, topology, heartbeats().await?, PACKS_COUNTED).await
+                let mut topology = meta.topology().await?;
+                let partitions = meta.survey(&mut topology).await?;
+                Facts::gather(&meta, (topology, partitions), heartbeats().await?, PACKS_COUNTED).await
             };
             let outage = |outage: Outage| Snapshot { health: Health::of(vec![outage.reason]), facts: None };
             let snapshot = match quorum::unless_lost(&tls, &members, gather).await {

@@ -3,6 +3,7 @@
 
 mod archive;
 mod backup;
+mod partitions;
 pub(crate) mod pools;
 mod settle;
 
@@ -15,23 +16,24 @@ use crate::{
 };
 use archive::{Found, Sources};
 use holdfast_core::{
-    ids::HostId,
+    ids::{HostId, PartitionId},
     roles::{Role, Roles},
     text,
 };
 use holdfast_gateway_search::status::request_rebuild;
 use holdfast_gateway_sync as sync;
 use holdfast_kv::durable;
-use holdfast_meta_raft_archive::RecoveryKey;
+use holdfast_meta_raft_archive::{ArchiveKey, RecoveryKey};
 use holdfast_meta_raft_machine::{
     CLUSTER_VERSION,
-    ask::AccessKeys,
+    ask::{AccessKeys, PartitionsNow, Question},
+    cluster_version::PARTITIONS,
     command::{Command, Request},
     query,
     records::{Archive, Host},
 };
 use holdfast_meta_raft_server::{
-    MemberId, Meta, MetaConfig, MetaError, MetaMetrics, MetaNode, NoPeers, survive,
+    MemberId, Meta, MetaConfig, MetaError, MetaMetrics, MetaNode, NoPeers, Restore, survive,
 };
 use holdfast_server_config::{
     ConfigError,
@@ -42,6 +44,7 @@ use holdfast_server_config::{
     host_identity::HostIdentity,
     identity::{Identity, RESTORING},
 };
+use holdfast_storage_node_maintenance::LooseDevices;
 use prometheus::Registry;
 use std::{
     path::{Path, PathBuf},
@@ -73,6 +76,7 @@ pub async fn run(args: RecoverArgs, operator: &Path) -> Result<(), SystemError> 
     if let Some(url) = &args.from_backup {
         return backup::run(url, &args, operator).await;
     }
+    let other = args.other_key.as_deref().map(recovery_key).transpose()?;
     let invalid = |error: ConfigError| SystemError::Cluster(error.to_string());
     let source =
         (args.config.is_some() || args.env).then(|| Source { config: args.config.clone(), env: args.env });
@@ -88,14 +92,14 @@ pub async fn run(args: RecoverArgs, operator: &Path) -> Result<(), SystemError> 
             let _lock = lock(data)?;
             let dirs = if args.device.is_empty() { devices_below(data)? } else { args.device.clone() };
             let found = Sources::open(&dirs, &[], None).await?.find(&key).await?;
-            return recover_single(data, &found, &key).await;
+            return recover_single(data, &found, &key, other).await;
         }
         (None, None) => {
             return refuse("choose what to recover: pass --config FILE, or --data DIR for a single host");
         }
     };
     if args.force_survivor {
-        return force_survivor(&config).await;
+        return force_survivor(&config, other).await;
     }
     let places = [operator, &config.data].map(|dir| dir.join(credentials::RECOVERY_FILE));
     let kept = places.iter().find(|path| path.exists()).unwrap_or(&places[0]);
@@ -109,9 +113,9 @@ pub async fn run(args: RecoverArgs, operator: &Path) -> Result<(), SystemError> 
     }
     let found = sources.find(&key).await?;
     if single && single_host_id(&found.contents.hosts).is_some() {
-        return recover_single(&config.data, &found, &key).await;
+        return recover_single(&config.data, &found, &key, other).await;
     }
-    recover_host(&config, &found, operator, single).await?;
+    recover_host(&config, &found, operator, single, other).await?;
     if single {
         restore_single_files(&config.data, &found, &key, HostId::LOCAL)?;
     }
@@ -127,7 +131,7 @@ struct Recovering {
 impl Recovering {
     fn begin(data: &Path) -> Result<Self, SystemError> {
         let (target, dir) = (data.join("meta"), data.join("meta.recovering"));
-        if target.join("db").exists() {
+        if target.join("db").exists() || target.join("partitions").exists() {
             return refuse(format!(
                 "{} already holds metadata. To replace it, move that directory away first",
                 target.display()
@@ -182,7 +186,12 @@ fn single_host_record() -> Result<Host, SystemError> {
 }
 
 /// Recovers a host that is the only one of its cluster. It keeps its number.
-async fn recover_single(data: &Path, found: &Found, key: &RecoveryKey) -> Result<(), SystemError> {
+async fn recover_single(
+    data: &Path,
+    found: &Found,
+    key: &RecoveryKey,
+    other: Option<RecoveryKey>,
+) -> Result<(), SystemError> {
     check_same_cluster(data, found)?;
     let mut recovering = Recovering::begin(data)?;
     let restored = archive::restore(found, &recovering.meta).await?;
@@ -198,6 +207,7 @@ async fn recover_single(data: &Path, found: &Found, key: &RecoveryKey) -> Result
     let host = hosts.into_iter().find(|(known, _)| *known == id).map_or(unrecorded, |(_, host)| host);
     take_over_with(&node, Command::TakeOver { id, host, skip_epochs: SKIPPED_EPOCHS }).await?;
     settle::compare(&node.handle(), &found.devices).await?;
+    partitions::recover(&node, &recovering.meta, found, other).await?;
     let has_root_key = restore_root_key(data, &node)?;
     drop(node);
     restore_single_files(data, found, key, id)?;
@@ -309,6 +319,7 @@ async fn recover_host(
     found: &Found,
     operator: &Path,
     single: bool,
+    other: Option<RecoveryKey>,
 ) -> Result<(), SystemError> {
     if !config.roles.has(Role::Meta) {
         return refuse("the host to recover must have the role meta: add it to `roles`");
@@ -329,6 +340,7 @@ async fn recover_host(
     let take_over = Command::TakeOver { id, host: config.record(), skip_epochs: SKIPPED_EPOCHS };
     take_over_with(&node, take_over).await?;
     settle::compare(&node.handle(), &found.devices).await?;
+    partitions::recover(&node, &recovering.meta, found, other).await?;
     if single {
         restore_root_key(&config.data, &node)?;
     }
@@ -356,12 +368,13 @@ async fn recover_host(
 }
 
 /// Goes on with the one member that is left.
-async fn force_survivor(config: &HostConfig) -> Result<(), SystemError> {
+async fn force_survivor(config: &HostConfig, other: Option<RecoveryKey>) -> Result<(), SystemError> {
     let _lock = lock(&config.data)?;
     let identity = HostIdentity::read(&config.data)?;
     let Some(identity) = identity else { return refuse("this host belongs to no cluster") };
     let id = identity.host();
     let meta = MetaConfig::new(config.data.join("meta"), MemberId(id.0), false, rand::random());
+    let others = surviving_partitions(config, &meta, &identity, other).await?;
     survive(&meta)?;
     let node = start(&meta)?;
     let hosts = node.handle().glance(&holdfast_meta_raft_machine::ask::HostOf { id })?;
@@ -373,7 +386,14 @@ async fn force_survivor(config: &HostConfig) -> Result<(), SystemError> {
     let take_over = Command::TakeOver { id, host, skip_epochs: SKIPPED_EPOCHS };
     take_over_with(&node, take_over).await?;
     // What others moved lately is found where it is now; and another archive is begun, for theirs goes another way.
-    let compared = match archive::devices_of(&node.handle(), identity).await {
+    let devices = match others {
+        Some((restored, devices)) => {
+            partitions::Recovered::new(&node, &meta).take_over_all(restored, &devices).await?;
+            Ok(devices)
+        }
+        None => archive::devices_of(&node.handle(), identity, &[]).await,
+    };
+    let compared = match devices {
         Ok(devices) => settle::compare(&node.handle(), &devices).await,
         Err(error) => Err(error),
     };
@@ -392,6 +412,36 @@ async fn force_survivor(config: &HostConfig) -> Result<(), SystemError> {
     );
     println!("only DATA/meta, and run \"holdfast node rejoin NAME --meta\".");
     Ok(())
+}
+
+/// Puts the survivor's other partitions together, before the root is changed. Returns them with the devices, if there are any.
+async fn surviving_partitions(
+    config: &HostConfig,
+    meta: &MetaConfig,
+    identity: &HostIdentity,
+    other: Option<RecoveryKey>,
+) -> Result<Option<(Vec<PartitionId>, LooseDevices)>, SystemError> {
+    let Some(state) = Restore::peek(meta)? else { return Ok(None) };
+    let records = PartitionsNow {}.answer(&state).map_err(MetaError::from)?;
+    let keyring = query::keyring(&state).map_err(MetaError::from)?;
+    let version = query::header(&state).map_err(MetaError::from)?.map_or(0, |header| header.cluster_version);
+    let Some(keyring) = keyring.filter(|_| version >= PARTITIONS) else { return Ok(None) };
+    drop(state);
+    let keys = archive::ArchiveKeys { of_root: ArchiveKey::new(keyring.archive), other };
+    let devices = match archive::devices_of(&start(meta)?.handle(), identity.clone(), &dirs_of(config)?).await
+    {
+        // The root alone can do without the devices.
+        Err(_) if records.is_empty() => return Ok(None),
+        devices => devices?,
+    };
+    if let Some(next) = PartitionId::new(records.len().max(1) as u64)
+        && devices.roots(next).await.is_ok_and(|roots| !roots.is_empty())
+    {
+        return refuse(format!(
+            "this host's metadata is older than partition {next}: move DATA/meta away, and use --from-devices"
+        ));
+    }
+    Ok(Some((partitions::restore_all(&records, meta, &devices, &keys).await?, devices)))
 }
 
 impl Found {

@@ -13,7 +13,7 @@ use crate::{
 use holdfast_core::ids::HostId;
 use holdfast_gateway_identity::root_key;
 use holdfast_meta_raft_machine::{
-    ask::AccessKeys,
+    ask::{AccessKeys, PartitionsNow},
     command::Command,
     records::{AccessKey, ClassPool},
 };
@@ -107,6 +107,11 @@ pub fn resume_collection(data: &Path) -> Result<(), SystemError> {
     }
     let _lock = lock(data)?;
     let node = start_member(data, id)?;
+    if !node.handle().glance(&PartitionsNow {})?.is_empty() {
+        return refuse(
+            "this host has several partitions: start it, and use \"holdfast job resume-collection\"",
+        );
+    }
     futures::executor::block_on(submit(&Meta::Local(node.handle()), Command::ResumeCollection))?;
     println!("Garbage collection resumes at the next start.");
     Ok(())

@@ -66,7 +66,7 @@ pub async fn run(options: TargetOptions, json: bool, command: UsersCommand) -> R
     }
 }
 
-fn show(json: bool, columns: &[&str], answer: Value) {
+pub(super) fn show(json: bool, columns: &[&str], answer: Value) {
     match (json, answer) {
         (true, answer) => say(answer),
         (false, Value::Array(rows)) => show_rows(columns, &rows),
@@ -76,7 +76,7 @@ fn show(json: bool, columns: &[&str], answer: Value) {
 }
 
 /// Like [`show`], but a table of one object has readable times.
-fn show_readable(json: bool, columns: &[&str], answer: Value) {
+pub(super) fn show_readable(json: bool, columns: &[&str], answer: Value) {
     if json || !answer.is_object() {
         show(json, columns, answer);
     } else {
@@ -85,7 +85,7 @@ fn show_readable(json: bool, columns: &[&str], answer: Value) {
 }
 
 /// Prints a further table, unless it is empty.
-fn show_section(title: &str, columns: &[&str], rows: &Value) {
+pub(super) fn show_section(title: &str, columns: &[&str], rows: &Value) {
     if let Some(rows) = rows.as_array().filter(|rows| !rows.is_empty()) {
         say(format!("\n{title}:"));
         show_with_units(columns, rows.clone());
@@ -134,7 +134,7 @@ async fn list_with_iam(
     Ok(())
 }
 
-fn show_access(access: &Value) {
+pub(super) fn show_access(access: &Value) {
     let pending = ["kind", "user", "issuer", "expires_ms"];
     show(
         false,

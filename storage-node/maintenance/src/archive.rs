@@ -152,6 +152,10 @@ impl Archivist {
             }
             // After a change of the first pool, a new archive begins in the new groups.
             let topology = self.meta.local_topology()?;
+            if topology.pool.is_none() {
+                continue;
+            }
+            self.engine.take_topology(&topology);
             let origin = Origin::of(&topology);
             let current = run.take().filter(|run| {
                 run.term == status.term && run.keyring == keyring && run.writer.origin == origin
@@ -360,7 +364,7 @@ impl Archivist {
         let lacking = wanted.iter().filter(|known| !root.on.contains(known)).filter_map(|known| {
             let device = self.engine.devices().get(known.0)?;
             let (bytes, version) = (root.bytes.clone(), root.version);
-            Some(async move { (*known, device.write_root(version, bytes).await) })
+            Some(async move { (*known, device.write_root(self.meta.partition(), version, bytes).await) })
         });
         for (known, written) in futures::future::join_all(lacking).await {
             match written {

@@ -26,7 +26,7 @@ pub use upkeep::{Done, Upkeep};
 
 use async_recursion::async_recursion as boxed;
 use futures::future::join_all;
-use holdfast_core::ids::{DeviceId, PackId};
+use holdfast_core::ids::{DeviceId, PackId, PartitionId};
 use holdfast_gateway_pipeline::{
     REFILL_AT_ONCE,
     engine::{Engine, EngineError},
@@ -79,14 +79,27 @@ pub struct Maintenance {
     merge_cursor: Arc<Mutex<Option<PackId>>>,
     /// One permit for each pack that is being refilled from the backup.
     refill_slots: Arc<Semaphore>,
+    /// The degraded packs that each partition showed last.
+    degraded: Arc<Mutex<BTreeMap<PartitionId, usize>>>,
 }
 
 impl Maintenance {
     pub fn new(engine: Engine, config: MaintenanceConfig) -> Self {
         let upkeep = Upkeep::new(engine.foreground().clone());
-        let (later, away_since, unopened, out, merge_cursor) = Default::default();
+        let (later, away_since, unopened, out, merge_cursor, degraded) = Default::default();
         let (config, refill_slots) = (Arc::new(config), Arc::new(Semaphore::new(REFILL_AT_ONCE)));
-        Self { engine, config, upkeep, later, away_since, unopened, out, merge_cursor, refill_slots }
+        Self {
+            engine,
+            config,
+            upkeep,
+            later,
+            away_since,
+            unopened,
+            out,
+            merge_cursor,
+            refill_slots,
+            degraded,
+        }
     }
 
     /// Runs all duties until the future is dropped.
@@ -98,6 +111,33 @@ impl Maintenance {
         let mut duties = JoinSet::new();
         duties.spawn(self.clone().every(PACE, |this| async move { this.follow_settings().await }));
         duties.spawn(self.clone().device_duties());
+        duties.spawn(self.clone().every(PACE, |this| async move { this.maintain_devices().await }));
+        duties.spawn(self.pack_duties());
+        first_to_end(duties).await
+    }
+
+    /// Looks after the packs of a partition other than the root, until the future is dropped. The rate limits are shared.
+    ///
+    /// # Errors
+    /// As [`Self::run`].
+    #[boxed]
+    pub async fn run_partition(self, id: PartitionId) -> Result<(), EngineError> {
+        let (later, away_since, merge_cursor) = Default::default();
+        let this = Self { engine: self.engine.in_partition(id), later, away_since, merge_cursor, ..self };
+        let (mut duties, mut known) = (JoinSet::new(), BTreeSet::new());
+        duties.spawn(this.clone().pack_duties());
+        loop {
+            for slot in this.engine.devices().ids().into_iter().filter(|slot| known.insert(*slot)) {
+                duties.spawn(this.clone().reconcile_for_ever(slot));
+            }
+            if let Ok(Some(ended)) = timeout(PACE, duties.join_next()).await {
+                return ended.unwrap_or(Err(EngineError::ShuttingDown));
+            }
+        }
+    }
+
+    async fn pack_duties(self) -> Result<(), EngineError> {
+        let mut duties = JoinSet::new();
         duties.spawn(self.clone().every(PACE, |this| async move { this.repair_some().await }));
         duties.spawn(self.clone().every(PACE, |this| async move { this.relocate_some().await }));
         duties.spawn(self.clone().every(PACE, |this| async move { this.rewrite_some().await }));
@@ -105,11 +145,8 @@ impl Maintenance {
         let compaction = (grace / 8).clamp(Duration::from_millis(250), Duration::from_secs(30));
         duties.spawn(self.clone().every(compaction, |this| async move { this.compact_some().await }));
         duties.spawn(self.clone().every(grace.max(PACE), |this| async move { this.merge_some().await }));
-        duties.spawn(self.clone().every(PACE, |this| async move { this.maintain_devices().await }));
-        match duties.join_next().await {
-            Some(Ok(result)) => result,
-            Some(Err(_)) | None => Err(EngineError::ShuttingDown),
-        }
+
+        first_to_end(duties).await
     }
 
     /// Runs the duties of each device on their own, so that a slow disk holds up no other.
@@ -192,5 +229,12 @@ impl Maintenance {
             self.engine.shared.buffers.trim();
         }
         Ok(())
+    }
+}
+
+async fn first_to_end(mut duties: JoinSet<Result<(), EngineError>>) -> Result<(), EngineError> {
+    match duties.join_next().await {
+        Some(Ok(result)) => result,
+        Some(Err(_)) | None => Err(EngineError::ShuttingDown),
     }
 }

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use holdfast_core::{
-    ids::{DeviceId, PackId},
+    ids::{DeviceId, PackId, PartitionId},
     pack::Contents,
     profile::Profile,
 };
@@ -34,6 +34,7 @@ pub struct LoosePack {
 }
 
 /// Devices that can be read.
+#[derive(Clone)]
 pub struct LooseDevices {
     devices: BTreeMap<DeviceId, DeviceAccess>,
 }
@@ -121,11 +122,21 @@ impl LooseDevices {
         Some((usize::from(index), bytes))
     }
 
-    /// All packs of all devices, in the order of their names.
-    pub fn walk(&self) -> Walk<'_> {
-        let inventory =
-            |(device, access)| (device, Pages { access, lines: VecDeque::new(), after: None, ended: false });
+    /// The packs of one partition on all devices, in the order of their names.
+    pub fn walk(&self, partition: PartitionId) -> Walk<'_> {
+        let inventory = |(device, access)| {
+            (device, Pages { access, partition, lines: VecDeque::new(), after: None, ended: false })
+        };
         Walk { inventories: self.devices.iter().map(inventory).collect() }
+    }
+
+    /// The root records of a partition's archive, as the devices have them.
+    ///
+    /// # Errors
+    /// If a device cannot be asked: it may have the newest.
+    pub async fn roots(&self, partition: PartitionId) -> Result<Vec<Bytes>, ShardError> {
+        let reads: Vec<_> = self.devices.values().map(|device| device.read_root(partition)).collect();
+        Ok(futures::future::try_join_all(reads).await?.into_iter().flatten().collect())
     }
 
     pub fn ids(&self) -> impl Iterator<Item = DeviceId> {
@@ -140,6 +151,7 @@ fn shard_of(device: DeviceId, line: &Inventory) -> LooseShard {
 /// A device's inventory, page by page.
 struct Pages<'a> {
     access: &'a DeviceAccess,
+    partition: PartitionId,
     lines: VecDeque<Inventory>,
     after: Option<ShardId>,
     ended: bool,
@@ -147,11 +159,15 @@ struct Pages<'a> {
 
 impl Pages<'_> {
     async fn head(&mut self) -> Result<Option<PackId>, ShardError> {
-        if self.lines.is_empty() && !self.ended {
+        while self.lines.is_empty() && !self.ended {
             let page = self.access.inventory(self.after, PAGE).await?;
             self.ended = page.len() < PAGE as usize;
-            self.after = page.last().map(|line| line.id);
-            self.lines = page.into();
+            // A page that ends in another partition's group skips the rest of that group.
+            let end_of_group =
+                |id: ShardId| ShardId { pack: PackId::new(id.pack.pg(), [0xff; 12]), index: u8::MAX };
+            let is_own = |line: &Inventory| line.id.pack.partition() == self.partition;
+            self.after = page.last().map(|line| if is_own(line) { line.id } else { end_of_group(line.id) });
+            self.lines = page.into_iter().filter(is_own).collect();
         }
         Ok(self.lines.front().map(|line| line.id.pack))
     }

@@ -20,8 +20,10 @@ use holdfast_storage_node_store::{Inventory, ShardError, ShardId};
 use serde::{Deserialize, Serialize};
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::Arc,
+    sync::{Arc, Weak},
+    time::Instant,
 };
+use tokio::time::sleep;
 
 /// By how much the clock must have been ahead of whoever wrote a shard until it counts as old: clocks that are wrong by hours
 /// are common, and what they wrote may be in use in a moment.
@@ -68,6 +70,52 @@ impl Maintenance {
         self.reconcile(&device, Extent::Next).await
     }
 
+    /// Compares a device with a partition other than the root. The device's own duties do not wait for a partition that may be
+    /// down, so this notices by itself that the device was opened again or that a scrub was asked for.
+    pub(super) async fn reconcile_for_ever(self, slot: DeviceId) -> Result<(), EngineError> {
+        let mut last: Option<(Weak<Device>, u64, Instant)> = None;
+        loop {
+            sleep(crate::PACE).await;
+            let Some(device) = self.engine.devices().local(slot) else {
+                last = Some((Weak::new(), 0, Instant::now()));
+                continue;
+            };
+            let asked_ms = self.upkeep.settings().scrub_asked_ms;
+            let extent = match &last {
+                Some((known, known_ms, _))
+                    if known.as_ptr() != Arc::as_ptr(&device) || *known_ms < asked_ms =>
+                {
+                    Extent::Whole
+                }
+                Some((_, _, at)) if at.elapsed() < self.config.reconcile_every => continue,
+                Some(_) | None => Extent::Next,
+            };
+            match self.reconcile_if_mirrored(&device, extent).await {
+                Ok(true) => last = Some((Arc::downgrade(&device), asked_ms, Instant::now())),
+                Ok(false) => {}
+                Err(error) => tracing::debug!(%error, "cannot compare a device with a partition; will retry"),
+            }
+        }
+    }
+
+    /// Until the partition knows of a replaced disk, it can still register packs that were written to the old one.
+    async fn reconcile_if_mirrored(&self, device: &Arc<Device>, extent: Extent) -> Result<bool, EngineError> {
+        let topology = self.engine.meta().shared_topology().await?;
+        if !topology
+            .devices
+            .iter()
+            .any(|(id, known)| (*id, known.incarnation) == (device.slot(), device.incarnation()))
+        {
+            return Ok(false);
+        }
+        self.reconcile(device, extent).await.map(|()| true)
+    }
+
+    fn cursor_note(&self) -> String {
+        let partition = self.engine.partition();
+        if partition.is_root() { CURSOR_NOTE.to_owned() } else { format!("{CURSOR_NOTE}.{partition}") }
+    }
+
     /// Reports shards that the device lacks, and removes those that nothing needs.
     pub(super) async fn reconcile(&self, device: &Arc<Device>, extent: Extent) -> Result<(), EngineError> {
         self.engine.shared.placement.refresh().await?;
@@ -77,7 +125,8 @@ impl Maintenance {
 
     /// Compares the groups that the device belongs to, from its cursor on.
     async fn compare_own_groups(&self, device: &Arc<Device>, extent: Extent) -> Result<(), EngineError> {
-        let Ok(saved) = device.blocking(|device| device.index_note(CURSOR_NOTE)).await else { return Ok(()) };
+        let note = self.cursor_note();
+        let Ok(saved) = device.blocking(move |device| device.index_note(&note)).await else { return Ok(()) };
         let saved: Option<Cursor> = saved.and_then(|bytes| {
             codec::decode("the saved progress of checking a device's shards against the metadata", &bytes)
                 .ok()
@@ -104,14 +153,14 @@ impl Maintenance {
                 }
                 cursor.after = Some(span.upto);
                 if !span.packs.is_empty() {
-                    save_cursor(device, cursor).await;
+                    save_cursor(device, self.cursor_note(), cursor).await;
                 }
                 if span.last {
                     break;
                 }
             }
         }
-        save_cursor(device, Cursor { after: None, is_paced: true }).await;
+        save_cursor(device, self.cursor_note(), Cursor { after: None, is_paced: true }).await;
         Ok(())
     }
 
@@ -126,6 +175,8 @@ impl Maintenance {
             let (id, end) = (pack.pg(), PackId::new(pack.pg(), [0xff; 12]));
             done = Some(end);
             match placement.pg(id) {
+                // Only a pack's own partition can tell whether its shards are needed.
+                _ if id.partition() != self.engine.partition() => {}
                 Some(pg) if !pg.uses(device.slot()) && pg.previous.is_none() => {
                     let span = self.span(id, pack.before().filter(|before| before.pg() == id)).await?;
                     if self.compare(device, &pg, &span).await?.is_none() {
@@ -240,9 +291,9 @@ impl Maintenance {
     }
 }
 
-async fn save_cursor(device: &Arc<Device>, cursor: Cursor) {
+async fn save_cursor(device: &Arc<Device>, note: String, cursor: Cursor) {
     if let Err(error) =
-        device.blocking(move |device| device.set_index_note(CURSOR_NOTE, codec::encode(&cursor))).await
+        device.blocking(move |device| device.set_index_note(&note, codec::encode(&cursor))).await
     {
         tracing::debug!(%error, "cannot save the progress of the device's inventory check");
     }

@@ -52,7 +52,9 @@ impl Maintenance {
     async fn repair_after(&self, after: Option<(u8, PackId)>) -> Result<Option<(u8, PackId)>, EngineError> {
         if after.is_none() {
             let of_all_hosts = self.engine.meta().ask(DegradedPacks { after, limit: STEP }).await?;
-            self.engine.metrics().degraded_packs.set(of_all_hosts.len() as i64);
+            let mut counts = self.degraded.lock().unwrap_or_else(PoisonError::into_inner);
+            counts.insert(self.engine.partition(), of_all_hosts.len());
+            self.engine.metrics().degraded_packs.set(counts.values().sum::<usize>() as i64);
             if of_all_hosts.is_empty() {
                 return Ok(None);
             }

@@ -221,7 +221,7 @@ impl Maintenance {
 
     /// Reports a damaged shard, unless it has moved elsewhere or its pack is gone.
     async fn report_damage(&self, device: DeviceId, shard: ShardId) -> Result<(), EngineError> {
-        let shared = &self.engine.shared;
+        let shared = self.engine.in_partition(shard.pack.partition()).shared;
         let Some(pack) = shared.meta.ask(PackOf { id: shard.pack }).await? else { return Ok(()) };
         let devices = shared.placement.devices_of(shard.pack, pack.epoch).await?;
         if devices.is_some_and(|all| all.get(usize::from(shard.index)) == Some(&device)) {

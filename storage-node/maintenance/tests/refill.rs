@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use futures::future::{BoxFuture, join_all};
 use holdfast_core::{
-    ids::{ChunkId, DeviceId, HostId, Incarnation, PackId, PoolId},
+    ids::{ChunkId, DeviceId, HostId, Incarnation, PackId, PartitionId, PoolId},
     profile::Profile,
     topology::{FailureDomain, Place},
 };
@@ -52,7 +52,7 @@ struct Target {
 struct Source(Arc<Target>);
 
 impl BackupSource for Source {
-    fn mode(&self) -> ReadFuture<'_, Result<BackupMode, MetaError>> {
+    fn mode(&self, _: PartitionId) -> ReadFuture<'_, Result<BackupMode, MetaError>> {
         Box::pin(async { Ok(BackupMode::Refilling) })
     }
 

@@ -2,6 +2,7 @@
 
 use crate::{Device, RemoteDevice};
 use bytes::Bytes;
+use holdfast_core::ids::PartitionId;
 use holdfast_net::trace::{Span, SpanKind};
 use holdfast_storage_node_store::{Checksums, Inventory, PutShard, ShardError, ShardId};
 use std::sync::Arc;
@@ -84,10 +85,30 @@ impl DeviceAccess {
     ///
     /// # Errors
     /// Where the device cannot write it, or cannot be reached.
-    pub async fn write_root(&self, version: (u64, u64), root: Bytes) -> Result<(), ShardError> {
+    pub async fn write_root(
+        &self,
+        partition: PartitionId,
+        version: (u64, u64),
+        root: Bytes,
+    ) -> Result<(), ShardError> {
         match self {
-            Self::Local(device) => device.blocking(move |device| device.write_root(version, &root)).await,
-            Self::Remote(device) => device.write_root(version, root).await,
+            Self::Local(device) => {
+                device.blocking(move |device| device.write_root(partition, version, &root)).await
+            }
+            Self::Remote(device) => device.write_root(partition, version, root).await,
+        }
+    }
+
+    /// The root record of a partition's archive. Another host answers with the newest on any of its devices.
+    ///
+    /// # Errors
+    /// If the device cannot be reached.
+    pub async fn read_root(&self, partition: PartitionId) -> Result<Option<Bytes>, ShardError> {
+        match self {
+            Self::Local(device) => {
+                device.blocking(move |device| Ok(device.root(partition).map(|(_, root)| root))).await
+            }
+            Self::Remote(device) => device.read_root(partition).await,
         }
     }
 

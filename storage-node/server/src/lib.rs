@@ -26,8 +26,10 @@ pub use superblock::{Superblock, SuperblockError};
 
 use bytes::Bytes;
 use crossbeam_channel::{Receiver, Sender, bounded};
-use holdfast_core::ids::{DeviceId, Incarnation};
-use holdfast_core::kv::KvError;
+use holdfast_core::{
+    ids::{DeviceId, Incarnation, PartitionId},
+    kv::KvError,
+};
 use holdfast_kv::{Family, durable::DirLock};
 use holdfast_storage_node_store::{
     Checksums, FsDisk, Inventory, PutShard, Recovered, ScrubEntry, ShardError, ShardId, ShardStore, Space,
@@ -349,12 +351,17 @@ impl Device {
     ///
     /// # Errors
     /// [`ShardError::Another`] where a newer one is there, and where it cannot be written.
-    pub fn write_root(&self, version: notes::Version, bytes: &[u8]) -> Result<(), ShardError> {
+    pub fn write_root(
+        &self,
+        partition: PartitionId,
+        version: notes::Version,
+        bytes: &[u8],
+    ) -> Result<(), ShardError> {
         let _alone = self.rooting.lock().unwrap_or_else(PoisonError::into_inner);
-        if self.root().is_some_and(|(known, _)| known > version) {
+        if self.root(partition).is_some_and(|(known, _)| known > version) {
             return Err(ShardError::Another);
         }
-        self.write_note(notes::ROOT, version, bytes)
+        self.write_note(&notes::root_of(partition), version, bytes)
     }
 
     /// Replaces a note durably. Any failure but a full disk takes the device out of service, and is not retried.
@@ -372,8 +379,8 @@ impl Device {
     }
 
     /// The root of the metadata's archive, if there is one that is whole.
-    pub fn root(&self) -> Option<(notes::Version, Bytes)> {
-        notes::read(&self.dir, notes::ROOT)
+    pub fn root(&self, partition: PartitionId) -> Option<(notes::Version, Bytes)> {
+        notes::read(&self.dir, &notes::root_of(partition))
     }
 
     /// Keeps where the scrub is, for after a restart.

@@ -2,7 +2,7 @@
 //! where they are damaged.
 
 use bytes::Bytes;
-use holdfast_core::ids::PackId;
+use holdfast_core::ids::{PackId, PartitionId};
 use holdfast_kv::durable;
 use serde::{Deserialize, Serialize};
 use std::{io, path::Path};
@@ -10,9 +10,17 @@ use std::{io, path::Path};
 /// The version of a root, of which the newest counts: raft's term, and a counter within it.
 pub type Version = (u64, u64);
 
-pub const ROOT: &str = "root";
+const ROOT: &str = "root";
 pub const SCRUB: &str = "scrub";
-pub const ALL: [&str; 2] = [ROOT, SCRUB];
+
+/// The name of the note with a partition's root record.
+pub fn root_of(partition: PartitionId) -> String {
+    if partition.is_root() { ROOT.to_owned() } else { format!("{ROOT}.{partition}") }
+}
+
+pub fn all() -> impl Iterator<Item = String> {
+    PartitionId::all().map(root_of).chain([SCRUB.to_owned()])
+}
 
 /// Where a device's scrub is.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -67,14 +75,14 @@ pub fn read(dir: &Path, name: &str) -> Option<(Version, Bytes)> {
 /// Whether a file is a note, or one that was being written.
 pub fn is_note(dir: &Path, name: &str) -> bool {
     match name.strip_suffix(".new") {
-        Some(name) => ALL.contains(&name),
-        None => ALL.contains(&name) && read(dir, name).is_some(),
+        Some(name) => all().any(|note| note == name),
+        None => all().any(|note| note == name) && read(dir, name).is_some(),
     }
 }
 
 /// Removes those that there are; durable once the directory is synced.
 pub fn remove_all(dir: &Path) -> io::Result<()> {
-    ALL.into_iter().try_for_each(|name| match std::fs::remove_file(dir.join(name)) {
+    all().try_for_each(|name| match std::fs::remove_file(dir.join(name)) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
         removed => removed,
     })

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use holdfast_core::{
-    ids::{DeviceId, Epoch, PackId},
+    ids::{DeviceId, Epoch, PackId, PartitionId},
     kv::KvError,
 };
 use holdfast_net::{NetError, Remote};
@@ -141,9 +141,25 @@ impl RemoteDevice {
     ///
     /// # Errors
     /// As [`crate::Device::write_root`], and where it cannot be reached.
-    pub async fn write_root(&self, (term, counter): (u64, u64), root: Bytes) -> Result<(), ShardError> {
-        let write = proto::WriteRoot { device: self.id.0, term, counter };
-        self.call(Method::WriteRoot(write), root).await.map(|_| ())
+    pub async fn write_root(
+        &self,
+        partition: PartitionId,
+        (term, counter): (u64, u64),
+        root: Bytes,
+    ) -> Result<(), ShardError> {
+        let write = proto::WriteRoot { device: self.id.0, term, counter, partition: partition.number() };
+        let method = if partition.is_root() { Method::WriteRoot } else { Method::WritePartitionRoot };
+        self.call(method(write), root).await.map(|_| ())
+    }
+
+    pub(crate) async fn read_root(&self, partition: PartitionId) -> Result<Option<Bytes>, ShardError> {
+        match self
+            .call(Method::ReadRoot(proto::ReadRoot { partition: partition.number() }), Bytes::new())
+            .await
+        {
+            Err(ShardError::NotFound) => Ok(None),
+            other => other.map(Some),
+        }
     }
 
     async fn call(&self, method: Method, payload: Bytes) -> Result<Bytes, ShardError> {

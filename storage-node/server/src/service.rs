@@ -7,7 +7,7 @@ use crate::{
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use holdfast_core::{
-    ids::{DeviceId, Epoch, PackId},
+    ids::{DeviceId, Epoch, PackId, PartitionId},
     roles::Role,
 };
 use holdfast_net::{Answer, Caller, Handler, at_once};
@@ -51,7 +51,9 @@ impl ShardService {
                 from.has(Role::Gateway) || from.has(Role::Storage) || from.has(Role::Meta)
             }
             Method::DeleteShards(_) => from.has(Role::Storage),
-            Method::WriteRoot(_) | Method::ListShards(_) => from.has(Role::Meta),
+            Method::WriteRoot(_) | Method::WritePartitionRoot(_) | Method::ListShards(_) => {
+                from.has(Role::Meta)
+            }
             // A root says nothing without the recovery key.
             Method::ReadRoot(_) | Method::ListDevices(_) => from.has(Role::Meta) || from.has(Role::Operator),
             Method::AddDisk(_)
@@ -59,6 +61,7 @@ impl ShardService {
             | Method::Submit(_)
             | Method::Ask(_)
             | Method::Raft(_)
+            | Method::Partition(_)
             | Method::SnapshotPage(_)
             | Method::Join(_)
             | Method::Renew(_)
@@ -131,17 +134,19 @@ impl ShardService {
                     device.inventory(after, limit).map(|page| encode_page(&page).into())
                 }))
             }
-            Method::WriteRoot(write) => {
+            Method::WriteRoot(write) | Method::WritePartitionRoot(write) => {
+                let partition = partition_of(write.partition)?;
                 let device = self.device(write.device, from)?;
                 let version = (write.term, write.counter);
                 Ok(blocking(device, move |device| {
-                    device.write_root(version, &payload).map(|()| Bytes::new())
+                    device.write_root(partition, version, &payload).map(|()| Bytes::new())
                 }))
             }
-            Method::ReadRoot(_) => {
+            Method::ReadRoot(read) => {
+                let partition = partition_of(read.partition)?;
                 let devices = self.devices.all();
                 Ok(Box::pin(async move {
-                    let newest = move || devices.iter().filter_map(|device| device.root()).max();
+                    let newest = move || devices.iter().filter_map(|device| device.root(partition)).max();
                     let newest = tokio::task::spawn_blocking(newest).await;
                     let newest = newest.map_err(|error| Failure::new(Code::Internal, error.to_string()))?;
                     let (_, root) = newest.ok_or_else(|| {
@@ -158,6 +163,7 @@ impl ShardService {
             | Method::Submit(_)
             | Method::Ask(_)
             | Method::Raft(_)
+            | Method::Partition(_)
             | Method::SnapshotPage(_)
             | Method::Join(_)
             | Method::Renew(_)
@@ -185,4 +191,9 @@ impl Handler for ShardService {
     fn call(&self, from: Caller, method: Method, payload: Bytes) -> BoxFuture<'static, Answer> {
         self.begin(from, method, payload).unwrap_or_else(|failure| at_once(Err(failure)))
     }
+}
+
+fn partition_of(number: u32) -> Result<PartitionId, Failure> {
+    PartitionId::new(number.into())
+        .ok_or_else(|| Failure::new(Code::BadRequest, "there is no such partition"))
 }

@@ -186,7 +186,7 @@ mod tests {
     #[test]
     fn notes_that_came_after_a_device_was_emptied_do_not_keep_it_out() {
         let dir = tempfile::tempdir().expect("a temporary directory");
-        for name in notes::ALL {
+        for name in &Vec::from_iter(notes::all()) {
             notes::write(dir.path(), name, (1, 1), b"of the disk before").expect("a write");
         }
         std::fs::write(dir.path().join("root.new"), b"half of o").expect("a write");
@@ -194,8 +194,7 @@ mod tests {
         assert_eq!(notes::read(dir.path(), notes::SCRUB), None);
         // Whatever else is called so is somebody's.
         let dir = tempfile::tempdir().expect("a temporary directory");
-        std::fs::write(dir.path().join(notes::ROOT), b"of an oak, and more than a note's head")
-            .expect("a write");
+        std::fs::write(dir.path().join("root"), b"of an oak, and more than a note's head").expect("a write");
         assert!(matches!(open(dir.path(), "c", 1, 2), Err(SuperblockError::NotEmpty(_))));
     }
 }

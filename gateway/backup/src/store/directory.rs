@@ -133,7 +133,7 @@ impl Store for Directory {
         self.run(name, Root::size).await
     }
 
-    fn list<'a>(&'a self, prefix: &'a str) -> BoxStream<'a, Result<Listed, StoreError>> {
+    fn list<'a>(&'a self, prefix: &str) -> BoxStream<'a, Result<Listed, StoreError>> {
         let top = Listed { name: format!("{}/", prefix.trim_end_matches('/')), bytes: 0 };
         stream::try_unfold(vec![top], move |pending| self.next(pending)).boxed()
     }

@@ -3,6 +3,7 @@
 use super::{
     MARKER, RolledBack, Store, StoreError,
     client::text_of,
+    partition::{PARTITIONS, inner_name},
     s3::{Listing, Markers, Page, S3, size_of_entry},
 };
 use futures::{StreamExt, stream::FuturesUnordered};
@@ -17,7 +18,7 @@ use xmltree::Element;
 const CONCURRENCY: usize = 16;
 
 /// Checkpoints come last, so that an interrupted run restores none whose objects are still missing.
-const PREFIXES: [&str; 6] = [MARKER, KEYS, GENERATIONS, PACKS, METADATA, CHECKPOINTS];
+const PREFIXES: [&str; 7] = [MARKER, PARTITIONS, KEYS, GENERATIONS, PACKS, METADATA, CHECKPOINTS];
 
 #[derive(Clone)]
 struct Version {
@@ -78,7 +79,7 @@ impl History {
                 (current != Some(wanted)).then(|| Change::Restore { version: id.clone() })
             }
             // Packs are immutable, so a newer one does no harm.
-            Some(_) | None if self.name.starts_with(PACKS) || self.name == MARKER => None,
+            Some(_) | None if inner_name(&self.name).starts_with(PACKS) || self.name == MARKER => None,
             Some(_) | None => current.map(|_| Change::Hide),
         }
     }
@@ -98,7 +99,7 @@ pub(super) async fn run(store: &S3, to_ms: u64, dry_run: bool) -> Result<RolledB
         while let Some(current) = markers {
             let Page { mut entries, next } = store.page(Listing::Versions, prefix, current).await?;
             // The bucket may hold other data.
-            entries.retain(|(name, _)| name == MARKER || Name::parse(name).is_some());
+            entries.retain(|(name, _)| name == MARKER || Name::parse(inner_name(name)).is_some());
             // Some stores list a page's delete markers after all its versions. The sort is stable.
             entries.sort_by(|(name, _), (other, _)| name.cmp(other));
             let mut complete = Vec::new();

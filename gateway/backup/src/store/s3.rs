@@ -206,9 +206,14 @@ impl Store for S3 {
         }
     }
 
-    fn list<'a>(&'a self, prefix: &'a str) -> BoxStream<'a, Result<Listed, StoreError>> {
+    fn list<'a>(&'a self, prefix: &str) -> BoxStream<'a, Result<Listed, StoreError>> {
         let first = Cursor { next: Some(Markers::new()), last: String::new() };
-        let pages = stream::try_unfold(first, move |cursor| self.objects(prefix, cursor)).boxed();
+        let prefix = prefix.to_owned();
+        let pages = stream::try_unfold(first, move |cursor| {
+            let prefix = prefix.clone();
+            async move { self.objects(&prefix, cursor).await }
+        })
+        .boxed();
         pages.map_ok(|objects| stream::iter(objects).map(Ok::<Listed, StoreError>)).try_flatten().boxed()
     }
 

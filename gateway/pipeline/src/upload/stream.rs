@@ -93,7 +93,7 @@ impl<'a> StreamIngest<'a> {
             shared,
             limit: incoming.limit,
             seal: incoming.seal,
-            domain: incoming.pool.domain(),
+            domain: engine.domain(incoming.pool),
             chunker: BodyChunker::new(incoming.chunker),
             _slot: slot,
             memory: None,

@@ -20,7 +20,8 @@ use holdfast_core::ids::BucketId;
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_convert::check_free_space;
 use holdfast_gateway_index::{Change, Document, Engine, IndexError, NumberField, Order, Query};
-use holdfast_meta_raft_machine::{ask::JournalHeads, changes::ChangeCursor};
+use holdfast_meta_raft_machine::ask::JournalHeads;
+use holdfast_meta_raft_server::ChangeCursors;
 use serde::{Deserialize, Serialize};
 use std::{
     collections::{HashMap, HashSet, VecDeque},
@@ -144,7 +145,7 @@ pub(super) struct Session {
     engine: Arc<dyn Engine>,
     header: Header,
     states: States,
-    seen: ChangeCursor,
+    seen: ChangeCursors,
     /// Buckets that have just changed. They get a small turn however busy the gateway is.
     fresh: Turns,
     /// Buckets with more work.
@@ -190,7 +191,7 @@ impl Session {
             engine: engine.clone(),
             header,
             states,
-            seen: ChangeCursor::default(),
+            seen: ChangeCursors::default(),
             fresh: Turns::default(),
             bulk: Turns::default(),
             backlog: HashMap::new(),
@@ -235,14 +236,15 @@ impl Session {
 
     async fn notice_changes(&mut self) -> Result<()> {
         let meta = meta(&self.search);
-        let changes = meta.changed_buckets(self.seen).await?;
-        self.seen = changes.cursor;
-        if let Some(buckets) = changes.buckets {
+        let (seen, changed) = meta.changed_anywhere(&self.seen).await?;
+        self.seen = seen;
+        if let Some(buckets) = changed {
             buckets.into_iter().for_each(|bucket| self.fresh.push(bucket));
             return Ok(());
         }
         // Any bucket may have changed. All are checked, and first those that are gone or whose journal has grown.
-        let indexed: Vec<BucketId> = self.states.keys().copied().collect();
+        let indexed: Vec<BucketId> =
+            self.states.keys().copied().filter(|id| self.seen.up.contains(&id.partition())).collect();
         for buckets in indexed.chunks(PAGE) {
             let heads = meta.ask(JournalHeads { buckets: buckets.to_vec() }).await?;
             for (bucket, head) in buckets.iter().zip(heads) {
@@ -251,7 +253,13 @@ impl Session {
                 }
             }
         }
-        meta.bucket_ids().await?.into_iter().for_each(|bucket| self.bulk.push(bucket));
+        for partition in &self.seen.up {
+            meta.partition(*partition)
+                .bucket_ids()
+                .await?
+                .into_iter()
+                .for_each(|bucket| self.bulk.push(bucket));
+        }
         Ok(())
     }
 

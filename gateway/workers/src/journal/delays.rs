@@ -156,7 +156,7 @@ pub(super) struct Reporter {
 
 impl Reporter {
     pub async fn load(meta: &Meta) -> Result<Self, MetaError> {
-        Ok(Self { stored: DeliveryReport::read(meta).await?, written: Instant::now() })
+        Ok(Self { stored: DeliveryReport::read_own(meta).await?, written: Instant::now() })
     }
 
     pub async fn publish(&mut self, meta: &Meta, mut delays: Vec<Delay>) -> Result<(), MetaError> {

@@ -122,7 +122,7 @@ impl Copier {
             if look.config.is_some() || look.bucket.is_none_or(|found| found.id != bucket) {
                 return Ok(Some(Instant::now() + STEP_PAUSE));
             }
-            self.refresh_target(look.identities).await?;
+            self.refresh_target(crate::journal::identity_number(&self.meta).await?).await?;
             if let LookedUp::Found(object) = look.object {
                 bytes += object.version.bytes;
                 let (node, version) = (object.version.node, object.version.id);

@@ -22,11 +22,11 @@ impl<V: View + ?Sized> Tx<'_, V> {
             Some(command) => self.command(command)?,
             None => Outcome::Done,
         };
-        self.append_audit_entry(audited.event)?;
+        self.append_audit_entry(audited.event, self.wall_ms)?;
         Ok(outcome)
     }
 
-    fn append_audit_entry(&mut self, mut event: AuditEvent) -> Step<()> {
+    pub(super) fn append_audit_entry(&mut self, mut event: AuditEvent, time_ms: u64) -> Step<()> {
         let mut state = audit_log::state(&self.kv)?;
         if state.recent.contains(&event.id) {
             return Ok(());
@@ -36,14 +36,16 @@ impl<V: View + ?Sized> Tx<'_, V> {
         state.last_number += 1;
         event.truncate();
         let class = event.class;
-        let entry =
-            AuditEntry { number: state.last_number, time_ms: self.wall_ms, clock_ms: self.now(), event };
+        let entry = AuditEntry { number: state.last_number, time_ms, clock_ms: self.now(), event };
         let next = &mut state.queues[class as usize].1;
         self.write(keys::audit_entry(class, *next), &entry);
         *next += 1;
         self.trim_audit_class(&mut state, class, TRIMMED_ON_APPEND)?;
         self.write(keys::audit_state(), &state);
-        self.audit_entries.push(entry);
+        // The root logs another partition's entry when it imports it.
+        if self.header.partition().is_root() {
+            self.audit_entries.push(entry);
+        }
         Ok(())
     }
 

@@ -5,7 +5,7 @@
 
 use super::{Step, Tx};
 use crate::{audit_log, cluster_version, keys, query};
-use holdfast_core::kv::View;
+use holdfast_core::{ids::PartitionId, kv::View};
 
 /// Ids for each millisecond of the wall clock. No counter advances by a million a second, so none overtakes the clock.
 const IDS_PER_MS: u64 = 1024;
@@ -26,16 +26,33 @@ fn skipped(counter: u64, wall_ms: u64) -> u64 {
     counter.saturating_add(FALLBACK_SKIP + from_clock % FALLBACK_SKIP)
 }
 
+/// The same for the narrower range of a partition other than the root. From 2026 on, it lasts for more than a century.
+fn skipped_in(partition: PartitionId, counter: u64, wall_ms: u64) -> u64 {
+    const START_MS: u64 = 1_767_225_600_000;
+    const IDS_PER_MS: u64 = 32;
+    let (range, elapsed) =
+        (partition.counters(), wall_ms.saturating_sub(START_MS).saturating_mul(IDS_PER_MS));
+    let from_clock = range.start.saturating_add(elapsed);
+    if counter < from_clock && elapsed < (range.end - range.start) / 4 * 3 {
+        return from_clock;
+    }
+    counter + FALLBACK_SKIP + wall_ms.wrapping_mul(IDS_PER_MS) % FALLBACK_SKIP
+}
+
 impl<V: View + ?Sized> Tx<'_, V> {
     /// Moves the counters past every value that the lost history can have used.
     pub(super) fn skip_counters(&mut self) -> Step<()> {
         if self.header.cluster_version < cluster_version::UNIQUE_IDS_AFTER_RECOVERY {
             return Ok(());
         }
-        let (wall_ms, header) = (self.wall_ms, &mut self.header);
+        let (partition, wall_ms, header) = (self.header.partition(), self.wall_ms, &mut self.header);
         // File shares take their numbers from the version counter.
         for counter in [&mut header.next_bucket, &mut header.next_node, &mut header.next_version] {
-            *counter = skipped(*counter, wall_ms);
+            *counter = if partition.is_root() {
+                skipped(*counter, wall_ms)
+            } else {
+                skipped_in(partition, *counter, wall_ms)
+            };
         }
         // The identity log has no entry for this step, so every gateway reads all identities again.
         let identities = skipped(query::identity_number(&self.kv)?, wall_ms);

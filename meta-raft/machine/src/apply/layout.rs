@@ -8,9 +8,6 @@ use crate::{
 };
 use holdfast_core::{ids::PoolId, kv::View};
 
-/// Group numbers share a `PgId` with the pool's id.
-const GROUP_NUMBERS: u64 = 1 << 24;
-
 impl<V: View + ?Sized> Tx<'_, V> {
     pub(super) fn change_pool(&mut self, id: PoolId, change: PoolChange) -> Step<Outcome> {
         let current = layout::pool(&self.kv, id)?.ok_or(Rejection::NoSuchPg)?;
@@ -65,7 +62,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         let end = u64::from(layout.first) + u64::from(pool.pg_count);
         if groups.is_empty()
             || u64::from(next) + groups.len() as u64 != end
-            || end >= GROUP_NUMBERS
+            || end >= u64::from(self.header.partition().groups().end)
             || layout.retired.len() > Layout::RETIRED_MAX
             || groups.iter().any(|group| group.devices.len() != pool.profile.total())
         {
@@ -75,7 +72,9 @@ impl<V: View + ?Sized> Tx<'_, V> {
             self.write(keys::pg(id.group(number)), &Pg::from(group));
         }
         (layout.changed_at, layout.revision) = (self.index, self.index);
-        layout.awaits_archive = self.kv.get(&keys::keyring())?.is_some();
+        // Other partitions are archived with the root's keyring.
+        layout.awaits_archive =
+            !self.header.partition().is_root() || self.kv.get(&keys::keyring())?.is_some();
         Ok(())
     }
 

@@ -5,6 +5,7 @@ use crate::{
     cluster_version::SHARE_TIMES,
     command::{Outcome, Rejection},
     keys::{self, Table},
+    partitions,
     records::{Account, BucketUsage, Part, Record, Share, Shares},
     trash,
 };
@@ -91,11 +92,10 @@ impl<V: View + ?Sized> Tx<'_, V> {
 
     /// Refuses what makes an owner have more than it may.
     pub(super) fn check_quota(&self, bucket: BucketId) -> Step<()> {
-        let account = self.read::<Account>(&keys::account(&self.config(bucket)?.owner))?;
-        match account {
-            Some(account) if account.used > account.quota => Err(Rejection::OverQuota.into()),
-            Some(_) | None => Ok(()),
-        }
+        let owner = self.config(bucket)?.owner;
+        let Some(account) = self.read::<Account>(&keys::account(&owner))? else { return Ok(()) };
+        let used = account.used.saturating_add(partitions::elsewhere(&self.kv, &owner)?.bytes);
+        if used > account.quota { Err(Rejection::OverQuota.into()) } else { Ok(()) }
     }
 
     /// Lets a user see a directory, and perhaps change what is in it; with `writes` of `None` no longer.

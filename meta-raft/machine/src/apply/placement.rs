@@ -7,7 +7,7 @@ use crate::{
     keys::{self, Table},
     query,
     records::{
-        ClassPool, Device, DeviceSpec, Duty, Host, Pack, Pg, PgSpec, Pool, PoolSpec, Previous, Record,
+        ClassPool, Device, DeviceSpec, Duty, Host, Layout, Pack, Pg, PgSpec, Pool, PoolSpec, Previous, Record,
     },
 };
 use holdfast_core::{
@@ -49,7 +49,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
             return Err(Rejection::Malformed.into());
         }
         self.write(keys::pool(), &pool);
-        self.write_groups(pgs);
+        self.write_groups(PoolId::FIRST, pgs)?;
         Ok(Outcome::Done)
     }
 
@@ -79,7 +79,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
             return Err(Rejection::Malformed.into());
         }
         self.write(keys::class_pool(id), pool);
-        self.write_groups(pgs);
+        self.write_groups(id, pgs)?;
         Ok(Outcome::Done)
     }
 
@@ -92,10 +92,18 @@ impl<V: View + ?Sized> Tx<'_, V> {
         Ok(Outcome::Done)
     }
 
-    fn write_groups(&mut self, pgs: Vec<(PgId, PgSpec)>) {
+    fn write_groups(&mut self, pool: PoolId, pgs: Vec<(PgId, PgSpec)>) -> Step<()> {
+        let own = self.header.partition();
+        if !own.is_root() {
+            if pgs.iter().any(|(id, _)| id.partition() != own) {
+                return Err(Rejection::WrongPartition.into());
+            }
+            self.write(keys::layout(pool), &Layout { first: own.groups().start, ..Layout::default() });
+        }
         for (id, pg) in pgs {
             self.write(keys::pg(id), &Pg::from(pg));
         }
+        Ok(())
     }
 
     pub(super) fn replace_device(&mut self, id: DeviceId, incarnation: Incarnation) -> Step<Outcome> {
@@ -111,6 +119,12 @@ impl<V: View + ?Sized> Tx<'_, V> {
         device.incarnation = incarnation;
         device.replaceable = false;
         self.write(key, &device);
+        self.raise_epochs_on(id)?;
+        Ok(Outcome::Done)
+    }
+
+    /// Makes the packs fail to register that were being written to a disk when it was replaced.
+    pub(super) fn raise_epochs_on(&mut self, id: DeviceId) -> Step<()> {
         for (key, value) in scan_prefix(&self.kv, &keys::table(Table::Pg), usize::MAX)? {
             let mut pg = Pg::from_bytes(&value)?;
             if pg.uses(id) {
@@ -118,7 +132,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
                 self.write(key, &pg);
             }
         }
-        Ok(Outcome::Done)
+        Ok(())
     }
 
     pub(super) fn report_shards(&mut self, shards: &[(PackId, u32)]) -> Step<Outcome> {

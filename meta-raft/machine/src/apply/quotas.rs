@@ -6,7 +6,7 @@ use super::{Step, Tx};
 use crate::{
     cluster_version,
     command::{Outcome, Rejection},
-    query,
+    partitions, query,
     quotas::{self, CapStatus, Limit},
     records::{BucketCounts, BucketQuota, BucketUsage, CUSTOM_PROPERTIES, Caps, Extra, OwnerCounts},
 };
@@ -77,10 +77,20 @@ impl<V: View + ?Sized> Tx<'_, V> {
         Ok(())
     }
 
+    fn with_other_partitions(&self, owner: &str, own: OwnerCounts) -> Step<OwnerCounts> {
+        Ok(own.combine(partitions::elsewhere(&self.kv, owner)?.counts, u64::saturating_add))
+    }
+
+    /// The owner's caps, and its counts in all partitions.
+    fn cap_status(&self, owner: &str) -> Step<CapStatus> {
+        let status = quotas::cap_status(&self.kv, owner)?;
+        Ok(CapStatus { used: self.with_other_partitions(owner, status.used)?, ..status })
+    }
+
     /// Counts a new bucket, or refuses it.
     pub(super) fn count_new_bucket(&mut self, owner: &str) -> Step<()> {
         if self.is_capped(owner) {
-            let CapStatus { used, caps, .. } = quotas::cap_status(&self.kv, owner)?;
+            let CapStatus { used, caps, .. } = self.cap_status(owner)?;
             check(used.buckets, used.buckets + 1, caps.buckets, Limit::Buckets)?;
         }
         self.count_for(owner, OwnerCounts::default(), OwnerCounts { buckets: 1, ..OwnerCounts::default() })
@@ -172,7 +182,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
             baseline.bucket = Some((quota, bytes, objects));
         }
         if self.is_capped(&config.owner) {
-            let status = quotas::cap_status(&self.kv, &config.owner)?;
+            let status = self.cap_status(&config.owner)?;
             baseline.owner = Some((config.owner, status));
         }
         Ok(baseline)
@@ -180,7 +190,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
 
     pub(super) fn check_growth(&self, bucket: BucketId, baseline: Baseline) -> Step<()> {
         if let Some((owner, CapStatus { used, caps, .. })) = baseline.owner {
-            let now = quotas::owner_counts(&self.kv, &owner)?;
+            let now = self.with_other_partitions(&owner, quotas::owner_counts(&self.kv, &owner)?)?;
             check(used.uploads, now.uploads, caps.uploads, Limit::Uploads)?;
             check(used.objects, now.objects, caps.objects, Limit::Objects)?;
             check(used.property_bytes, now.property_bytes, caps.property_bytes, Limit::PropertyBytes)?;

@@ -31,6 +31,9 @@ impl Command {
     /// Whether it has the metadata grow for somebody who could do without: where room is short, what removes things and what
     /// keeps them safe goes on alone.
     pub fn adds_data(&self) -> bool {
+        if let Self::Partition(change) = self {
+            return change.makes_bucket();
+        }
         if let Self::ChangeTree { changes, .. } | Self::ChangeTreeAs { changes, .. } = self {
             let adds =
                 |of: &Guarded| matches!(of.change, TreeChange::Put { .. } | TreeChange::MakeDirectory { .. });
@@ -56,6 +59,9 @@ impl Command {
 
     /// Whether it creates, changes or deletes objects or buckets.
     pub fn changes_objects(&self) -> bool {
+        if let Self::Partition(change) = self {
+            return change.makes_bucket();
+        }
         matches!(
             self,
             Self::MakeBucket { .. }
@@ -171,6 +177,7 @@ impl Command {
             Self::Attached(_) => cluster_version::ATTACHED_RECORDS,
             Self::EditLink(_) => cluster_version::LINK_SETTINGS,
             Self::Backup(_) => cluster_version::BACKUP,
+            Self::Directory(_) | Self::Partition(_) => cluster_version::PARTITIONS,
             Self::BackfillNodes(_) => cluster_version::NODE_INDEX,
             Self::SetCaps { .. } => cluster_version::BUCKET_QUOTAS,
             Self::ConfigureBucket { change: ConfigChange::Document(name, Some(_)), .. } if name == QUOTA => {

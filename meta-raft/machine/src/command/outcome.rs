@@ -1,7 +1,10 @@
 //! What commands come to.
 
 use super::Changed;
-use crate::{quotas::Limit, records::VersionName};
+use crate::{
+    quotas::Limit,
+    records::{BucketRoute, VersionName},
+};
 use holdfast_core::ids::{BucketId, ChunkId, Epoch, HostId, NodeId, PackId, PgId, SegmentId, VersionId};
 use serde::{Deserialize, Serialize};
 
@@ -30,6 +33,8 @@ pub enum Outcome {
     Changed(Vec<Changed>),
     /// The segments that are there and that nothing names.
     Kept(Vec<SegmentId>),
+    /// Where a bucket is to be created. `None` is the root.
+    Reserved(Option<BucketRoute>),
 }
 
 /// What a delete did.
@@ -171,4 +176,6 @@ pub enum Rejection {
          that site"
     )]
     Superseded,
+    #[error("the request reached a metadata partition that is not responsible for it: try again")]
+    WrongPartition,
 }

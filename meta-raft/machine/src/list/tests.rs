@@ -351,6 +351,7 @@ fn a_removal_takes_only_what_it_demands() {
         | other @ Outcome::Settling { .. }
         | other @ Outcome::Changed(_)
         | other @ Outcome::Kept(_)
+        | other @ Outcome::Reserved(_)
         | other @ Outcome::Removed(_) => panic!("{other:?}"),
     };
     let (one, two) = (written(11), written(12));
@@ -361,6 +362,8 @@ fn a_removal_takes_only_what_it_demands() {
         other @ Command::CreateBucket { .. }
         | other @ Command::DeleteBucket { .. }
         | other @ Command::RegisterPack(_)
+        | other @ Command::Directory(_)
+        | other @ Command::Partition(_)
         | other @ Command::RegisterSegment { .. }
         | other @ Command::NameChunks { .. }
         | other @ Command::KeepSegments { .. }

@@ -7,6 +7,8 @@ use std::fmt;
 
 const PACK_KEY: &str = "holdfast 2026 packs in a backup";
 
+const PARTITION_KEY: &str = "holdfast 2026 a partition in a backup";
+
 /// Where a backup is stored.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum BackupTarget {
@@ -36,6 +38,11 @@ impl fmt::Debug for RemoteAccess {
 pub struct BackupKey(pub [u8; 32]);
 
 impl BackupKey {
+    /// The key of a partition's part of the backup, from the root's key and the partition's nonce.
+    pub fn for_partition(&self, nonce: u64) -> Self {
+        Self(blake3::derive_key(PARTITION_KEY, &[&self.0[..], &nonce.to_le_bytes()].concat()))
+    }
+
     /// The key of packs. It does not open the metadata.
     pub fn for_packs(&self) -> Self {
         Self(blake3::derive_key(PACK_KEY, &self.0))

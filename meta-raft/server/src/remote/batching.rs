@@ -5,6 +5,7 @@
 //! from it is then sent alone, with the usual retries.
 
 use super::{Inner, TRY};
+use crate::partitions::wire;
 use bytes::Bytes;
 use futures::{StreamExt, stream};
 use holdfast_core::codec;
@@ -55,11 +56,12 @@ impl Batcher {
 
 async fn send(inner: Arc<Inner>, mut batch: Vec<Job>) {
     batch.retain(|job| !job.answer.is_closed());
-    let Some(remote) = inner.pick().filter(|_| !batch.is_empty()) else { return };
+    let Some(remote) = inner.pick_reader().filter(|_| !batch.is_empty()) else { return };
     let span = Span::first_of(batch.iter_mut().map(|job| &mut job.span));
     let (lookups, senders): (Vec<_>, Vec<_>) = batch.into_iter().map(|job| (job.lookup, job.answer)).unzip();
     let payload = Bytes::from(Ask::from(Lookups { lookups }).to_bytes());
-    match span.wrap(remote.call(Method::Ask(proto::Ask {}), payload, TRY)).await {
+    match span.wrap(remote.call(wire::wrap(inner.partition, Method::Ask(proto::Ask {})), payload, TRY)).await
+    {
         Ok((_, bytes)) => {
             inner.retries.succeeded();
             let answers: Vec<Option<Vec<u8>>> =
@@ -71,14 +73,17 @@ async fn send(inner: Arc<Inner>, mut batch: Vec<Job>) {
             }
         }
         // If the member refuses the batch, each lookup learns the reason by itself.
-        Err(error) => drop(inner.learn(&remote, &error)),
+        Err(error) => {
+            inner.learn(&remote, &error);
+            inner.change_reader();
+        }
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{RemoteMeta, remote::tests::tls};
+    use crate::{GroupClient, remote::tests::tls};
     use futures::future::{BoxFuture, join_all};
     use holdfast_core::{
         buffer::BufferPool,
@@ -118,7 +123,7 @@ mod tests {
         let seeds = [listener.address().expect("an address").to_string()];
         let member = Arc::new(Member { calls: AtomicUsize::new(0), knows_batches });
         tokio::spawn(serve(listener, member.clone(), BufferPool::new(0)));
-        let meta = RemoteMeta::start(tls(&authority, 9, Role::Gateway), &seeds, BufferPool::new(0));
+        let meta = GroupClient::start(tls(&authority, 9, Role::Gateway), &seeds, BufferPool::new(0));
         meta.inner.version.store(version, Ordering::Release);
         let query =
             |chunks: usize| Deduplicates { domain: DomainId(1), ids: vec![ChunkId::of(b"chunk"); chunks] };

@@ -27,7 +27,9 @@ impl Steward {
                         PoolChange::DropRetired { first: oldest.first }
                     })
                 }
-                None => growth(topology, &shown),
+                None if self.meta.partition().is_root() => growth(topology, &shown),
+                // Its pools follow the root's.
+                None => None,
             };
             if let Some(change) = change {
                 self.command(Command::ChangePool { id: shown.id, change }).await?;

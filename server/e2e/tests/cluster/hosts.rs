@@ -38,7 +38,7 @@ fn device<'a>(status: &'a Value, id: &str) -> &'a Value {
     all.find(|device| device["device"].as_u64() == id.parse().ok()).unwrap_or(&Value::Null)
 }
 
-fn rejoin(operator: &Operator, host: &mut Host) {
+pub fn rejoin(operator: &Operator, host: &mut Host) {
     operator.until_shown("the host is down", &["node", "list"], |nodes| {
         nodes.as_array().into_iter().flatten().all(|node| node["name"] != host.name || node["state"] != "up")
     });

@@ -18,6 +18,7 @@ mod health;
 mod hosts;
 mod index_dir;
 mod minio_start;
+mod partitions;
 mod pool_set;
 mod pools;
 mod ports;

@@ -225,7 +225,9 @@ fn pool_figures(
     PoolFigures {
         class: pool.class.map(str::to_owned),
         profile,
-        groups: pool.pool.pg_count,
+        groups: pool.pool.pg_count
+            + topology.pgs.iter().filter(|(id, _)| id.pool() == pool.id && !id.partition().is_root()).count()
+                as u32,
         hosts: hosts.len(),
         disks_per_host: hosts.values().copied().max().unwrap_or(1),
         fewest_disks: hosts.values().copied().min().unwrap_or(1),

@@ -3,6 +3,8 @@
 mod acme;
 mod gateway;
 mod member;
+mod partition_duties;
+mod partition_members;
 mod readiness;
 mod rpc;
 mod search;
@@ -40,7 +42,7 @@ use holdfast_meta_raft_server::{Beats, Meta, MetaError, MetaNode, MetaService, N
 use holdfast_net::Listener;
 use holdfast_server_admin::{Admin, apply, http as admin, http::local};
 use holdfast_server_config::{host::HostConfig, host_identity::HostIdentity, resources::Budgets};
-use holdfast_storage_node_maintenance::OpenDevice;
+use holdfast_storage_node_maintenance::{Maintenance, OpenDevice};
 use holdfast_storage_node_server::{Foreground, ShardService};
 use prometheus::Registry;
 use rpc::Services;
@@ -85,6 +87,9 @@ struct Host {
     peers: Option<Arc<NetPeers>>,
     /// The heartbeats that the host's member has received.
     beats: Option<Beats>,
+    meta_service: Option<MetaService>,
+    /// Set once the disks are in service.
+    maintenance: Arc<OnceLock<Maintenance>>,
     shelf: Arc<Shelf>,
     /// What this node does for clients.
     foreground: Foreground,
@@ -121,6 +126,7 @@ pub async fn run(
     let stopping = told_to_stop();
     tokio::pin!(stopping);
     let serves_data = host.config.roles.has(Role::Gateway) || host.config.roles.has(Role::Storage);
+    partition_members::start(&host, &mut running.duties).await;
     member::serve_socket(&mut running)?;
     let ready = format!("ready host={} name={} rpc={}", host.id.0, host.config.name, host.config.listen);
     if running.node.is_some() && !serves_data {
@@ -137,9 +143,10 @@ pub async fn run(
         Some(result) = running.duties.join_next() => return flatten(result),
     };
     let Assembled { engine, opener } = assembled;
+    let shipper = Shipper::new(engine.clone());
     if let Some(open_device) = opener {
         running.duties.spawn(host.clone().maintain(engine.clone(), open_device));
-        running.duties.spawn(Shipper::new(engine.clone()).run().map(Ok));
+        running.duties.spawn(shipper.clone().run().map(Ok));
     }
     // Storage nodes have no part in the owner's keys.
     let gateway = match running.node.is_some() || s3.is_some() {
@@ -150,8 +157,12 @@ pub async fn run(
         running.duties.spawn(host.watch.monitor.clone().watch_key_service(Meta::Remote(host.remote.clone())));
     }
     if let (Some(node), Some(gateway)) = (&running.node, &gateway) {
-        member::start_workers(&host, node, gateway, &engine, &mut running.duties)?;
+        host.local_s3.get_or_init(|| LocalS3::new(gateway.clone()));
+        member::start_workers(&host, &node.handle(), gateway, &mut running.duties)?;
     }
+    running
+        .duties
+        .spawn(partition_duties::run(host.clone(), engine.clone(), gateway.clone(), shipper).map(Ok));
     if let Some(file) = host.config.apply.as_ref().filter(|_| gateway.is_some()) {
         let is_leader = running.node.as_ref().is_some_and(|node| node.handle().leads());
         apply::at_start(&Meta::Remote(host.remote.clone()), file, &host.config.name, is_leader).await;
@@ -264,7 +275,7 @@ async fn start(
     });
     let (mut peers, mut node) = (None, None);
     let mut identity = identity;
-    if let Some(service) = meta_service {
+    if let Some(service) = meta_service.clone() {
         let known = Arc::new(NetPeers::new(tls.clone(), pool.clone()));
         let member = member::start(
             &config,
@@ -329,6 +340,8 @@ async fn start(
         remote,
         peers,
         beats,
+        meta_service,
+        maintenance: Arc::default(),
         shelf,
         foreground,
         watch,

@@ -7,6 +7,7 @@ use holdfast_server_health::{
     Code, Facts,
     backup::{BackupState, BackupStatus},
     capacity::Capacity,
+    partitions::PartitionStatus,
 };
 use prometheus::{
     GaugeVec, IntGauge, Opts, Registry,
@@ -84,6 +85,7 @@ impl Collector for HealthMetrics {
         page.one("holdfast_cluster_quorum", help, snapshot.facts.is_some().into());
         if let Some(facts) = &snapshot.facts {
             cluster(&mut page, facts);
+            partitions(&mut page, facts);
             backup(&mut page, &BackupStatus::of(facts));
             page.0.extend(super::clock::metric(self.monitor.host, facts));
         }
@@ -196,4 +198,32 @@ fn cluster(page: &mut Page, facts: &Facts) {
         let help = "Age of the oldest unfinished scrub pass of any device";
         page.one("holdfast_cluster_scrub_age_seconds", help, facts.now_ms.saturating_sub(oldest) / 1000);
     }
+}
+
+/// A cluster with one partition has none of these series.
+fn partitions(page: &mut Page, facts: &Facts) {
+    let all =
+        holdfast_server_health::partitions::list(&facts.partitions, &facts.heartbeats, &facts.liveness());
+    let mut series = |name, help, value: fn(&PartitionStatus) -> Option<u64>| {
+        let ready = all.iter().zip(facts.partitions.records.values()).filter(|(_, record)| record.is_ready());
+        page.by(
+            (name, "partition"),
+            help,
+            ready.filter_map(|(status, _)| Some((status.partition.to_string(), value(status)?))),
+        );
+    };
+    series("holdfast_partition_up", "1 if the partition has a quorum and answers", |status| {
+        Some((!status.is_unavailable()).into())
+    });
+    series("holdfast_partition_members_down", "Voters of the partition that do not run", |status| {
+        Some(status.down.len() as u64)
+    });
+    series("holdfast_partition_bytes", "Size of the partition's table files on its leader", |status| {
+        status.bytes
+    });
+    series(
+        "holdfast_partition_busy_percent",
+        "Share of the last minute that the leader spent applying",
+        |status| status.busy_percent.map(u64::from),
+    );
 }

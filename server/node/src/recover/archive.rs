@@ -5,7 +5,7 @@ use bytes::Bytes;
 use futures::{Stream, StreamExt, TryStreamExt};
 use holdfast_core::{
     buffer::BufferPool,
-    ids::{DeviceId, HostId, Incarnation, PgId},
+    ids::{DeviceId, HostId, Incarnation, PartitionId, PgId},
     roles::{Role, Roles},
 };
 use holdfast_meta_raft_archive::{
@@ -57,12 +57,18 @@ pub struct Sources {
     transport: String,
 }
 
+/// The keys that may open the archive of a partition. After a new recovery key, partitions are archived again one by one.
+pub struct ArchiveKeys {
+    pub of_root: ArchiveKey,
+    pub other: Option<RecoveryKey>,
+}
+
 /// An archive, and the devices that it is on.
 pub struct Found {
     pub cluster: String,
     pub contents: Contents,
     pub devices: LooseDevices,
-    key: ArchiveKey,
+    pub key: ArchiveKey,
     version: RootVersion,
     /// The devices on which pieces of each group were found.
     holders: Mutex<BTreeMap<PgId, BTreeSet<DeviceId>>>,
@@ -108,7 +114,7 @@ impl Sources {
 
     /// What the newest root on the local devices says about the cluster.
     pub fn local_contents(self, key: &RecoveryKey) -> Result<Contents, SystemError> {
-        let roots = self.local.values().filter_map(Device::root);
+        let roots = self.local.values().filter_map(|device| device.root(PartitionId::ROOT));
         Ok(newest(roots.filter_map(|(_, bytes)| Root::from_bytes(&bytes).ok()).collect(), key)?.2)
     }
 
@@ -121,13 +127,16 @@ impl Sources {
                 tracing::warn!(%from, %error, "ignoring an unreadable root record of the metadata archive")
             }
         };
-        self.local.values().filter_map(Device::root).for_each(|(_, bytes)| take(bytes, "a device"));
+        self.local
+            .values()
+            .filter_map(|device| device.root(PartitionId::ROOT))
+            .for_each(|(_, bytes)| take(bytes, "a device"));
         for address in &self.storage {
             // Without it, the nodes are asked below, with the authority from a local root.
             let Some(operator) = &self.operator else { break };
             let target = Target::Any(Role::Storage);
             let node = Remote::new(operator.tls()?, target, address.clone(), BufferPool::new(0));
-            match node.call(Method::ReadRoot(proto::ReadRoot {}), Bytes::new(), PATIENCE).await {
+            match node.call(Method::ReadRoot(proto::ReadRoot::default()), Bytes::new(), PATIENCE).await {
                 Ok((_, bytes)) => take(bytes, address),
                 Err(error) => {
                     tracing::warn!(%address, %error, "cannot get the metadata archive's root record from a storage node")
@@ -143,7 +152,7 @@ impl Sources {
         let nodes: BTreeMap<&str, &Remote> = remotes.values().map(|node| (node.address(), node)).collect();
         let mut calls = Vec::new();
         for node in nodes.into_values() {
-            calls.push(node.call(Method::ReadRoot(proto::ReadRoot {}), Bytes::new(), PATIENCE));
+            calls.push(node.call(Method::ReadRoot(proto::ReadRoot::default()), Bytes::new(), PATIENCE));
         }
         let mut newer = Vec::new();
         for (_, bytes) in futures::future::join_all(calls).await.into_iter().flatten() {
@@ -255,8 +264,12 @@ async fn devices_on(node: Remote) -> Vec<(DeviceId, Remote)> {
     }
 }
 
-/// The devices that a metadata member knows, whose storage nodes run.
-pub async fn devices_of(meta: &MetaHandle, member: HostIdentity) -> Result<LooseDevices, SystemError> {
+/// The devices that a metadata member knows, whose storage nodes run or which are in `dirs`.
+pub async fn devices_of(
+    meta: &MetaHandle,
+    member: HostIdentity,
+    dirs: &[PathBuf],
+) -> Result<LooseDevices, SystemError> {
     let topology = meta.glance(&TopologyNow {})?;
     let pool = topology.pool.clone().ok_or_else(|| SystemError::Cluster("there is no pool".to_owned()))?;
     let contents = Contents {
@@ -268,16 +281,47 @@ pub async fn devices_of(meta: &MetaHandle, member: HostIdentity) -> Result<Loose
         archive: Archive::default(),
     };
     let cluster = member.cluster.clone();
-    let sources = Sources {
-        local: BTreeMap::new(),
-        storage: Vec::new(),
-        transport: member.transport.clone(),
-        operator: Some(member),
-    };
+    let sources = Sources::open(dirs, &[], Some(member)).await?;
     sources.those_there(&cluster, &contents).await
 }
 
 impl Found {
+    /// The archive of a partition other than the root, or `None` if no device has its root record.
+    pub async fn of_partition(
+        id: PartitionId,
+        devices: &LooseDevices,
+        keys: &ArchiveKeys,
+    ) -> Result<Option<Self>, SystemError> {
+        let failed = |error: String| {
+            SystemError::Cluster(format!("cannot read the metadata archive of partition {id}: {error}"))
+        };
+        let found = devices.roots(id).await.map_err(|error| failed(error.to_string()))?;
+        let Some(root) =
+            found.iter().filter_map(|bytes| Root::from_bytes(bytes).ok()).max_by_key(|root| root.version)
+        else {
+            return Ok(None);
+        };
+        let (key, contents) = root
+            .open_with(keys.of_root.clone())
+            .or_else(|error| keys.other.as_ref().map_or(Err(error), |other| root.open(other)))
+            .map_err(|error| {
+                failed(format!(
+                    "{error}. If the key was replaced lately, pass the other one with --other-key FILE"
+                ))
+            })?;
+        if contents.origin.partition() != id {
+            return Err(failed("a storage node runs an older release".to_owned()));
+        }
+        Ok(Some(Self {
+            cluster: root.cluster,
+            contents,
+            devices: devices.clone(),
+            key,
+            version: root.version,
+            holders: Mutex::default(),
+        }))
+    }
+
     /// A piece of the archive, if it was ever written.
     async fn piece(&self, stream: &StreamId, number: u64) -> Result<Option<Piece>, SystemError> {
         let mut there = false;

@@ -5,6 +5,7 @@
 mod choice;
 mod destination;
 mod drill;
+mod parts;
 mod summary;
 mod take_over;
 
@@ -19,7 +20,7 @@ use holdfast_gateway_common::clock::unix_ms;
 use holdfast_meta_raft_archive::{RecoveryKey, backup::OpenedKeys};
 use holdfast_meta_raft_machine::{
     backup, query,
-    records::{Checkpoint, Generation},
+    records::{Backup, Checkpoint, Generation},
     restore::{self, NewSite},
 };
 use holdfast_meta_raft_server::{MemberId, MetaConfig, MetaError, Restore};
@@ -110,6 +111,34 @@ impl Source {
         Ok(fault)
     }
 
+    /// The highest generation number that the target or the restored settings know.
+    async fn newest_generation(&self, recorded: Option<Backup>) -> Result<u32, SystemError> {
+        let marked = self.repository.newest_generation().await.map_err(failed)?;
+        // A generation whose marker is damaged is known by its checkpoints.
+        let written = self.catalog.checkpoints.iter().map(|checkpoint| checkpoint.generation).max();
+        let known = marked.into_iter().chain(written).chain(recorded.map(|backup| backup.generation));
+        Ok(known.fold(self.checkpoint.generation, Generation::max).number)
+    }
+
+    /// Starts the generation of the new `site`, which stops the old one. A copy writes nothing.
+    async fn claim(&self, site: u64, newest: u32, is_copy: bool) -> Result<Generation, SystemError> {
+        let restored = self.checkpoint.generation;
+        if is_copy {
+            // If the copy starts a backup of its own later, it must not pass for the original site.
+            return Ok(Generation { site, ..restored });
+        }
+        let generation = self.repository.claim(site, newest).await.map_err(failed)?;
+        // The old site could delete expired objects until now. It deletes a snapshot's checkpoints first.
+        let retained = self.repository.catalog().await.map_err(failed)?.checkpoints;
+        if !retained
+            .iter()
+            .any(|other| other.generation == restored && other.snapshot == self.checkpoint.snapshot)
+        {
+            return refuse("the chosen time expired during the restore: run it again with a later time");
+        }
+        Ok(generation)
+    }
+
     /// Rebuilds the metadata in `config.dir`, and compares its packs with the backup's listing.
     async fn replay(&self, config: &MetaConfig) -> Result<(Restore, Summary), SystemError> {
         let Checkpoint { snapshot, log_bytes, .. } = self.checkpoint;
@@ -163,7 +192,8 @@ async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs)
     }
     let _lock = destination.prepare(&source.keys.cluster, args.copy)?;
     let mut recovering = Recovering::begin(destination.data())?;
-    let (mut state, summary) = source.replay(&recovering.meta).await?;
+    let (mut state, mut summary) = source.replay(&recovering.meta).await?;
+    let parts = parts::replay(source, state.state(), &recovering.meta, &mut summary).await?;
     if summary.packs.missing > 0 && !args.accept_missing {
         return refuse(format!(
             "{}. Nothing was restored. Try another time with --at, or restore the rest with --accept-missing. \
@@ -184,32 +214,16 @@ async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs)
     let pools = summary::pools(state.state()).map_err(MetaError::from)?;
 
     let recorded = backup::settings(state.state()).map_err(MetaError::from)?;
-    let marked = source.repository.newest_generation().await.map_err(failed)?;
-    // A generation whose marker is damaged is known by its checkpoints.
-    let written = source.catalog.checkpoints.iter().map(|checkpoint| checkpoint.generation).max();
-    let known = marked.into_iter().chain(written).chain(recorded.map(|backup| backup.generation));
-    let restored = source.checkpoint.generation;
-    let newest = known.fold(restored, Generation::max).number;
+    let (restored, newest) = (source.checkpoint.generation, source.newest_generation(recorded).await?);
     let last = hosts.last().map_or(HostId::LOCAL, |(id, _)| *id);
     let id = new_host_id(last, newest - restored.number, args.copy);
     recovering.meta.member = MemberId(id.0);
     state.finish(recovering.meta.member)?;
-    let generation = if args.copy {
-        // If the copy starts a backup of its own later, it must not pass for the original site.
-        Generation { site: rand::random(), ..restored }
-    } else {
+    let parts = parts::finish(parts, site, recovering.meta.member)?;
+    if !args.copy {
         println!("Taking over the backup. If the old site returns, it becomes read-only.");
-        let generation = source.repository.claim(rand::random(), newest).await.map_err(failed)?;
-        // The old site could delete expired objects until now. It deletes a snapshot's checkpoints first.
-        let retained = source.repository.catalog().await.map_err(failed)?.checkpoints;
-        if !retained
-            .iter()
-            .any(|other| other.generation == restored && other.snapshot == source.checkpoint.snapshot)
-        {
-            return refuse("the chosen time expired during the restore: run it again with a later time");
-        }
-        generation
-    };
+    }
+    let generation = source.claim(rand::random(), newest, args.copy).await?;
 
     println!("Replacing the old hosts and disks with this host.");
     let node = start(&recovering.meta)?;
@@ -218,6 +232,7 @@ async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs)
     TakeOver { id, host: destination.record()?, location, keys, generation, time_ms, read_only: args.copy }
         .run(&node)
         .await?;
+    parts::take_over(parts, &node, &recovering.meta).await?;
     if destination.is_single() {
         restore_root_key(destination.data(), &node)?;
     }

@@ -79,7 +79,7 @@ pub async fn compare(meta: &MetaHandle, devices: &LooseDevices) -> Result<(), Sy
     }
     let device = |error| SystemError::Cluster(format!("cannot list the shards of a device: {error}"));
     let mut known = Known { meta, page: VecDeque::new(), after: None, ended: false };
-    let mut walk = devices.walk();
+    let mut walk = devices.walk(meta.partition());
     let mut unknown = Vec::new();
     let mut lacking = Vec::new();
     let mut tally = Tally::default();

@@ -100,6 +100,7 @@ fn a_class_has_one_pool_whose_groups_are_its_own() {
         | taken @ Outcome::Settling { .. }
         | taken @ Outcome::Changed(_)
         | taken @ Outcome::Kept(_)
+        | taken @ Outcome::Reserved(_)
         | taken @ Outcome::Removed(_) => panic!("it was taken: {taken:?}"),
     };
     let exists = machine.run(0, cold(other, "GLACIER", groups(other, 6)));

@@ -8,8 +8,6 @@ use crate::{
 use futures::FutureExt;
 use holdfast_gateway_backup::Coordinator;
 use holdfast_gateway_bucket::Gateway;
-use holdfast_gateway_pipeline::Engine;
-use holdfast_gateway_server::LocalS3;
 use holdfast_gateway_workers::{Lifecycle, journal::Journals, notify::Notifier, replicate::Replicator};
 use holdfast_meta_raft_machine::{
     CLUSTER_VERSION,
@@ -17,8 +15,8 @@ use holdfast_meta_raft_machine::{
     command::{Command, Request},
 };
 use holdfast_meta_raft_server::{
-    Collector, CollectorConfig, MemberId, MetaConfig, MetaMetrics, MetaNode, MetaService, NetPeers, Steward,
-    StewardConfig,
+    Collector, CollectorConfig, MemberId, MetaConfig, MetaHandle, MetaMetrics, MetaNode, MetaService,
+    NetPeers, Steward, StewardConfig,
 };
 use holdfast_server_admin::{http as admin, http::local};
 use holdfast_server_config::{host::HostConfig, host_identity::HostIdentity, resources::Budgets};
@@ -27,7 +25,7 @@ use prometheus::Registry;
 use std::{path::Path, sync::Arc, time::Duration};
 use tokio::net::TcpListener;
 
-const AUDIT_EVERY: Duration = Duration::from_secs(60 * 60);
+pub(super) const AUDIT_EVERY: Duration = Duration::from_secs(60 * 60);
 
 /// Starts the metadata member and what its leader does.
 pub(super) fn start(
@@ -121,21 +119,25 @@ pub(super) fn complete_formation(running: &mut Running) {
 /// Starts the metadata archive, the backup, lifecycle rules, notifications and replication.
 pub(super) fn start_workers(
     host: &Host,
-    node: &MetaNode,
+    member: &MetaHandle,
     gateway: &Gateway,
-    engine: &Engine,
     duties: &mut Duties,
 ) -> Result<(), SystemError> {
-    host.local_s3.get_or_init(|| LocalS3::new(gateway.clone()));
-    let archivist = Archivist::new(node.handle(), engine.clone(), host.cluster.clone());
+    let engine = gateway.engine.in_partition(member.partition());
+    let archivist = Archivist::new(member.clone(), engine.clone(), host.cluster.clone());
     duties.spawn(async move { archivist.run().await.map_err(SystemError::from) });
-    duties.spawn(Coordinator::new(node.handle(), engine.clone(), host.cluster.clone()).run().map(Ok));
-    let lifecycle = Lifecycle::new(node.handle(), engine.clone(), host.config.lifecycle_day);
+    duties.spawn(Coordinator::new(member.clone(), engine.clone(), host.cluster.clone()).run().map(Ok));
+    let lifecycle = Lifecycle::new(member.clone(), engine.clone(), host.config.lifecycle_day);
     duties.spawn(async move { lifecycle.run().await.map_err(SystemError::from) });
-    let notifier = Notifier::new(node.handle())?;
-    let replicator = Replicator::new(node.handle(), gateway.clone(), host.cluster.clone());
+    let notifier = Notifier::new(member.clone())?;
+    let replicator = Replicator::new(member.clone(), gateway.clone(), host.cluster.clone());
     let unread = engine.metrics().journal_unread.clone();
-    let journals = Journals::new(node.handle(), vec![Box::new(notifier), Box::new(replicator)], unread);
+    let journals = Journals::new(
+        member.clone(),
+        engine.meta().clone(),
+        vec![Box::new(notifier), Box::new(replicator)],
+        unread,
+    );
     duties.spawn(async move { journals.run().await.map_err(SystemError::from) });
     Ok(())
 }

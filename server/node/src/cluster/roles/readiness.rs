@@ -4,13 +4,14 @@
 //! election or a failure elsewhere cannot take all gateways out of a load balancer.
 
 use super::{Duties, Host};
+use futures::future::join_all;
 use holdfast_core::ids::HostId;
 use holdfast_meta_raft_machine::ask::Topology;
-use holdfast_meta_raft_server::Beats;
+use holdfast_meta_raft_server::{Beats, MetaHandle};
 use holdfast_proto::HealthNow;
 use holdfast_server_health::Liveness;
 use std::time::Duration;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 /// The pause between checks, which is that between heartbeats.
 const PACE: Duration = Duration::from_millis(500);
@@ -21,6 +22,9 @@ const PASSES: u32 = 3;
 /// After this time, half of the other hosts are enough. One host with a broken network then cannot keep all others unready.
 /// It is well above the 30 seconds for which Kubernetes caches a pod's old address.
 const WAIT_FOR_ALL: Duration = Duration::from_secs(120);
+
+/// How long a partition's leader may take to contact this host.
+const LEADER_WAIT: Duration = Duration::from_secs(10);
 
 /// Hosts that the reason lists by name.
 const NAMES_SHOWN: usize = 5;
@@ -52,6 +56,13 @@ async fn catch_up(host: &Host) {
     while member.topology().await.is_err() {
         sleep(PACE).await;
     }
+    let members = host.remote.local_members().all();
+    join_all(members.iter().skip(1).map(|member| catch_up_if_led(member)).collect::<Vec<_>>()).await;
+}
+
+/// A partition without a leader must not keep the host unready, because the other partitions can be served.
+async fn catch_up_if_led(member: &MetaHandle) {
+    while timeout(LEADER_WAIT, member.topology()).await.is_err() && member.status().leader.is_some() {}
 }
 
 async fn until_reached(host: &Host) {

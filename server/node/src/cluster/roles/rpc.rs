@@ -49,6 +49,7 @@ impl Handler for Services {
                 | Method::ListDevices(_)
                 | Method::ListShards(_)
                 | Method::WriteRoot(_)
+                | Method::WritePartitionRoot(_)
                 | Method::ReadRoot(_)
         );
         // The certificate's roles count here, because the topology may not show a new role yet.
@@ -170,7 +171,7 @@ dir = "{0}/disk"
             Method::ListDevices(proto::ListDevices {}),
             Method::ListShards(proto::ListShards::default()),
             Method::WriteRoot(proto::WriteRoot::default()),
-            Method::ReadRoot(proto::ReadRoot {}),
+            Method::ReadRoot(proto::ReadRoot::default()),
         ] {
             // Host 1004 has joined since the topology was read.
             for (host, denied) in [(2, true), (4, true), (1002, false), (1004, false)] {

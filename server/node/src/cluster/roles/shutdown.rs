@@ -2,7 +2,8 @@
 
 use super::Host;
 use crate::{monitor::Phase, system::told_to_stop};
-use holdfast_meta_raft_server::MemberId;
+use futures::future::join_all;
+use holdfast_meta_raft_server::{MemberId, MetaHandle};
 use std::{sync::atomic::Ordering, time::Duration};
 use tokio::time::{sleep, timeout};
 
@@ -31,7 +32,12 @@ pub(super) async fn step_aside(host: &Host, delay: Duration) {
 
 /// Spares the cluster an election timeout. If no member takes over, the others hold an election after the stop.
 async fn hand_over_leadership(host: &Host) {
-    let (Some(member), Some(beats)) = (&host.watch.member, &host.beats) else { return };
+    let members = host.remote.local_members().all();
+    join_all(members.iter().map(|member| hand_over(host, member)).collect::<Vec<_>>()).await;
+}
+
+async fn hand_over(host: &Host, member: &MetaHandle) {
+    let Some(beats) = &host.beats else { return };
     let (voters, (others, _)) = (member.status().voters, beats.report());
     for other in others {
         let is_up = !other.stopped && other.silent_ms.is_some_and(|ms| ms < SILENT_MS);

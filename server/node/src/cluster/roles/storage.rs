@@ -45,6 +45,7 @@ impl Host {
             tracing::warn!(%error, "cannot put the devices into service yet; will retry");
             ticks.tick().await;
         }
+        self.maintenance.get_or_init(|| maintenance.clone());
         maintenance.run().await.map_err(SystemError::from)
     }
 }

@@ -55,30 +55,21 @@ pub async fn run(source: &Source, args: &RecoverArgs) -> Result<(), SystemError>
     let scratch = Scratch::below(&args.data.clone().unwrap_or_else(std::env::temp_dir))?;
     let config = MetaConfig::new(scratch.0.join("meta"), MemberId(HostId::LOCAL.0), false, rand::random());
     let began = Instant::now();
-    let (restore, summary) = source.replay(&config).await?;
-    let state = restore.state();
+    let (restore, mut summary) = source.replay(&config).await?;
+    let (state, root_packs) = (restore.state(), summary.packs.packs);
+    let parts = super::parts::replay(source, state, &config, &mut summary).await?;
     println!(
         "  Duration: {} until a restored host can start",
         show_duration(began.elapsed().as_millis() as u64)
     );
     print_hardware(state, &summary)?;
 
-    let damaged = |name| BackupError::Damaged(Name::Checkpoint(name)).to_string();
-    let mut faults: Vec<String> = source.catalog.damaged.iter().copied().map(damaged).collect();
-    faults.extend(source.check_later_generations().await?);
-    if summary.packs.missing > 0 {
-        faults.push(describe_missing(&summary.packs));
+    let mut faults = Vec::from_iter((summary.packs.missing > 0).then(|| describe_missing(&summary.packs)));
+    faults.extend(check(source, state, root_packs, args).await?);
+    for (part, restore) in &parts {
+        println!("Partition {}:", part.id);
+        faults.extend(check(&part.source, restore.state(), part.summary.packs.packs, args).await?);
     }
-    println!("Checking the reference counts.");
-    let view = state.clone();
-    let audited = tokio::task::spawn_blocking(move || audit(&view)).await.map_err(panicked)?;
-    if let Err(mismatch) = audited.map_err(MetaError::from)? {
-        faults.push(format!("the metadata is inconsistent: {}", mismatch.0));
-    }
-    let total = summary.packs.packs;
-    let wanted = if args.read_all { total } else { total.min(SAMPLE) };
-    println!("Reading {wanted} of {total} packs.");
-    faults.extend(read_packs(source, state, wanted, total).await?);
     if summary.needs_vault {
         println!("{VAULT_NEEDED} The drill did not test Vault.");
     }
@@ -87,6 +78,28 @@ pub async fn run(source: &Source, args: &RecoverArgs) -> Result<(), SystemError>
     }
     println!("The drill passed. Nothing was changed.");
     Ok(())
+}
+
+/// The faults of one partition, which has `total` packs.
+async fn check(
+    source: &Source,
+    state: &Family,
+    total: u64,
+    args: &RecoverArgs,
+) -> Result<Vec<String>, SystemError> {
+    let damaged = |name| BackupError::Damaged(Name::Checkpoint(name)).to_string();
+    let mut faults: Vec<String> = source.catalog.damaged.iter().copied().map(damaged).collect();
+    faults.extend(source.check_later_generations().await?);
+    println!("Checking the reference counts.");
+    let view = state.clone();
+    let audited = tokio::task::spawn_blocking(move || audit(&view)).await.map_err(panicked)?;
+    if let Err(mismatch) = audited.map_err(MetaError::from)? {
+        faults.push(format!("the metadata is inconsistent: {}", mismatch.0));
+    }
+    let wanted = if args.read_all { total } else { total.min(SAMPLE) };
+    println!("Reading {wanted} of {total} packs.");
+    faults.extend(read_packs(source, state, wanted, total).await?);
+    Ok(faults)
 }
 
 fn print_hardware(state: &Family, summary: &Summary) -> Result<(), MetaError> {

@@ -21,6 +21,8 @@ pub struct Summary {
     objects: u64,
     bytes: u64,
     users: usize,
+    /// Only the root partition has users.
+    is_root: bool,
 }
 
 impl Summary {
@@ -32,7 +34,9 @@ impl Summary {
             .filter_map(|(_, text)| serde_json::from_str::<KmsKey>(text).ok())
             .any(|key| key.versions.iter().any(|version| version.wrapper == Wrapper::Vault));
         let users = identities.iter().filter(|(name, _)| name.starts_with("user/")).count();
-        let mut summary = Self { time_ms, packs, needs_vault, buckets: 0, objects: 0, bytes: 0, users };
+        let is_root = query::header(state)?.is_none_or(|header| header.partition().is_root());
+        let mut summary =
+            Self { is_root, time_ms, packs, needs_vault, buckets: 0, objects: 0, bytes: 0, users };
         for bucket in query::buckets(state)?.iter().filter(|bucket| bucket.name != ARCHIVE_BUCKET) {
             let usage = query::usage(state, bucket.id)?.unwrap_or_default();
             summary.buckets += 1;
@@ -45,7 +49,9 @@ impl Summary {
     pub fn print(&self) {
         let age = show_duration(unix_ms().saturating_sub(self.time_ms));
         println!("  Time:     {} ({age} ago)", show_time(self.time_ms));
-        println!("  Users:    {}", self.users);
+        if self.is_root {
+            println!("  Users:    {}", self.users);
+        }
         println!("  Buckets:  {}", self.buckets);
         println!("  Objects:  {} ({})", self.objects, ByteSize(self.bytes));
         let PackCheck { packs, bytes, missing, .. } = self.packs;

@@ -84,17 +84,22 @@ impl TakeOver<'_> {
             Command::audited(event, None),
         ];
         submit_batches(&meta, commands).await?;
-        clear_queue(&meta).await?;
-        delete_archive_objects(&meta).await?;
-        if collect_garbage(&meta).await? {
-            return delete_empty_packs(&meta).await;
-        }
-        println!(
-            "Garbage collection is stopped in the restored metadata. Until \"holdfast job resume-collection\", the packs of \
-             the old metadata archive show as lost. They hold no files."
-        );
-        Ok(())
+        clear_old_site(&meta).await
     }
+}
+
+/// Empties the backup's queue, and deletes what was only on the old disks.
+pub async fn clear_old_site(meta: &Meta) -> Result<(), SystemError> {
+    clear_queue(meta).await?;
+    delete_archive_objects(meta).await?;
+    if collect_garbage(meta).await? {
+        return delete_empty_packs(meta).await;
+    }
+    println!(
+        "Garbage collection is stopped in the restored metadata. Until \"holdfast job resume-collection\", the packs of \
+         the old metadata archive show as lost. They hold no files."
+    );
+    Ok(())
 }
 
 async fn submit_batches(meta: &Meta, commands: Vec<Command>) -> Result<(), SystemError> {

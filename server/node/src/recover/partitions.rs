@@ -1,0 +1,211 @@
+//! Recovers the partitions other than the root. The recovering host becomes the only member of each.
+
+use super::{
+    SKIPPED_EPOCHS,
+    archive::{self, ArchiveKeys, Found},
+    remove, settle,
+};
+use crate::system::{SystemError, io_at, refuse};
+use holdfast_core::ids::{HostId, PartitionId};
+use holdfast_kv::durable;
+use holdfast_meta_raft_archive::RecoveryKey;
+use holdfast_meta_raft_machine::{
+    CLUSTER_VERSION,
+    ask::{HostOf, MirrorNow, PartitionsNow},
+    command::{Command, DirectoryChange, PartitionChange},
+    partitions::Partitions,
+    query,
+    records::{Archive, Partition, PartitionPhase},
+};
+use holdfast_meta_raft_router::Repair;
+use holdfast_meta_raft_server::{
+    Meta, MetaConfig, MetaError, MetaHandle, MetaNode, NoPeers, PartitionMembers, Restore, partition_dir,
+};
+use holdfast_server_admin::submit;
+use holdfast_storage_node_maintenance::LooseDevices;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
+
+/// The settings of a partition's member on the host whose root has `root`.
+pub fn config_of(root: &MetaConfig, id: PartitionId) -> MetaConfig {
+    MetaConfig { dir: partition_dir(&root.dir, id), ..root.clone() }
+}
+
+/// The recovered partitions of a root that has been taken over.
+pub struct Recovered {
+    root: MetaHandle,
+    config: MetaConfig,
+    nodes: BTreeMap<PartitionId, MetaNode>,
+}
+
+impl Recovered {
+    pub fn new(root: &MetaNode, config: &MetaConfig) -> Self {
+        Self { root: root.handle(), config: config.clone(), nodes: BTreeMap::new() }
+    }
+
+    /// Starts a partition whose state has this host as its only voter. It skips ids and epochs as the root has, and gets the
+    /// root's devices.
+    pub async fn take_over(&mut self, partition: PartitionId) -> Result<MetaHandle, SystemError> {
+        let node = MetaNode::start_partition(
+            &config_of(&self.config, partition),
+            Arc::new(NoPeers),
+            partition,
+            &self.root,
+        )?;
+        let (member, id) =
+            (self.nodes.entry(partition).or_insert(node).handle(), HostId(self.config.member.0));
+        let Some(host) = self.root.glance(&HostOf { id })? else {
+            return refuse("the metadata has no record of this host");
+        };
+        let ((revision, _), (_, mirror)) = (member.glance(&MirrorNow {})?, self.root.glance(&MirrorNow {})?);
+        for command in [
+            Command::RaiseClusterVersion { version: CLUSTER_VERSION },
+            Command::TakeOver { id, host, skip_epochs: SKIPPED_EPOCHS },
+            PartitionChange::Mirror { revision, mirror }.into(),
+            // The old archive may continue another history.
+            Command::NoteArchive { archive: Archive::default() },
+        ] {
+            submit(&Meta::Local(member.clone()), command).await?;
+        }
+        Ok(member)
+    }
+
+    /// Takes over the partitions that [`restore_all`] has put together, and compares them with the devices.
+    pub async fn take_over_all(
+        mut self,
+        restored: Vec<PartitionId>,
+        devices: &LooseDevices,
+    ) -> Result<(), SystemError> {
+        for id in restored {
+            println!("Checking partition {id}.");
+            settle::compare(&self.take_over(id).await?, devices).await?;
+        }
+        self.finish().await
+    }
+
+    /// Makes the root's directory agree with the partitions. One that was not recovered had no buckets, and is abandoned.
+    pub async fn finish(self) -> Result<(), SystemError> {
+        let (meta, members) = (Meta::Local(self.root.clone()), PartitionMembers::default());
+        let alone = BTreeSet::from([HostId(self.config.member.0)]);
+        for (id, was) in self.root.glance(&PartitionsNow {})?.into_iter().skip(1) {
+            let now = match self.nodes.contains_key(&id) {
+                true => Partition {
+                    phase: PartitionPhase::Ready,
+                    members: alone.clone(),
+                    enrolled: alone.clone(),
+                    ..was.clone()
+                },
+                false => was.abandoned(),
+            };
+            submit(&meta, DirectoryChange::Update { id, was, now }.into()).await?;
+            members.set(id, self.nodes.get(&id).map(MetaNode::handle));
+        }
+        if self.nodes.is_empty() {
+            return Ok(());
+        }
+        members.set(PartitionId::ROOT, Some(self.root.clone()));
+        let identities = holdfast_gateway_identity::current(&meta).await?;
+        let exists =
+            |subject: &str| identities.is_subject(subject) || identities.records.was_deleted(subject);
+        for repair in members.rebuild_directory(&exists).await? {
+            match repair {
+                Repair::Renamed { from, to } => {
+                    println!("Two buckets were named {from}. The older one is now {to}.")
+                }
+                Repair::Orphaned { bucket, owner } => println!(
+                    "The bucket {bucket} now belongs to the root account, because its owner {owner:?} was not recovered."
+                ),
+                Repair::Unshared { bucket, guest } => {
+                    println!("Removed a share of {bucket} with {guest:?}, who does not exist.")
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Puts each partition together from its archive, unless this host has a copy that is at least as new. Returns those that exist.
+///
+/// # Errors
+/// If a partition that may have buckets has neither.
+pub async fn restore_all(
+    records: &Partitions,
+    root: &MetaConfig,
+    devices: &LooseDevices,
+    keys: &ArchiveKeys,
+) -> Result<Vec<PartitionId>, SystemError> {
+    let mut restored = Vec::new();
+    for (id, record) in records.iter().skip(1).filter(|(_, record)| record.phase != PartitionPhase::Abandoned)
+    {
+        println!("Recovering partition {id}.");
+        let config = config_of(root, *id);
+        let scratch = MetaConfig { dir: config.dir.with_extension("partial"), ..config.clone() };
+        let header = Restore::peek(&config)?
+            .map(|state| query::header(&state))
+            .transpose()
+            .map_err(MetaError::from)?;
+        let own = header.flatten().map(|header| header.applied_index);
+        let state = match (from_archive(*id, &scratch, devices, keys).await, own) {
+            (Ok(Some(state)), _) if Some(state.applied()) > own => Some(state),
+            (Ok(_), Some(_)) => None,
+            (Err(error), Some(_)) => {
+                println!(
+                    "Using this host's copy, which may lack recent changes, because the archive is unreadable: {error}"
+                );
+                None
+            }
+            (Err(error), None) => return Err(error),
+            (Ok(_), None) if record.is_ready() => {
+                return refuse(format!(
+                    "the metadata archive of partition {id} was not found: make more devices available, and try again"
+                ));
+            }
+            (Ok(_), None) => continue,
+        };
+        restored.push((*id, config, scratch.dir, state));
+    }
+    // Nothing is changed until every partition is known to be recoverable.
+    let mut ids = Vec::new();
+    for (id, config, scratch, state) in restored {
+        match state {
+            Some(state) => {
+                state.finish(config.member)?;
+                remove(&config.dir)?;
+                std::fs::rename(&scratch, &config.dir).map_err(io_at(&config.dir))?;
+                durable::sync_dir(config.dir.parent().unwrap_or(&config.dir)).map_err(io_at(&config.dir))?;
+            }
+            None => {
+                remove(&scratch)?;
+                holdfast_meta_raft_server::survive(&config)?;
+            }
+        }
+        ids.push(id);
+    }
+    Ok(ids)
+}
+
+async fn from_archive(
+    id: PartitionId,
+    config: &MetaConfig,
+    devices: &LooseDevices,
+    keys: &ArchiveKeys,
+) -> Result<Option<Restore>, SystemError> {
+    remove(&config.dir)?;
+    let Some(found) = Found::of_partition(id, devices, keys).await? else { return Ok(None) };
+    archive::restore(&found, config).await.map(Some)
+}
+
+/// Recovers the other partitions of a root that was recovered from its archive.
+pub async fn recover(
+    root: &MetaNode,
+    config: &MetaConfig,
+    found: &Found,
+    other: Option<RecoveryKey>,
+) -> Result<(), SystemError> {
+    let keys = ArchiveKeys { of_root: found.key.clone(), other };
+    let restored =
+        restore_all(&root.handle().glance(&PartitionsNow {})?, config, &found.devices, &keys).await?;
+    Recovered::new(root, config).take_over_all(restored, &found.devices).await
+}
