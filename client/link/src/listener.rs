@@ -12,7 +12,10 @@ use quinn::{Endpoint, VarInt};
 use std::{
     io,
     net::{SocketAddr, TcpListener, UdpSocket},
-    sync::Arc,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
     time::Duration,
 };
 use tokio::{
@@ -161,7 +164,10 @@ impl Arriving {
             Knock::Quic(incoming) => {
                 let connection = quic::shake(*incoming).await?;
                 let monitor = Monitor::start(&connection, Side::Gateway);
-                Ok(Peer { address: connection.remote_address(), way: Way::Quic(connection, monitor) })
+                Ok(Peer {
+                    address: connection.remote_address(),
+                    way: Way::Quic { connection, monitor, is_trusted: AtomicBool::default() },
+                })
             }
             Knock::Tcp(socket, acceptor, address) => {
                 Ok(Peer { address, way: Way::Tcp(tcp::shake(socket, acceptor).await?) })
@@ -187,7 +193,7 @@ pub struct Peer {
 }
 
 enum Way {
-    Quic(quinn::Connection, Arc<Monitor>),
+    Quic { connection: quinn::Connection, monitor: Arc<Monitor>, is_trusted: AtomicBool },
     Tcp(Served),
 }
 
@@ -198,16 +204,21 @@ impl Peer {
 
     /// Lets it send as much ahead as those do who are known.
     pub fn trust(&self) {
-        if let Way::Quic(connection, _) = &self.way {
+        if let Way::Quic { connection, monitor, is_trusted } = &self.way {
+            is_trusted.store(true, Ordering::SeqCst);
             quic::trust(connection);
+            quic::allow_streams(connection, monitor.open_streams());
         }
     }
 
     /// The next call; `None` when the client has gone. Over TCP it comes when the one before is over.
     pub async fn stream(&self) -> Option<Stream> {
         match &self.way {
-            Way::Quic(connection, monitor) => {
+            Way::Quic { connection, monitor, is_trusted } => {
                 let (sink, source) = connection.accept_bi().await.ok()?;
+                if is_trusted.load(Ordering::SeqCst) {
+                    quic::allow_streams(connection, monitor.open_streams());
+                }
                 Some(Stream::new(tokio::io::join(source, sink), monitor.begin_call()))
             }
             Way::Tcp(served) => served.stream().await,

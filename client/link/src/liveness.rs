@@ -61,6 +61,11 @@ impl Monitor {
         Arc::new(Self { streams, task })
     }
 
+    pub fn open_streams(&self) -> usize {
+        let streams = self.streams.borrow();
+        streams.calls + streams.idle
+    }
+
     pub fn begin_call(self: &Arc<Self>) -> Activity {
         self.streams.send_modify(|streams| streams.calls += 1);
         Activity::Quic { monitor: self.clone(), is_idle: false }

@@ -129,9 +129,16 @@ pub(crate) fn listen(socket: UdpSocket, identity: &Identity) -> Result<Endpoint,
     Ok(endpoint(socket, Some(config), EndpointConfig::new(Arc::new(reset)))?)
 }
 
-/// Gives a client the window, and as many calls, as those have who are known.
+/// Raises a known client's limit of streams once it uses half of the first limit. quinn allocates for every allowed stream,
+/// so an idle device would otherwise cost several times the memory.
+pub(crate) fn allow_streams(connection: &quinn::Connection, open: usize) {
+    if open >= STRANGE_CALLS_MAX as usize / 2 {
+        connection.set_max_concurrent_bi_streams(VarInt::from_u32(CALLS_MAX));
+    }
+}
+
+/// Gives a known client the full window.
 pub(crate) fn trust(connection: &quinn::Connection) {
-    connection.set_max_concurrent_bi_streams(VarInt::from_u32(CALLS_MAX));
     connection.set_receive_window(VarInt::from_u32(WINDOW));
 }
 
