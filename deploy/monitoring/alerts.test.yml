@@ -216,7 +216,7 @@ tests:
 
   - interval: 1m
     input_series:
-      - series: 'holdfast_collection_stopped{job="holdfast", instance="h1"}'
+      - series: 'holdfast_health_reasons{job="holdfast", instance="h1", code="collection_stopped"}'
         values: 0x9 1x90
     alert_rule_test:
       - {alertname: HoldfastCollectionStopped, eval_time: 9m}
@@ -487,3 +487,51 @@ tests:
             exp_annotations:
               summary: The search index of h1 is failing.
               runbook_url: docs/operations/runbook.md#holdfastsearchfailing
+
+  - interval: 1m
+    input_series:
+      - series: 'holdfast_partition_up{job="holdfast", instance="h1", partition="0"}'
+        values: 1x100
+      - series: 'holdfast_partition_up{job="holdfast", instance="h1", partition="1"}'
+        values: 1x9 0x90
+    alert_rule_test:
+      - {alertname: HoldfastPartitionUnavailable, eval_time: 10m}
+      - alertname: HoldfastPartitionUnavailable
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: holdfast, partition: "1"}
+            exp_annotations:
+              summary: Partition 1 is unavailable. Requests for its buckets fail.
+              runbook_url: docs/operations/runbook.md#holdfastpartitionunavailable
+
+  - interval: 1m
+    input_series:
+      - series: 'holdfast_partition_members_down{job="holdfast", instance="h1", partition="0"}'
+        values: 0x100
+      - series: 'holdfast_partition_members_down{job="holdfast", instance="h1", partition="1"}'
+        values: 0x9 1x90
+    alert_rule_test:
+      - {alertname: HoldfastPartitionDegraded, eval_time: 24m}
+      - alertname: HoldfastPartitionDegraded
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast, partition: "1"}
+            exp_annotations:
+              summary: Partition 1 has a member down.
+              runbook_url: docs/operations/runbook.md#holdfastpartitiondegraded
+
+  - interval: 1m
+    input_series:
+      - series: 'holdfast_partition_busy_percent{job="holdfast", instance="h1", partition="0"}'
+        values: 59x100
+      - series: 'holdfast_partition_busy_percent{job="holdfast", instance="h1", partition="1"}'
+        values: 59x9 60x90
+    alert_rule_test:
+      - {alertname: HoldfastPartitionBusy, eval_time: 39m}
+      - alertname: HoldfastPartitionBusy
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast, partition: "1"}
+            exp_annotations:
+              summary: Partition 1 has a saturated leader.
+              runbook_url: docs/operations/runbook.md#holdfastpartitionbusy

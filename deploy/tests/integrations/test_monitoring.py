@@ -18,6 +18,8 @@ PROMETHEUS = "127.0.0.1:9090"
 
 # This series exists only with an event target or a replication rule.
 OPTIONAL_METRICS = {"holdfast_journal_unread_changes"}
+# These exist only with several partitions.
+OPTIONAL_METRICS |= {"holdfast_partition_up", "holdfast_partition_members_down", "holdfast_partition_busy_percent"}
 
 
 def api(path: str, *options: str) -> Any:

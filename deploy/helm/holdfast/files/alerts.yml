@@ -11,6 +11,14 @@ groups:
           summary: The metadata has no quorum. All requests fail.
           runbook_url: docs/operations/runbook.md#holdfastnoquorum
 
+      - alert: HoldfastPartitionUnavailable
+        expr: max by (job, partition) (holdfast_partition_up{job=~"holdfast.*"}) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Partition {{ $labels.partition }} is unavailable. Requests for its buckets fail."
+          runbook_url: docs/operations/runbook.md#holdfastpartitionunavailable
+
       - alert: HoldfastDataLost
         expr: max by (job) (holdfast_health_reasons{job=~"holdfast.*", code="data_lost"}) > 0
         labels: {severity: critical}
@@ -73,6 +81,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} runs but is not ready."
           runbook_url: docs/operations/runbook.md#holdfasthostnotready
+
+      - alert: HoldfastPartitionDegraded
+        expr: max by (job, partition) (holdfast_partition_members_down{job=~"holdfast.*"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Partition {{ $labels.partition }} has a member down."
+          runbook_url: docs/operations/runbook.md#holdfastpartitiondegraded
 
       - alert: HoldfastDeviceDown
         expr: max by (job) (holdfast_health_reasons{job=~"holdfast.*", code="device_down"}) > 0
@@ -169,7 +185,7 @@ groups:
           runbook_url: docs/operations/runbook.md#holdfastbackupattention
 
       - alert: HoldfastCollectionStopped
-        expr: max by (job) (holdfast_collection_stopped{job=~"holdfast.*"}) == 1
+        expr: max by (job) (holdfast_health_reasons{job=~"holdfast.*", code="collection_stopped"}) > 0
         labels: {severity: warning}
         annotations:
           summary: Garbage collection stopped after a failed audit.
@@ -192,12 +208,20 @@ groups:
           runbook_url: docs/operations/runbook.md#holdfastcertificateexpiring
 
       - alert: HoldfastNearLimit
-        expr: max by (job, code) (holdfast_health_reasons{job=~"holdfast.*", code=~"metadata_disk_nearly_full|sync_connections_near_limit|hosts_near_limit|devices_near_limit|metadata_near_limit"}) > 0
+        expr: max by (job, code) (holdfast_health_reasons{job=~"holdfast.*", code=~"metadata_disk_nearly_full|sync_connections_near_limit|hosts_near_limit|devices_near_limit|metadata_near_limit|partition_advised"}) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "The cluster is near a limit: {{ $labels.code }}."
           runbook_url: docs/operations/runbook.md#holdfastnearlimit
+
+      - alert: HoldfastPartitionBusy
+        expr: max by (job, partition) (holdfast_partition_busy_percent{job=~"holdfast.*"}) >= 60
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Partition {{ $labels.partition }} has a saturated leader."
+          runbook_url: docs/operations/runbook.md#holdfastpartitionbusy
 
       - alert: HoldfastRequestErrors
         expr: |-
