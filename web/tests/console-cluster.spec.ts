@@ -128,3 +128,31 @@ test(
     });
   },
 );
+
+test(
+  'an administrator adds, closes and opens partitions',
+  { tag: ['@desktop', '@long'] },
+  async ({ page, cluster }) => {
+    const partitions = card(page, 'Partitions');
+    const row = (partition: number) => partitions.getByRole('row').nth(partition + 1);
+    await page.goto('/console');
+    await signIn(page, 'admin');
+    await Promise.all([page.waitForResponse('**/v1/partitions'), goTo(page, 'Topology')]);
+    await expect(card(page, 'Pools')).toContainText('2+2');
+    await expect(partitions).toBeHidden();
+
+    await cluster.run('run', 'partition', 'add');
+    await button(partitions, 'Add a partition').click();
+    await confirm(page, 'Add');
+    await expect(row(2)).toContainText('Takes buckets', { timeout: 45_000 });
+
+    await button(row(0), 'Close').click();
+    await confirm(page, 'Close the partition');
+    await expect(row(0)).toContainText('Closed');
+    await cluster.run('kill', 'meta-3');
+    await expect(row(1)).toContainText('meta-3 is down', { timeout: 30_000 });
+    await checkScreen(page, 'console-partitions');
+    await button(row(0), 'Open').click();
+    await expect(row(0)).toContainText('Takes buckets');
+  },
+);

@@ -25,7 +25,7 @@ function linkOf({ code, host, device }: Reason, disks: Device[]): [label: string
   if (code.startsWith('backup_')) return [t('Show backup'), routes.backup];
   if (/^(replication_|events_|delivery_)/.test(code)) return [t('Show buckets'), routes.buckets];
   if (/^(data_lost$|groups_|packs_|job_|pool_changing$)/.test(code)) return [t('Show jobs'), routes.jobs];
-  return code.startsWith('layout_') ? [t('Show topology'), routes.topology] : undefined;
+  return /^(layout_|partition_)/.test(code) ? [t('Show topology'), routes.topology] : undefined;
 }
 
 function Reasons({ label, reasons, hasLinks }: { label: string; reasons: Reason[]; hasLinks: boolean }) {

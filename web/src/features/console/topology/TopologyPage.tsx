@@ -11,6 +11,7 @@ import { ClusterMap } from './ClusterMap';
 import { hostNodes, zonesOf, type Selection, type Zone } from './layout';
 import { diskStrains } from './load';
 import { LoadTables } from './LoadTables';
+import { Partitions } from './Partitions';
 import { Pools } from './Pools';
 import { SelectionPanel } from './SelectionPanel';
 import './topology.css';
@@ -40,6 +41,7 @@ function Explorer({ zones }: { zones: Zone[] }) {
       <div className="stack">
         <LoadTables hosts={hosts} strains={strains} />
         <Pools />
+        <Partitions />
       </div>
     </div>
   );
