@@ -9,7 +9,7 @@ mod settle;
 
 use crate::{
     cluster::{
-        disk_map::dirs_of,
+        disk_map::{added_dirs, dirs_of},
         found::{issue_host, issue_operator},
     },
     system::{SystemError, io_at, lock, refuse},
@@ -76,7 +76,7 @@ pub async fn run(args: RecoverArgs, operator: &Path) -> Result<(), SystemError> 
     if let Some(url) = &args.from_backup {
         return backup::run(url, &args, operator).await;
     }
-    let other = args.other_key.as_deref().map(recovery_key).transpose()?;
+    let mut other = args.other_key.as_deref().map(recovery_key).transpose()?;
     let invalid = |error: ConfigError| SystemError::Cluster(error.to_string());
     let source =
         (args.config.is_some() || args.env).then(|| Source { config: args.config.clone(), env: args.env });
@@ -87,11 +87,16 @@ pub async fn run(args: RecoverArgs, operator: &Path) -> Result<(), SystemError> 
             return refuse("--force-survivor needs the host's configuration file: pass --config FILE");
         }
         (None, Some(data)) => {
-            let key =
+            let mut key =
                 recovery_key(&args.key.clone().unwrap_or_else(|| data.join(credentials::RECOVERY_FILE)))?;
             let _lock = lock(data)?;
-            let dirs = if args.device.is_empty() { devices_below(data)? } else { args.device.clone() };
-            let found = Sources::open(&dirs, &[], None).await?.find(&key).await?;
+            let below = match devices_below(data) {
+                Err(_) if !args.device.is_empty() => Vec::new(),
+                below => below?,
+            };
+            let dirs = [below, added_dirs(data)?, args.device.clone()].concat();
+            let found = Sources::open(&dirs, &[], None).await?.find(&mut key, &mut other).await?;
+            warn_of_stale_key(&data.join(credentials::RECOVERY_FILE), &key);
             return recover_single(data, &found, &key, other).await;
         }
         (None, None) => {
@@ -103,7 +108,7 @@ pub async fn run(args: RecoverArgs, operator: &Path) -> Result<(), SystemError> 
     }
     let places = [operator, &config.data].map(|dir| dir.join(credentials::RECOVERY_FILE));
     let kept = places.iter().find(|path| path.exists()).unwrap_or(&places[0]);
-    let key = recovery_key(args.key.as_ref().unwrap_or(kept))?;
+    let mut key = recovery_key(args.key.as_ref().unwrap_or(kept))?;
     let _lock = lock(&config.data)?;
     let dirs = [dirs_of(&config)?, args.device.clone()].concat();
     let sources =
@@ -111,7 +116,8 @@ pub async fn run(args: RecoverArgs, operator: &Path) -> Result<(), SystemError> 
     if args.identity_only {
         return recover_identity(&config, sources, &key);
     }
-    let found = sources.find(&key).await?;
+    let found = sources.find(&mut key, &mut other).await?;
+    warn_of_stale_key(kept, &key);
     if single && single_host_id(&found.contents.hosts).is_some() {
         return recover_single(&config.data, &found, &key, other).await;
     }
@@ -161,6 +167,17 @@ fn recovery_key(path: &Path) -> Result<RecoveryKey, SystemError> {
     let text = text::decode(&std::fs::read(path).map_err(io_at(path))?);
     let key = text.and_then(|text| text.parse::<RecoveryKey>().map_err(|error| error.to_string()));
     key.map_err(|error| SystemError::Cluster(format!("{}: {error}", path.display())))
+}
+
+/// A recovery undoes a replacement of the recovery key that had not reached the archive.
+fn warn_of_stale_key(kept: &Path, valid: &RecoveryKey) {
+    if recovery_key(kept).is_ok_and(|kept| kept != *valid) {
+        println!(
+            "Warning: {} is not the recovery key of the recovered metadata. Keep both keys, and run \"holdfast cluster \
+             recovery-key\" after the start.",
+            kept.display()
+        );
+    }
 }
 
 /// The id of the only host, if these are the hosts of a single-host server. A restore from a backup gives it a new id.

@@ -61,9 +61,14 @@ impl Added {
     }
 }
 
+/// The directories that "holdfast device add" gave the host.
+pub fn added_dirs(data: &Path) -> Result<Vec<PathBuf>, SystemError> {
+    Ok(read::<Added>(&data.join(Added::FILE))?.dirs)
+}
+
 /// The device directories of the configuration, then the added ones.
 pub fn dirs_of(config: &HostConfig) -> Result<Vec<PathBuf>, SystemError> {
-    let added = read::<Added>(&config.data.join(Added::FILE))?.dirs;
+    let added = added_dirs(&config.data)?;
     let configured: Vec<PathBuf> = config.devices.iter().map(|dir| absolute(dir)).collect();
     let added = added.into_iter().filter(|dir| !configured.contains(dir));
     Ok(config.devices.iter().cloned().chain(added).collect())

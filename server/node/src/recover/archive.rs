@@ -119,7 +119,11 @@ impl Sources {
     }
 
     /// The newest root on the devices, opened.
-    pub async fn find(self, key: &RecoveryKey) -> Result<Found, SystemError> {
+    pub async fn find(
+        self,
+        key: &mut RecoveryKey,
+        other: &mut Option<RecoveryKey>,
+    ) -> Result<Found, SystemError> {
         let mut roots: Vec<Root> = Vec::new();
         let mut take = |bytes: Bytes, from: &str| match Root::from_bytes(&bytes) {
             Ok(root) => roots.push(root),
@@ -145,6 +149,12 @@ impl Sources {
         }
         if roots.is_empty() && self.operator.is_none() && !self.storage.is_empty() {
             return Err(SystemError::Cluster(NO_CERTIFICATE.to_owned()));
+        }
+        // The operator cannot know which of two keys is the root's.
+        if let (Some(other), Some(root)) = (other, roots.iter().max_by_key(|root| root.version))
+            && root.open(other).is_ok()
+        {
+            std::mem::swap(key, other);
         }
         let mut best = newest(roots, key)?;
         // The hosts that it names may know a newer one.
