@@ -153,10 +153,11 @@ pub fn follow_backup(root: &Backup, own: Option<&Backup>, nonce: u64) -> Option<
 #[cfg(test)]
 mod tests {
     use super::*;
+    use holdfast_meta_raft_machine::records::Partition;
 
     #[test]
     fn members_and_leaders_spread_over_racks_and_hosts() {
-        let place = |host: u64| (HostId(host), format!("z/r{}/n{host}", host / 2).parse().unwrap());
+        let place = |host: u64| (HostId(host), format!("z/r{}/n{host}", host / 2).parse().expect("a place"));
         let places: BTreeMap<HostId, Place> = (0..6).map(place).collect();
         let crowded = Partition { members: [0, 1, 2].map(HostId).into(), ..Partition::default() };
         let mut all: Partitions =
@@ -164,7 +165,7 @@ mod tests {
         let count =
             |all: &Partitions, host| all.values().filter(|other| other.members.contains(&host)).count();
         for (round, id) in Vec::from_iter(all.keys().copied()).repeat(10).into_iter().enumerate() {
-            let mut partition = all.remove(&id).unwrap();
+            let mut partition = all.remove(&id).expect("a partition");
             let load = places.keys().map(|host| (*host, count(&all, *host))).collect();
             let candidates = Candidates { places: &places, usable: places.keys().copied().collect(), load };
             if let Some(members) = candidates.improved(&partition.members) {

@@ -132,9 +132,12 @@ impl<G: Groups> Router<'_, G> {
         Ok((found, more))
     }
 
+    /// Leaves out partitions that are down, so that users can be listed and disabled during an outage.
     async fn used_by_owners(&self, query: UsedByOwners) -> Result<BTreeMap<String, u64>, G::Error> {
         let mut sums = BTreeMap::new();
-        for (owner, bytes) in self.ask_all(&self.ready().await?, query).await?.into_iter().flatten() {
+        for (owner, bytes) in
+            self.ask_those_up(&self.ready().await?, query).await?.into_iter().flatten().flatten()
+        {
             *sums.entry(owner).or_default() += bytes;
         }
         Ok(sums)

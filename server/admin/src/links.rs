@@ -12,7 +12,7 @@ use holdfast_gateway_identity::{
     link_policy::{LinkPolicy, LinkPolicyChange, change_cluster, require_support},
 };
 use holdfast_meta_raft_machine::{
-    ask::LinksAfter,
+    ask::{BucketNamed, LinksAfter},
     command::{Command, ConfigChange, Request},
     people::PublicLink,
     records::Link,
@@ -203,9 +203,18 @@ impl Admin {
         let (matches, mut links, mut more) = (page.matcher(), Vec::new(), true);
         let (identities, mut last_view) = (current(&meta).await?, None::<BucketView>);
         let (mut rows, mut ids) = (Vec::new(), Vec::new());
+        let partition = match &only.bucket {
+            Some(name) => {
+                meta.ask(BucketNamed { name: name.clone() }).await?.map(|bucket| bucket.id.partition())
+            }
+            None => None,
+        };
         while more && links.len() < page.limit() {
             let found;
-            (found, more) = meta.ask(LinksAfter { after }).await?;
+            (found, more) = match partition {
+                Some(id) => meta.ask_in(id, LinksAfter { after }).await?,
+                None => meta.ask(LinksAfter { after }).await?,
+            };
             after = found.last().map(|link| link.position.clone()).unwrap_or_default();
             for found in found {
                 let path = holdfast_meta_raft_machine::trash::labelled_path(&found.link.path);

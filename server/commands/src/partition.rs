@@ -69,7 +69,7 @@ async fn add(client: &AdminClient, members: Option<u8>) -> Result<PartitionStatu
         if began.elapsed() > WAIT {
             eprintln!(
                 "note: the partition opens by itself once its members are up, and it is archived and backed up. Do not add \
-                 it again. See \"holdfast status\" for what it waits for."
+                 it again. See \"holdfast status\" for problems of hosts, the archive and the backup."
             );
             break;
         }

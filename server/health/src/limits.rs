@@ -87,8 +87,7 @@ pub(super) fn check(facts: &Facts, live: &Liveness<'_>) -> Vec<Reason> {
     if is_near(metadata_bytes, METADATA_BYTES_MAX) {
         let [size, max] = [metadata_bytes, METADATA_BYTES_MAX].map(ByteSize);
         let message = format!("the metadata takes {size}, and one Raft group is designed for {max}");
-        let action =
-            "expire old versions, create buckets of large objects with large chunks, or plan another cluster";
+        let action = "expire old versions, create buckets of large objects with large chunks, or copy buckets to another partition";
         reasons.push(Reason::new(Code::MetadataNearLimit, message, action));
     }
     reasons

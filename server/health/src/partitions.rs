@@ -130,8 +130,8 @@ pub(super) fn check(facts: &Facts, live: &Liveness<'_>) -> Vec<Reason> {
             let message = format!(
                 "partition {id} {cause}: its buckets are unavailable, and the state of their data is unknown"
             );
-            let action =
-                "start its members, or check the network between them; see `holdfast partition list`";
+            let action = "start its members, or check the network between them; see `holdfast partition list`. If most of its copies are \
+                 lost, see `holdfast recover --help`";
             reasons.push(Reason::new(Code::PartitionUnavailable, message, action));
         } else if record.is_ready() && !down.is_empty() {
             let action = "start the host. If it runs, find the cause in its log";

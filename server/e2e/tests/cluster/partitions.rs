@@ -71,6 +71,8 @@ fn one_host_copies_between_partitions_sweeps_only_orphans_and_recovers_from_its_
     let server = Server::start(&data, &options);
     let (order, client) = (|args: &[&str]| server.order(args), server.client());
     assert!(!order(&["status"]).contains("partition"));
+    let unused_key = fs::read(data.join("recovery.key")).expect("a key");
+    order(&["cluster", "recovery-key"]);
     grow(&order, &client);
     assert!(operate(&data, &["partition", "close", "2"]).1.contains("need an open partition"));
 
@@ -108,9 +110,18 @@ fn one_host_copies_between_partitions_sweeps_only_orphans_and_recovers_from_its_
     server.kill();
 
     fs::remove_dir_all(data.join("meta")).expect("a removal");
-    let (recovered, text) =
-        operate(&data, &["recover", "--from-devices", "--data", data.to_str().expect("UTF-8")]);
-    assert!(recovered && text.contains("partition 2"), "{text}");
+    // One disk is elsewhere, and the kept key is not the valid one.
+    let [key, disk] = ["valid.key", "disk"].map(|name| dir.path().join(name));
+    fs::rename(data.join("recovery.key"), &key).expect("a rename");
+    fs::write(data.join("recovery.key"), unused_key).expect("a write");
+    fs::rename(data.join("devices/dev-0"), &disk).expect("a rename");
+    let [at, other, device] = [&data, &key, &disk].map(|path| path.to_str().expect("UTF-8"));
+    let (recovered, text) = operate(
+        &data,
+        &["recover", "--from-devices", "--data", at, "--other-key", other, "--device", device],
+    );
+    assert!(recovered && text.contains("partition 2") && text.contains("Keep both keys"), "{text}");
+    fs::rename(&disk, data.join("devices/dev-0")).expect("a rename");
     let server = Server::start(&data, &options);
     check(&server.client());
     assert!(server.client().get("/in-2/copy") == body(7, 2_000_000));
@@ -238,6 +249,10 @@ fn a_partition_without_a_quorum_affects_only_its_buckets_and_a_survivor_recovers
             client.request("PUT", "/in-2/new", &[], &body(2, 9000)).status == 200
         });
         [0, 2].into_iter().for_each(|partition| check_bucket(&client, partition));
+        order(&["user", "create", "leaver"]);
+        order(&["user", "disable", "leaver"]);
+        assert!(order(&["user", "list"]).contains("leaver"));
+        order(&["link", "list", "--bucket", "in-2"]);
         assert_eq!(refused.map(|request| request.join().expect("an answer")), [503, 503]);
     });
 

@@ -111,7 +111,7 @@ impl Members {
         if is_enrolled && !has_copy {
             self.stop(id);
             if self.lost.lock().unwrap_or_else(PoisonError::into_inner).insert(id) {
-                tracing::error!(partition = %id, dir = %dir.display(), "the copy of a partition is missing: the other members will replace it");
+                tracing::error!(partition = %id, dir = %dir.display(), "the copy of a partition is missing: the other members replace it if they have a quorum; otherwise see `holdfast recover --help`");
             }
             return Ok(());
         }
