@@ -132,6 +132,10 @@ impl Admin {
         require_audit_log(&meta).await?;
         let AuditQuery { since_ms, until_ms, actor, action, before, limit } = query;
         let filter = AuditFilter { since_ms, until_ms, actor, action };
+        if before.is_none() {
+            self.meta.refresh().await?;
+            crate::partitions::until_audit_imported(&meta).await?;
+        }
         let page = meta.ask(AuditEntries { filter, before, limit: limit.unwrap_or(100) }).await?;
         Ok(AuditPageShown { entries: page.entries.into_iter().map(Into::into).collect(), next: page.next })
     }

@@ -4,7 +4,7 @@ use crate::{Admin, AdminError, Cluster, Code, error::fail};
 use futures::future::try_join_all;
 use holdfast_core::ids::{HostId, PartitionId};
 use holdfast_meta_raft_machine::{
-    ask::{BackupNow, BucketNamed, HasKeyring, RouteOf},
+    ask::{AuditImported, AuditStateNow, BackupNow, BucketNamed, HasKeyring, RouteOf},
     cluster_version,
     command::{Command, DirectoryChange, Rejection, Request},
     records::{BackupPhase, Partition, PartitionPhase},
@@ -25,7 +25,7 @@ use std::time::Duration;
 use tokio::time::sleep;
 use utoipa::ToSchema;
 
-/// How often, and how many times, the partitions are asked whether they have the backup's new settings.
+/// How often, and how many times, a partition is asked whether it has copied something from another.
 const FOLLOW_PAUSE: Duration = Duration::from_millis(250);
 const FOLLOW_POLLS: usize = 40;
 
@@ -50,6 +50,18 @@ pub(crate) async fn submit_to_others(meta: &Meta, command: &Command) -> Result<(
     let calls: Vec<_> =
         others.iter().map(|other| other.request(Request::idempotent(command.clone()))).collect();
     outside_action(try_join_all(calls)).await?;
+    Ok(())
+}
+
+/// Gives the root's leader time to copy the audit entries that the other partitions have now.
+pub(crate) async fn until_audit_imported(meta: &Meta) -> Result<(), AdminError> {
+    let mut polls = 0..FOLLOW_POLLS;
+    for (partition, state) in meta.ask_others(AuditStateNow {}).await? {
+        let last = state.filter(|state| state.entries() > 0).map_or(0, |state| state.last_number);
+        while meta.ask(AuditImported { partition }).await? < last && polls.next().is_some() {
+            sleep(FOLLOW_PAUSE).await;
+        }
+    }
     Ok(())
 }
 

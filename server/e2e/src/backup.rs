@@ -108,7 +108,10 @@ impl Offsite {
 
 /// The packs in a directory target, with the largest last.
 pub fn packs(target: &Path) -> Vec<PathBuf> {
-    let mut packs = files(&target.join("packs"));
+    let partitions =
+        fs::read_dir(target.join("partitions")).into_iter().flatten().flatten().map(|entry| entry.path());
+    let mut packs: Vec<PathBuf> =
+        partitions.chain([target.to_owned()]).flat_map(|dir| files(&dir.join("packs"))).collect();
     packs.sort_by_cached_key(|path| fs::metadata(path).map_or(0, |found| found.len()));
     packs
 }
