@@ -460,8 +460,9 @@ async fn whoever_is_slow_keeps_nobody_else_waiting() {
 #[tokio::test]
 async fn whoever_waits_for_a_space_is_told_of_its_changes_alone() {
     let door = Door::open(&["alice"]);
-    let connection = door.signed_in("alice").await;
-    let spaces: Vec<String> = (0..30).map(|n| format!("space-{n}")).collect();
+    let connection = door.signed_in_by("alice", Some(Transport::Quic)).await;
+    // More than a connection's first limit of streams.
+    let spaces: Vec<String> = (0..80).map(|n| format!("space-{n}")).collect();
     let mut cursors = Vec::new();
     for space in &spaces {
         let make = MakeSpace { name: space.clone(), versions: 3, ..MakeSpace::default() };
