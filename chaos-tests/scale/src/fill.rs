@@ -82,7 +82,7 @@ impl Metadata {
             (Rng::new(files.start), topology.profile_of(PoolId::FIRST).ok_or("there is no pool")?);
         for first in files.step_by(BATCH_FILES as usize) {
             let packs = (first..first + BATCH_FILES).step_by(PACK_FILES as usize).flat_map(|at| {
-                let (group, pg) = &topology.pgs[rng.below(topology.pgs.len() as u64) as usize];
+                let (group, pg) = &topology.pgs[rng.below(topology.pgs.len())];
                 let (id, domain) =
                     (PackId::new(*group, random_bytes(&mut rng)), bucket.partition().domain(PoolId::FIRST));
                 let pack = NewPack { id, domain, profile, epoch: pg.epoch, ..new_pack(&mut rng, PACK_FILES) };
