@@ -12,7 +12,7 @@ use holdfast_server_config as config;
 use holdfast_server_config::{Config, host::HostConfig};
 use holdfast_server_node::{cluster, logging, recover, single, system, traces};
 use operator::Connection;
-use std::{process::ExitCode, time::Duration};
+use std::{io::Write, process::ExitCode, time::Duration};
 
 /// Buffers of a megabyte are filled on one thread and freed on another, by RocksDB too: an allocator that gives them back
 /// keeps the process small.
@@ -22,7 +22,18 @@ static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 /// Threads that wait for disks, of which each device takes only some.
 const BLOCKING_THREADS: usize = 256;
 
-fn main() -> ExitCode {
+/// Exits without C++ destructors. They destroy RocksDB's global locks, and a thread that still uses a database would abort.
+#[expect(unsafe_code, reason = "the standard library has no exit without destructors")]
+fn main() {
+    let code = run();
+    let _reader_is_gone = std::io::stdout().flush();
+    // `ExitCode` does not give its number.
+    let number = (0..=u8::MAX).find(|number| ExitCode::from(*number) == code).unwrap_or(1);
+    // SAFETY: `_exit` has no preconditions.
+    unsafe { libc::_exit(number.into()) }
+}
+
+fn run() -> ExitCode {
     // A converter process must confine itself before any thread exists.
     holdfast_gateway_convert::run_child_if_asked();
     // What is kept here is nobody else's: keys are in files, and in the metadata too.
