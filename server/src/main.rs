@@ -12,7 +12,7 @@ use holdfast_server_config as config;
 use holdfast_server_config::{Config, host::HostConfig};
 use holdfast_server_node::{cluster, logging, recover, single, system, traces};
 use operator::Connection;
-use std::{io::Write, process::ExitCode, time::Duration};
+use std::{io::Write, time::Duration};
 
 /// Buffers of a megabyte are filled on one thread and freed on another, by RocksDB too: an allocator that gives them back
 /// keeps the process small.
@@ -27,13 +27,11 @@ const BLOCKING_THREADS: usize = 256;
 fn main() {
     let code = run();
     let _reader_is_gone = std::io::stdout().flush();
-    // `ExitCode` does not give its number.
-    let number = (0..=u8::MAX).find(|number| ExitCode::from(*number) == code).unwrap_or(1);
     // SAFETY: `_exit` has no preconditions.
-    unsafe { libc::_exit(number.into()) }
+    unsafe { libc::_exit(code.into()) }
 }
 
-fn run() -> ExitCode {
+fn run() -> u8 {
     // A converter process must confine itself before any thread exists.
     holdfast_gateway_convert::run_child_if_asked();
     // What is kept here is nobody else's: keys are in files, and in the metadata too.
@@ -103,12 +101,12 @@ fn run() -> ExitCode {
 fn with<C>(
     config: Result<C, config::ConfigError>,
     work: impl AsyncFnOnce(C) -> Result<(), system::SystemError>,
-) -> ExitCode {
+) -> u8 {
     let config = match config {
         Ok(config) => config,
         Err(error) => {
             eprintln!("holdfast: {error}");
-            return ExitCode::from(2);
+            return 2;
         }
     };
     let runtime = tokio::runtime::Builder::new_multi_thread()
@@ -119,7 +117,7 @@ fn with<C>(
         Ok(runtime) => runtime,
         Err(error) => {
             eprintln!("holdfast: cannot start the async runtime: {error}");
-            return ExitCode::FAILURE;
+            return 1;
         }
     };
     let result = runtime.block_on(work(config));
@@ -128,13 +126,13 @@ fn with<C>(
     finish(result)
 }
 
-fn finish(result: Result<(), system::SystemError>) -> ExitCode {
+fn finish(result: Result<(), system::SystemError>) -> u8 {
     match result {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(system::SystemError::Exit(code)) => ExitCode::from(code),
+        Ok(()) => 0,
+        Err(system::SystemError::Exit(code)) => code,
         Err(error) => {
             eprintln!("holdfast: {error}");
-            ExitCode::FAILURE
+            1
         }
     }
 }

@@ -117,7 +117,8 @@ impl Heads {
         let mut followed = self.followed(partition);
         followed.heads.retain(|_, head| head.receiver_count() > 0);
         followed.looks = !followed.heads.is_empty()
-            || (partition.is_root() && PartitionId::all().skip(1).any(|id| self.followed(id).looks));
+            || (partition.is_root()
+                && PartitionId::all().filter(|id| !id.is_root()).any(|id| self.followed(id).looks));
         followed.looks
     }
 

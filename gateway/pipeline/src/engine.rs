@@ -20,7 +20,7 @@ use holdfast_meta_raft_machine::{
     ask::{HeaderNow, SegmentOf, Topology},
     command::{Command, Outcome, Rejection, Request},
     records::Content,
-    scope::{Scope, Scoped},
+    scope::Scoped,
 };
 use holdfast_meta_raft_server::{Meta, MetaError};
 use holdfast_storage_node_server::Foreground;
@@ -275,8 +275,7 @@ impl Engine {
     /// Where the metadata refuses the first.
     #[boxed]
     pub async fn run_with(&self, command: Command, another: Option<Request>) -> Result<Outcome, EngineError> {
-        let engine =
-            self.in_partition(if let Scope::In(id) = command.scope() { id } else { self.partition() });
+        let engine = self.in_partition(command.scope().partition_or(self.partition()));
         let request = Request { id: Some(engine.new_request_id().await?), command };
         let requests = [request].into_iter().chain(another).collect();
         let first = engine.shared.meta.submit(requests).await?.into_iter().next();

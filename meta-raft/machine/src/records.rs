@@ -156,9 +156,7 @@ impl fmt::Display for Etag {
         let md5 = match self {
             Self::Md5(md5) | Self::Multipart { md5, .. } => md5,
         };
-        for byte in md5 {
-            write!(f, "{byte:02x}")?;
-        }
+        write!(f, "{:032x}", u128::from_be_bytes(*md5))?;
         match self {
             Self::Md5(_) => Ok(()),
             Self::Multipart { parts, .. } => write!(f, "-{parts}"),

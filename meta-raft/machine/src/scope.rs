@@ -22,6 +22,11 @@ pub enum Scope {
 impl Scope {
     pub const ROOT: Self = Self::In(PartitionId::ROOT);
 
+    /// The partition that the scope names, or else `chosen`.
+    pub fn partition_or(self, chosen: PartitionId) -> PartitionId {
+        if let Self::In(id) = self { id } else { chosen }
+    }
+
     fn of_domain(domain: DomainId) -> Self {
         if domain == ARCHIVE_DOMAIN { Self::Chosen } else { Self::In(domain.partition()) }
     }
@@ -57,7 +62,7 @@ scopes! {
     AuthorityNow, TokenOf, HostOf, AccessKeys, IsToken, KeyringNow, SettingsNow, AdminTokens, AdminTokenOf,
     IdentitiesNow, MaintenanceNow, ExpiringValue, IdentitiesAfter, IdentityChanges, FileLogStateNow,
     FileLogEntries, HasKeyring, AuditStateNow, PartitionsNow, RouteOf, PresenceOf, UnsettledOwners,
-    AuditImported
+    AuditImported, AuditEntries
         => |_query| Scope::ROOT;
     CurrentVersion, InlineBytes, UploadOf, UploadsAfter, Listing, VersionListing, UsageOf, OwnedUploadsAfter,
     UploadWith, JournalFrom, CursorOf, VersionsOf, DocumentsOf, NamesAfter, NamesChanged, SharesFor, LinkOf,
@@ -72,7 +77,7 @@ scopes! {
     AuditAfter
         => |_query| Scope::Chosen;
     BucketNamed, AllBuckets, LookAt, ConfiguredBuckets, AccountOf, JournalHeads, BucketsAfter, UsedByOwners,
-    AuditEntries, DamagedObjects, BucketUsageAfter, LookToRead, LinksAfter, GrantingBuckets, BucketOwners,
+    DamagedObjects, BucketUsageAfter, LookToRead, LinksAfter, GrantingBuckets, BucketOwners,
     CapsOf, AttachedValues, AttachedCounts, NodeStates
         => |_query| Scope::Routed;
     SharesOf, FileSharesOf, IssuedSharesOf, IssuedFileSharesOf => |query| Scope::of_filter(query.bucket);

@@ -14,7 +14,7 @@ use holdfast_meta_raft_machine::{
         Command, ConfigChange, DirectoryChange, Outcome, PartitionChange, Rejection, Request, ShareChange,
     },
     records::{BucketConfig, BucketRoute},
-    scope::{Scope, Scoped},
+    scope::Scoped,
 };
 
 /// The steps around a command.
@@ -61,7 +61,7 @@ pub fn needs_router(command: &Command) -> bool {
 impl<G: Groups> Router<'_, G> {
     /// Applies a command with the steps that it needs. `chosen` gets a command that names no partition.
     pub async fn run(&self, chosen: PartitionId, request: Request) -> Result<Outcome, G::Error> {
-        let partition = if let Scope::In(id) = request.command.scope() { id } else { chosen };
+        let partition = request.command.scope().partition_or(chosen);
         let submit = |partition| self.0.submit(partition, request.clone());
         match steps_of(&request.command) {
             None => submit(partition).await,

@@ -1,7 +1,7 @@
 //! Answers the queries whose scope is `Routed`. A merged answer has no common snapshot.
 //!
-//! A listing fails if a partition that may hold a part of it is down. The exception is `GrantingBuckets`: any partition
-//! may hold a part of it, so one outage would fail every user's list of spaces.
+//! A listing fails if a partition that may hold a part of it is down. The exceptions are `GrantingBuckets` and the
+//! usage of owners. Otherwise one outage would fail every list of spaces, and the administration of users.
 
 use crate::{Call, Groups, ROOT, Router, with_root};
 use futures::future::try_join_all;
@@ -96,7 +96,6 @@ impl<G: Groups> Router<'_, G> {
             Ask::AttachedCounts(AttachedCounts { holders }) => {
                 erased(self.by_item(holders, Holder::partition, |holders| AttachedCounts { holders }))
             }
-            Ask::AuditEntries(query) => erased(self.audit_page(query)),
             Ask::DamagedObjects(query) => erased(self.damaged(query)),
             _ => return None,
         })

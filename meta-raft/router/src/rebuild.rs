@@ -61,7 +61,7 @@ impl<G: Groups> Router<'_, G> {
         changes.extend(
             owners.into_iter().map(|(owner, partition)| DirectoryChange::NoteOwner { owner, partition }),
         );
-        for partition in partitions.into_iter().skip(1) {
+        for partition in partitions.into_iter().filter(|id| !id.is_root()) {
             // A creator may still hold a ticket that the root has lost.
             self.apply(partition, PartitionChange::ResetBar { ticket }.into()).await?;
             let guests = self.guests_of(partition, exists, &mut repairs).await?;

@@ -80,7 +80,9 @@ impl Cluster {
         health: &HealthNow,
         live: &Liveness<'_>,
     ) -> Result<(), AdminError> {
-        for (id, record) in self.partitions.records.iter().skip(1).filter(|(_, record)| record.is_running()) {
+        for (id, record) in
+            self.partitions.records.iter().filter(|(id, record)| !id.is_root() && record.is_running())
+        {
             let voters = voters(*id, record, health, live);
             let up = voters.iter().filter(|(other, runs)| **other != host && **runs).count();
             // The host cannot be counted on to vote for its own removal.

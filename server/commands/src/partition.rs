@@ -11,7 +11,8 @@ use serde_json::{Value, json};
 use std::time::{Duration, Instant};
 use tokio::time::sleep;
 
-pub const COLUMNS: [&str; 7] = ["partition", "state", "leader", "members", "down", "bytes", "busy_percent"];
+pub const COLUMNS: [&str; 8] =
+    ["partition", "state", "leader", "members", "down", "bytes", "busy_percent", "waiting_for"];
 
 const PATH: &str = "/v1/partitions";
 
@@ -68,7 +69,7 @@ async fn add(client: &AdminClient, members: Option<u8>) -> Result<PartitionStatu
     while status.state == "starting" {
         if began.elapsed() > WAIT {
             eprintln!(
-                "note: the partition opens by itself once its members are up, and it is archived and backed up. Do not add \
+                "note: the partition opens by itself once it has what it is waiting for. Do not add \
                  it again. See \"holdfast status\" for problems of hosts, the archive and the backup."
             );
             break;

@@ -7,7 +7,7 @@ use super::{
     read,
 };
 use crate::flags::ServerArgs;
-use std::{path::PathBuf, process::ExitCode};
+use std::path::PathBuf;
 
 /// Where the server's configuration comes from.
 #[derive(Debug, clap::Args)]
@@ -77,7 +77,7 @@ fn check(source: &Source) -> Result<Checked<String>, ConfigError> {
 }
 
 /// Runs a `holdfast config` command.
-pub fn run(command: ConfigCommand, json: bool) -> ExitCode {
+pub fn run(command: ConfigCommand, json: bool) -> u8 {
     let ConfigCommand::Check { source, strict } = command;
     let checked = check(&source);
     let findings = match &checked {
@@ -92,7 +92,7 @@ pub fn run(command: ConfigCommand, json: bool) -> ExitCode {
         }
         Err(error) => eprintln!("holdfast: {error}"),
     }
-    if checked.is_ok() && (!strict || findings.is_empty()) { ExitCode::SUCCESS } else { ExitCode::from(2) }
+    if checked.is_ok() && (!strict || findings.is_empty()) { 0 } else { 2 }
 }
 
 /// The configuration of `holdfast server` for a file without `roles`.

@@ -20,6 +20,9 @@ pub struct PartitionStatus {
     pub partition: u32,
     /// `starting`, `open`, `closed`, `full`, `unavailable` or `abandoned`. Only an open partition gets new buckets.
     pub state: String,
+    /// What a partition that is `starting` needs next, as text for people.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub waiting_for: Option<String>,
     pub leader: Option<String>,
     /// The hosts that vote.
     pub members: Vec<String>,
@@ -78,6 +81,17 @@ pub fn voters(
     hosts.into_iter().map(|host| (host, runs(host))).collect()
 }
 
+fn waiting_for(phase: PartitionPhase, has_members: bool, is_archived: bool) -> Option<&'static str> {
+    Some(match phase {
+        PartitionPhase::Planned => "the archive of partition 0",
+        PartitionPhase::Founding => "its first member",
+        PartitionPhase::Joining if !has_members => "its members",
+        PartitionPhase::Joining if !is_archived => "its archive",
+        PartitionPhase::Joining => "its backup, or the archive of partition 0",
+        PartitionPhase::Ready | PartitionPhase::Abandoned => return None,
+    })
+}
+
 /// All partitions. A cluster that never added one has only the root.
 pub fn list(survey: &Survey, heartbeats: &HealthNow, live: &Liveness<'_>) -> Vec<PartitionStatus> {
     let status = |(id, record): (&PartitionId, &Partition)| {
@@ -98,8 +112,11 @@ pub fn list(survey: &Survey, heartbeats: &HealthNow, live: &Liveness<'_>) -> Vec
             PartitionPhase::Ready if record.full => "full",
             PartitionPhase::Ready => "open",
         };
+        let has_members = down.is_empty() && voters.keys().eq(&record.members);
+        let is_archived = leader.is_some_and(|(_, member)| member.archived_until_ms != 0);
         PartitionStatus {
             partition: id.number(),
+            waiting_for: waiting_for(record.phase, has_members, is_archived).map(str::to_owned),
             state: state.to_owned(),
             leader: leader.map(|(host, _)| live.host_name(host)),
             members: voters.keys().map(|host| live.host_name(*host)).collect(),
@@ -186,6 +203,7 @@ mod tests {
         let status = |state: &str, gigabytes: u64, busy| PartitionStatus {
             partition: 0,
             state: state.to_owned(),
+            waiting_for: None,
             leader: None,
             members: Vec::new(),
             down: Vec::new(),

@@ -32,13 +32,19 @@ fn table(columns: &[&str], rows: &[Value]) {
     let mut table = Table::new();
     table.load_preset(presets::NOTHING).set_header(columns.iter().map(|column| column.to_uppercase()));
     for row in rows {
-        table.add_row(columns.iter().map(|column| match &row[*column] {
-            // Names are somebody's: they have no orders for the terminal.
-            Value::String(text) => in_one_line(text),
-            Value::Null => "-".to_owned(),
-            Value::Array(list) => list.iter().map(ToString::to_string).collect::<Vec<_>>().join(" "),
-            Value::Bool(yes) => if *yes { "yes" } else { "no" }.to_owned(),
-            Value::Number(_) | Value::Object(_) => row[*column].to_string(),
+        table.add_row(columns.iter().map(|column| {
+            match &row[*column] {
+                // Names are somebody's: they have no orders for the terminal.
+                Value::String(text) => in_one_line(text),
+                Value::Null => "-".to_owned(),
+                Value::Array(list) => list
+                    .iter()
+                    .map(|item| item.as_str().map_or_else(|| item.to_string(), in_one_line))
+                    .collect::<Vec<_>>()
+                    .join(" "),
+                Value::Bool(yes) => if *yes { "yes" } else { "no" }.to_owned(),
+                Value::Number(_) | Value::Object(_) => row[*column].to_string(),
+            }
         }));
     }
     say(format!("{table}"));

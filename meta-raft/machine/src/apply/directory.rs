@@ -10,9 +10,10 @@ use crate::{
 };
 use holdfast_core::{ids::PartitionId, kv::View};
 
-/// The partition for a new owner, at random by weight. If none has weight, any open one serves.
+/// The partition for a new owner, at random by weight. A full one is the last resort.
 fn choose(all: &Partitions, random: u64) -> PartitionId {
-    let open = || all.iter().filter(|(_, partition)| partition.is_open());
+    let has_room = all.values().any(|partition| partition.is_open() && !partition.full);
+    let open = || all.iter().filter(|(_, partition)| partition.is_open() && !(has_room && partition.full));
     let has_weights = open().any(|(_, partition)| partition.weight > 0);
     let weight = |partition: &Partition| if has_weights { u64::from(partition.weight) } else { 1 };
     let mut point = random % open().map(|(_, partition)| weight(partition)).sum::<u64>().max(1);
@@ -162,5 +163,17 @@ impl<V: View + ?Sized> Tx<'_, V> {
             self.put_number(Kind::Unsettled.key(owner), self.config_number());
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_busy_partition_is_chosen_before_a_full_one() {
+        let record = |full| Partition { phase: PartitionPhase::Ready, full, ..Partition::default() };
+        let all = PartitionId::all().zip([true, false, true].map(record)).collect();
+        assert_eq!([0, 1, 2].map(|random| choose(&all, random).number()), [1; 3]);
     }
 }

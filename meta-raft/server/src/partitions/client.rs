@@ -142,7 +142,7 @@ impl RemoteMeta {
         requests: Vec<Request>,
     ) -> impl Future<Output = Result<Vec<Outcome>, MetaError>> + Send + use<> {
         let direct = |request: &Request| {
-            let partition = if let Scope::In(id) = request.command.scope() { id } else { self.chosen };
+            let partition = request.command.scope().partition_or(self.chosen);
             (!needs_router(&request.command) && (request.id.is_none() || partition == self.chosen))
                 .then_some(partition)
         };

@@ -89,7 +89,7 @@ impl Recovered {
     pub async fn finish(self) -> Result<(), SystemError> {
         let (meta, members) = (Meta::Local(self.root.clone()), PartitionMembers::default());
         let alone = BTreeSet::from([HostId(self.config.member.0)]);
-        for (id, was) in self.root.glance(&PartitionsNow {})?.into_iter().skip(1) {
+        for (id, was) in self.root.glance(&PartitionsNow {})?.into_iter().filter(|(id, _)| !id.is_root()) {
             let now = match self.nodes.contains_key(&id) {
                 true => Partition {
                     phase: PartitionPhase::Ready,
@@ -137,7 +137,8 @@ pub async fn restore_all(
     keys: &ArchiveKeys,
 ) -> Result<Vec<PartitionId>, SystemError> {
     let mut restored = Vec::new();
-    for (id, record) in records.iter().skip(1).filter(|(_, record)| record.phase != PartitionPhase::Abandoned)
+    for (id, record) in
+        records.iter().filter(|(id, record)| !id.is_root() && record.phase != PartitionPhase::Abandoned)
     {
         println!("Recovering partition {id}.");
         let config = config_of(root, *id);

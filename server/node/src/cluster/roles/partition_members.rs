@@ -63,7 +63,7 @@ pub(super) async fn start(host: &Host, duties: &mut Duties) {
     );
     let (running, failed_at, lost) = Default::default();
     let mut members = Members { host: host.clone(), root, service, peers, running, failed_at, lost };
-    for id in PartitionId::all().skip(1) {
+    for id in PartitionId::all().filter(|id| !id.is_root()) {
         if members.dir(id).exists() {
             let opened = members.open(id, false).await;
             members.note(id, opened);
@@ -93,7 +93,7 @@ impl Members {
             }
             // Creating or deleting a copy is safe only on the current records.
             let Ok(records) = self.root.ask(PartitionsNow {}).await else { continue };
-            for (id, record) in records.into_iter().skip(1) {
+            for (id, record) in records.into_iter().filter(|(id, _)| !id.is_root()) {
                 if self.failed_at.get(&id).is_none_or(|at| at.elapsed() > RETRY_PAUSE)
                     && self.root.glance(&PartitionsNow {})?.get(&id) == Some(&record)
                 {

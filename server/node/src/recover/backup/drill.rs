@@ -65,6 +65,9 @@ pub async fn run(source: &Source, args: &RecoverArgs) -> Result<(), SystemError>
     print_hardware(state, &summary)?;
 
     let mut faults = Vec::from_iter((summary.packs.missing > 0).then(|| describe_missing(&summary.packs)));
+    if !parts.is_empty() {
+        println!("Partition 0:");
+    }
     faults.extend(check(source, state, root_packs, args).await?);
     for (part, restore) in &parts {
         println!("Partition {}:", part.id);
