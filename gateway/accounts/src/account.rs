@@ -75,9 +75,9 @@ impl Accounts {
     pub async fn account(&self, caller: &Caller) -> Result<(Arc<Identities>, User)> {
         self.identify(caller).await?;
         let identities = self.gateway().identities.directory.now();
-        let login = caller.device.as_ref().and_then(|id| identities.logins.get(id));
+        let login = caller.device.as_ref().and_then(|id| identities.login(id));
         let is_browser = login.is_some_and(|login| login.kind == LoginKind::Browser);
-        match identities.users.get(&caller.user).filter(|_| is_browser).map(|known| known.user.clone()) {
+        match identities.user(&caller.user).filter(|_| is_browser).map(|known| known.user.clone()) {
             Some(user) => Ok((identities, user)),
             None => {
                 fail(ErrorKind::Denied, "an app password cannot manage accounts: sign in with your password")
@@ -134,8 +134,8 @@ impl Accounts {
     ) -> Result<(), LoginError> {
         self.identify(caller).await?;
         let identities = self.gateway().identities.directory.now();
-        let is_device = caller.device.as_ref().is_some_and(|id| identities.devices.contains_key(id));
-        let Some(known) = identities.users.get(&caller.user).filter(|_| is_device) else {
+        let is_device = caller.device.as_ref().is_some_and(|id| identities.device(id).is_some());
+        let Some(known) = identities.user(&caller.user).filter(|_| is_device) else {
             return Ok(fail(
                 ErrorKind::Denied,
                 "only a device that is signed in with hf can change the password this way",
@@ -164,7 +164,7 @@ impl Accounts {
             return fail(ErrorKind::NotFound, "you have no such device, session or app password");
         }
         let (meta, target) = (self.gateway().meta(), [("target", id)]);
-        if identities.devices.contains_key(id) {
+        if identities.device(id).is_some() {
             return self.audited(caller, "sync.revoke", &target, devices::revoke(meta, &user.name, id)).await;
         }
         let name = if caller.device.as_deref() == Some(id) { "web.logout" } else { "web.revoke" };
@@ -199,7 +199,7 @@ impl Accounts {
         let (identities, user) = self.account(caller).await?;
         let keys = identities.keys_of(&user.name).into_iter().chain(identities.iam_keys_of(&user.name)).map(
             |(access, key)| AccessKeyInfo {
-                access_key: access.to_owned(),
+                access_key: access,
                 created_ms: key.created_ms,
                 disabled: key.disabled,
                 iam_user: key.user.split_once(':').map(|(_, name)| name.to_owned()),

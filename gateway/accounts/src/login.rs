@@ -123,7 +123,7 @@ impl Accounts {
         }
         let identities = self.gateway().identities.directory.now();
         // Only the holder of a real app password learns why it no longer works.
-        let login = identities.logins.get(&logins::id_of(password.trim()));
+        let login = identities.login(&logins::id_of(password.trim()));
         if login.is_some_and(|login| login.user == user && login.has(password.trim()))
             && let Some(reason) = status::suspension(&identities, user, unix_ms())
         {
@@ -143,7 +143,7 @@ impl Accounts {
 
     pub fn cached_login(&self, kind: LoginKind, secret: &str, peer: Peer) -> Option<Caller> {
         let identities = self.gateway().identities.directory.now();
-        let login = identities.logins.get(&logins::id_of(secret));
+        let login = identities.login(&logins::id_of(secret));
         let via = match kind {
             LoginKind::Browser => crate::Via::Web,
             LoginKind::AppPassword => crate::Via::WebDav,
@@ -194,7 +194,7 @@ impl Accounts {
         self.gateway().refresh_identities().await?;
         let identities = self.gateway().identities.directory.now();
         // Local users never wait for the directory.
-        let is_local = identities.users.get(name).is_some_and(|known| known.user.external.is_none());
+        let is_local = identities.user(name).is_some_and(|known| known.user.external.is_none());
         let directory = identities.sign_on.ldap.as_ref().filter(|_| !is_local);
         // The permit is held until a failure is counted, so that parallel attempts see each other's.
         let permits = if directory.is_some() { &self.0.directory_logins } else { self.password_hashes() };
@@ -227,7 +227,7 @@ impl Accounts {
     ) -> Result<Checked, LoginError> {
         self.gateway().refresh_identities().await?;
         let (identities, meta) = (self.gateway().identities.directory.now(), self.gateway().meta());
-        let user = identities.users.get(name).map(|known| known.user.clone());
+        let user = identities.user(name).map(|known| known.user.clone());
         let check = move || devices::verify(user.as_ref(), &password).then_some(user).flatten();
         let user = tokio::task::spawn_blocking(check).await.ok().flatten().ok_or(LoginError::Wrong)?;
         let mut checked = Checked { user, lacks_code: false, recovery_codes: None };
@@ -254,7 +254,7 @@ impl Accounts {
 
     /// An unknown name is left out of the audit log, because it may be a mistyped password.
     pub async fn audit_failure(&self, user: &str, peer: Peer, action: &str, error: &str) {
-        let action = match self.gateway().identities.directory.now().users.contains_key(user) {
+        let action = match self.gateway().identities.directory.now().has_user(user) {
             true => Action::of_user(user, peer.address, action),
             false => {
                 Action::new(AuditClass::Anonymous, "anonymous", peer.address.ip().to_canonical(), action)

@@ -190,7 +190,7 @@ impl Accounts {
     pub async fn revoke_own_app_password(&self, caller: &Caller) -> Result<()> {
         self.identify(caller).await?;
         let identities = self.gateway().identities.directory.now();
-        let login = caller.device.as_ref().and_then(|id| identities.logins.get(id));
+        let login = caller.device.as_ref().and_then(|id| identities.login(id));
         let Some(login) = login.filter(|login| login.kind == LoginKind::AppPassword) else {
             return fail(ErrorKind::Denied, "this request was not made with an app password");
         };

@@ -84,7 +84,7 @@ impl Gateway {
             return OWNER_ACCOUNT.to_owned();
         }
         let identities = self.identities.directory.now();
-        identities.users.get(canonical).map_or(String::new(), |known| known.user.account.clone())
+        identities.user(canonical).map_or(String::new(), |known| known.user.account.clone())
     }
 
     /// A bucket as the last lookup saw it. It may be stale, so never authorize with it.

@@ -59,9 +59,9 @@ fn limits_of(identities: &Identities, payer: Payer<'_>) -> Vec<Applied> {
             limits
         }
         Payer::User(user) => {
-            let of_groups = identities
-                .groups_of(user)
-                .flat_map(|group| [find(LimitKind::Group, group, ""), find(LimitKind::Members, group, user)]);
+            let of_groups = identities.groups_of(user).flat_map(|group| {
+                [find(LimitKind::Group, &group, ""), find(LimitKind::Members, &group, user)]
+            });
             of_groups.chain([find(LimitKind::User, user, "")]).flatten().collect()
         }
     }

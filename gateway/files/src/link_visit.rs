@@ -148,8 +148,7 @@ impl LinkVisit {
     /// The display name of the user who created the link.
     pub fn owner(&self) -> String {
         let identities = self.files.gateway().identities.directory.now();
-        let name = identities.users.get(&self.link.creator).map(|known| &known.user.display_name);
-        name.filter(|name| !name.is_empty()).unwrap_or(&self.link.creator).clone()
+        identities.display_name(&self.link.creator)
     }
 
     /// The link's directory with its creator's permissions, if the link is of this kind.

@@ -30,7 +30,7 @@ pub struct Person {
 
 impl Person {
     fn of(identities: &Identities, name: &str) -> Option<Self> {
-        let user = &identities.users.get(name)?.user;
+        let user = &identities.user(name)?.user;
         Some(Self {
             name: user.name.clone(),
             display_name: user.display_name.clone(),

@@ -139,7 +139,7 @@ impl Files {
     async fn adopt_or_create(&self, caller: &Caller) -> Result<bool> {
         let (who, meta) = (self.identify(caller).await?, self.gateway().meta());
         let identities = self.gateway().identities.directory.now();
-        let Some(known) = identities.users.get(&caller.user) else { return Ok(false) };
+        let Some(known) = identities.user(&caller.user) else { return Ok(false) };
         let owned = meta.buckets(Some(caller.user.as_str())).await?;
         if personal_among(&owned, &caller.user).is_some() {
             return Ok(true);

@@ -368,7 +368,7 @@ impl Files {
         let (identities, search) = (self.gateway().identities.directory.now(), search.to_lowercase());
         let names = holdfast_gateway_identity::discovery::visible_groups(&identities, &caller.user, &search);
         let found = names.filter(|name| name.to_lowercase().contains(&search));
-        Ok(found.take(FOUND_MAX).map(str::to_owned).collect())
+        Ok(found.take(FOUND_MAX).collect())
     }
 
     /// Refuses a feature until a rolling upgrade has reached its cluster version.

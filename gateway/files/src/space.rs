@@ -91,7 +91,7 @@ impl Files {
         let identities = self.gateway().identities.directory.now();
         let device = caller.device.as_ref().and_then(|id| identities.device_name(&caller.user, id, 0));
         let auth =
-            AuthContext::for_files(who, bucket.clone(), caller.peer).on_device(device.unwrap_or_default());
+            AuthContext::for_files(who, bucket.clone(), caller.peer).on_device(&device.unwrap_or_default());
         // Shares stop while their owner is disabled, and when the owner is deleted.
         let has_shares = auth.is_cross_account() && identities.is_enabled(&bucket.config.owner);
         let (mut shares, mut file, mut issuers) = (Vec::<Share>::new(), None, Issuers::default());

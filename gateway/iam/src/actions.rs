@@ -158,7 +158,7 @@ fn damaged(error: impl std::fmt::Display) -> Refusal {
 }
 
 fn read<T: serde::de::DeserializeOwned>(records: &Records, key: &str) -> Result<Option<T>, Refusal> {
-    records.get(key).map(|text| serde_json::from_str(text).map_err(damaged)).transpose()
+    records.get(key).map(|text| serde_json::from_str(&text).map_err(damaged)).transpose()
 }
 
 fn write<T: serde::Serialize>(records: &mut Records, key: String, value: &T) -> Result<(), Refusal> {
@@ -169,7 +169,7 @@ fn write<T: serde::Serialize>(records: &mut Records, key: String, value: &T) -> 
 /// All records whose keys begin with `prefix`.
 fn all<T: serde::de::DeserializeOwned>(records: &Records, prefix: &str) -> Vec<T> {
     let from = records.below(prefix);
-    from.filter_map(|(_, text)| serde_json::from_str(text).ok()).collect()
+    from.filter_map(|(_, text)| serde_json::from_str(&text).ok()).collect()
 }
 
 /// A new record, where there is none and there may be more.

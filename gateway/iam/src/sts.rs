@@ -132,7 +132,7 @@ fn is_placeholder(identities: &Identities, account: &str, arn: &str) -> bool {
 fn is_service_account(identities: &Identities, who: &Who) -> bool {
     let Who::User(principal) = who else { return false };
     let record = identities.records.get(&record_key(&principal.account, Kind::User, &principal.name));
-    let user = record.and_then(|text| serde_json::from_str::<Entity>(text).ok());
+    let user = record.and_then(|text| serde_json::from_str::<Entity>(&text).ok());
     principal.kind == PrincipalKind::User && user.and_then(|user| user.minio?.service).is_some()
 }
 

@@ -33,7 +33,7 @@ pub(super) fn role_of(records: &Records, user: &str) -> Option<AdminRole> {
 }
 
 /// The users who have either role, including disabled ones.
-pub fn names(records: &Records) -> impl Iterator<Item = &str> {
+pub fn names(records: &Records) -> impl Iterator<Item = String> {
     records.below(PREFIX).map(|(name, _)| name)
 }
 

@@ -22,7 +22,7 @@ use thiserror::Error;
 /// Times that a change is tried which raced with others.
 const TRIES: usize = 20;
 
-/// Records of all kinds together, from which on no user is created. Each gateway keeps them in memory.
+/// Records of all kinds together, from which on no user is created. Each gateway reads all of them when it starts.
 const IDENTITIES_MAX: usize = 5_000_000;
 
 /// Bytes of all identities before [`IDENTITY_LOG`], when gateways read them as one answer.
@@ -56,7 +56,7 @@ pub(super) fn read<T: serde::de::DeserializeOwned>(
     what: &'static str,
 ) -> Result<T, IdentityError> {
     let text = records.get(key).ok_or(IdentityError::Unknown(what))?;
-    serde_json::from_str(text)
+    serde_json::from_str(&text)
         .map_err(|error| IdentityError::Invalid(format!("the stored {what} record is damaged: {error}")))
 }
 
@@ -113,7 +113,7 @@ pub(super) async fn change_indexed<T, E: From<IdentityError>>(
 #[async_recursion::async_recursion]
 async fn commit(meta: &Meta, before: &Identities, mut after: Records) -> Result<bool, IdentityError> {
     let changed = after.take_touched().into_iter().filter(|name| before.records.get(name) != after.get(name));
-    let changes: Vec<_> = changed.map(|name| (name.clone(), after.get(&name).cloned())).collect();
+    let changes: Vec<_> = changed.map(|name| (name.clone(), after.get(&name))).collect();
     if changes.is_empty() {
         return Ok(true);
     }
@@ -255,7 +255,7 @@ pub async fn delete_user(meta: &Meta, name: &str) -> Result<(), IdentityError> {
     change_indexed(meta, |records, before| {
         records.remove(&format!("user/{name}")).ok_or(IdentityError::Unknown("user"))?;
         records.insert(format!("gone/{name}"), String::new());
-        if let Some(known) = before.users.get(name) {
+        if let Some(known) = before.user(name) {
             revocation::end_temporary(records, name, &known.user.account, unix_ms());
         }
         for kind in ["administrator", "code", "invitation", "totp"] {
@@ -408,7 +408,7 @@ pub fn check_policy(text: &str) -> Result<(), IdentityError> {
 /// See [`create_user`].
 pub async fn delete_policy(meta: &Meta, name: &str) -> Result<(), IdentityError> {
     change_indexed(meta, |records, before| {
-        if before.users.values().any(|known| known.user.attached.contains(name)) {
+        if before.users_with_policy(name).next().is_some() {
             return invalid("the policy is still attached to users: detach it first");
         }
         records.remove(&format!("policy/{name}")).map(drop).ok_or(IdentityError::Unknown("policy"))

@@ -127,8 +127,7 @@ pub async fn issue_code(
             crate::revocation::check_issuer(records, issuer)?;
         }
         // Each change is one that all gateways read.
-        let before =
-            records.get(&format!("code/{user}")).and_then(|text| serde_json::from_str::<Code>(text).ok());
+        let before = records.parse::<Code>(&format!("code/{user}"));
         if before.is_some_and(|before| before.until_ms + CODE_PAUSE_MS > until_ms) {
             let text = "a pairing code was just created for this user: wait two seconds and try again";
             return Err(IdentityError::Busy(text));

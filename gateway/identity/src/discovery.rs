@@ -49,7 +49,7 @@ pub fn visible_groups<'a>(
     identities: &'a Identities,
     user: &str,
     search: &'a str,
-) -> Box<dyn Iterator<Item = &'a str> + 'a> {
+) -> Box<dyn Iterator<Item = String> + 'a> {
     let all = identities.records.below("group/").map(|(name, _)| name);
     match Discovery::of_cluster(&identities.records) {
         Discovery::Everyone => Box::new(all),

@@ -26,8 +26,8 @@ struct DownloadKey {
 
 fn find(records: &Records, issuer: &str) -> Option<(String, DownloadKey)> {
     records.below(PREFIX).find_map(|(access, text)| {
-        let key: DownloadKey = serde_json::from_str(text).ok()?;
-        (key.issuer == issuer).then(|| (access.to_owned(), key))
+        let key: DownloadKey = serde_json::from_str(&text).ok()?;
+        (key.issuer == issuer).then_some((access, key))
     })
 }
 

@@ -74,7 +74,7 @@ pub async fn delete(meta: &Meta, name: &str) -> Result<(), IdentityError> {
                     "the sign-on settings map a provider's group to this one: remove that mapping first",
                 );
             }
-            let members: Vec<&str> = before.members_of(name, None).take(REMOVED_AT_ONCE).collect();
+            let members: Vec<String> = before.members_of(name, None).take(REMOVED_AT_ONCE).collect();
             members.iter().for_each(|user| drop(records.remove(&membership(name, user))));
             let is_last = members.len() < REMOVED_AT_ONCE;
             if is_last {

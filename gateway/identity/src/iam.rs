@@ -252,7 +252,7 @@ pub struct Account {
 /// The identity providers of an account. A damaged record is left out.
 pub(crate) fn providers(records: &Records, account: &str) -> Vec<(String, Provider)> {
     let found = records.below(&format!("iam/{account}/oidc-provider/"));
-    found.filter_map(|(_, text)| Some((account.to_owned(), serde_json::from_str(text).ok()?))).collect()
+    found.filter_map(|(_, text)| Some((account.to_owned(), serde_json::from_str(&text).ok()?))).collect()
 }
 
 /// A record of an account: `iam/ACCOUNT/KIND/NAME`.
@@ -276,16 +276,16 @@ impl Account {
             ..Self::default()
         };
         for (_, text) in records.below(&record_key(number, "policy", "")) {
-            if let Ok(policy) = serde_json::from_str::<Managed>(text) {
+            if let Ok(policy) = serde_json::from_str::<Managed>(&text) {
                 let own_arn = arn(number, "policy", &policy.path, &policy.name);
                 account.managed.insert_mut(own_arn, read_policy(policy.document()));
             }
         }
         for (name, _) in records.below(&record_key(number, Kind::Group, "")) {
-            account.index_group(records, name);
+            account.index_group(records, &name);
         }
         for (name, _) in records.below(&record_key(number, Kind::User, "")) {
-            account.index_user(records, name);
+            account.index_user(records, &name);
         }
         account.index_roles(records);
         account
@@ -316,7 +316,7 @@ impl Account {
 
     fn entity(&self, records: &Records, kind: Kind, name: &str) -> Option<Entity> {
         let text = records.get(&record_key(&self.number, kind, name))?;
-        serde_json::from_str::<Entity>(text)
+        serde_json::from_str::<Entity>(&text)
             .inspect_err(
                 |error| tracing::error!(account = %self.number, name, %error, "cannot parse IAM record"),
             )
@@ -432,7 +432,7 @@ impl Account {
     fn index_roles(&mut self, records: &Records) {
         let mut roles = Map::default();
         for (name, _) in records.below(&record_key(&self.number, Kind::Role, "")) {
-            let Some(entity) = self.entity(records, Kind::Role, name) else { continue };
+            let Some(entity) = self.entity(records, Kind::Role, &name) else { continue };
             let role = Role {
                 arn: arn(&self.number, Kind::Role, &entity.path, &entity.name),
                 policies: self.policies_of(&entity),

@@ -80,7 +80,7 @@ fn entry(records: &Records, account: &Account, kind: IamKind, text: &str) -> Opt
     if kind == IamKind::Users {
         let holder = format!("{}:{}", account.number, entity.name);
         entry.groups = account.groups_of(&entity.name).map(|group| group.entity.name.clone()).collect();
-        entry.access_keys = records.access_keys_of(&holder).map(str::to_owned).collect();
+        entry.access_keys = records.access_keys_of(&holder).collect();
     }
     Some(IamEntry {
         disabled: entity.disabled,
@@ -93,10 +93,10 @@ fn entry(records: &Records, account: &Account, kind: IamKind, text: &str) -> Opt
 
 impl Identities {
     /// The account number of a user, or of the root account for `holdfast`.
-    pub fn account_number(&self, owner: &str) -> Option<&str> {
+    pub fn account_number(&self, owner: &str) -> Option<String> {
         match owner == OWNER {
-            true => Some(OWNER_ACCOUNT),
-            false => self.users.get(owner).map(|known| known.user.account.as_str()),
+            true => Some(OWNER_ACCOUNT.to_owned()),
+            false => self.user(owner).map(|known| known.user.account.clone()),
         }
     }
 
@@ -113,7 +113,7 @@ impl Identities {
         let after_name = after_name.to_ascii_lowercase();
         let mut accounts: Vec<&Account> = match owner {
             Some(owner) => {
-                self.account_number(owner).and_then(|number| self.accounts.get(number)).into_iter().collect()
+                self.account_number(owner).and_then(|number| self.accounts.get(&number)).into_iter().collect()
             }
             None => self.accounts.values().collect(),
         };
@@ -124,7 +124,7 @@ impl Identities {
             let after = (shown(&account.canonical) == after_owner).then_some(after_name.as_str());
             let page = self.records.page(&record_key(&account.number, kind.record_kind(), ""), after);
             let wanted = page.filter(|(name, _)| matches(name));
-            let entries = wanted.filter_map(|(_, text)| entry(&self.records, account, kind, text));
+            let entries = wanted.filter_map(|(_, text)| entry(&self.records, account, kind, &text));
             let room = limit - found.len();
             found.extend(entries.take(room));
         }
@@ -141,7 +141,7 @@ impl Identities {
         accounts
             .filter_map(|account| {
                 let text = self.records.get(&record_key(&account.number, Kind::User, name))?;
-                entry(&self.records, account, IamKind::Users, text)
+                entry(&self.records, account, IamKind::Users, &text)
             })
             .collect()
     }

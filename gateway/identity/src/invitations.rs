@@ -27,9 +27,9 @@ impl Invitation {
 }
 
 /// The valid links, with the users whose passwords they set.
-pub fn pending(records: &Records, now_ms: u64) -> impl Iterator<Item = (&str, Invitation)> {
+pub fn pending(records: &Records, now_ms: u64) -> impl Iterator<Item = (String, Invitation)> {
     records.below("invitation/").filter_map(move |(user, text)| {
-        let invitation: Invitation = serde_json::from_str(text).ok()?;
+        let invitation: Invitation = serde_json::from_str(&text).ok()?;
         invitation.is_valid(records, now_ms).then_some((user, invitation))
     })
 }

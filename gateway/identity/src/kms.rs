@@ -121,7 +121,7 @@ fn path(id: &str) -> String {
 /// The cluster's wrapper for new key versions. Until there is one, the settings of the host that creates a version decide.
 pub(crate) fn chosen_wrapper(records: &Records) -> Option<Wrapper> {
     // A damaged record must not lead to unwrapped keys.
-    records.get(WRAPPER_RECORD).map(|text| serde_json::from_str(text).unwrap_or(Wrapper::Vault))
+    records.get(WRAPPER_RECORD).map(|text| serde_json::from_str(&text).unwrap_or(Wrapper::Vault))
 }
 
 /// Whether Vault never wraps the key, because every request would then depend on Vault.

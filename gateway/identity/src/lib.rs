@@ -19,6 +19,7 @@ pub mod address;
 pub mod administrators;
 pub mod attached;
 mod authenticator;
+mod bounded;
 mod cache;
 pub mod change;
 pub mod devices;
@@ -37,6 +38,7 @@ pub mod link_policy;
 pub mod logins;
 pub mod mailed_links;
 pub mod minio;
+mod paged;
 pub mod pause;
 mod principal;
 pub mod rate_limits;
@@ -51,7 +53,7 @@ pub mod totp;
 pub mod vault;
 
 pub use authenticator::{AuthenticationError, Authenticator};
-pub use cache::current;
+pub use cache::{cache_in, current};
 pub use global::Global;
 pub use identities::{Affected, Identities};
 pub use principal::{OWNER_ACCOUNT, Principal, PrincipalKind, Read, Who, read_policy};
@@ -190,15 +192,13 @@ impl Directory {
     /// # Errors
     /// Where the metadata does not answer.
     pub async fn secret_of(&self, access: &str) -> Result<Option<SecretKey>, MetaError> {
-        if self.owner_secret(access).is_none() && who_has(&self.cache.known.load(), access).is_none() {
-            self.look_again().await?;
-        }
-        if let Some(secret) = self.owner_secret(access) {
+        let cached =
+            || self.owner_secret(access).or_else(|| Some(enabled_key(&self.cache.known.load(), access)?.0));
+        if let Some(secret) = cached() {
             return Ok(Some(secret));
         }
-        let known = self.cache.known.load();
-        let good = known.keys.get(access).filter(|_| who_has(&known, access).is_some());
-        Ok(good.map(|key| SecretKey::from(key.secret.clone())))
+        self.look_again().await?;
+        Ok(cached())
     }
 
     /// Whose a key is that has just been checked; `None` where it is no longer good, or another now.
@@ -206,17 +206,13 @@ impl Directory {
         if let Some(root) = self.owner_secret(access) {
             return bool::from(root.ct_eq(secret)).then_some(Who::Owner);
         }
-        let known = self.cache.known.load();
-        let same = known
-            .keys
-            .get(access)
-            .is_some_and(|key| SecretKey::from(key.secret.clone()).ct_eq(secret).into());
-        who_has(&known, access).filter(|_| same).map(Who::User)
+        let (stored, principal) = enabled_key(&self.cache.known.load(), access)?;
+        bool::from(stored.ct_eq(secret)).then_some(Who::User(principal))
     }
 }
 
-/// The principal of a key, if both are enabled.
-fn who_has(identities: &Identities, access: &str) -> Option<Arc<Principal>> {
-    let key = identities.keys.get(access).filter(|key| !key.disabled)?;
-    identities.principal(&key.user)
+/// The secret and the principal of a key, if the key and its holder are enabled.
+fn enabled_key(identities: &Identities, access: &str) -> Option<(SecretKey, Arc<Principal>)> {
+    let key = identities.records.access_key(access).filter(|key| !key.disabled)?;
+    Some((SecretKey::from(key.secret), identities.principal(&key.user)?))
 }

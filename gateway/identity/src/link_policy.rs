@@ -45,7 +45,7 @@ impl LinkPolicy {
     }
 
     pub fn of_cluster(records: &Records) -> Self {
-        Self::parse(records.get(RECORD))
+        Self::parse(records.get(RECORD).as_ref())
     }
 
     /// The policy that allows only what both allow.

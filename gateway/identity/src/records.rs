@@ -1,5 +1,6 @@
 //! Identity records by name. A copy shares its memory with the original, so a change costs the same at any size.
 
+use crate::paged::PagedMap;
 use rpds::RedBlackTreeMapSync;
 use std::{collections::BTreeSet, ops::Bound};
 
@@ -23,12 +24,13 @@ pub fn entries<'a, V>(
 
 #[derive(Clone, Default)]
 pub struct Records {
-    map: Map<String>,
+    map: PagedMap,
     /// The names that were written or removed.
     touched: BTreeSet<String>,
+    count: usize,
     bytes: usize,
     /// `HOLDER/ACCESS_KEY` for each access key.
-    key_holders: Map<()>,
+    key_holders: PagedMap,
     /// The number and the bytes of the IAM records, by `iam/ACCOUNT/KIND/`.
     iam_usage: Map<(usize, usize)>,
 }
@@ -47,7 +49,7 @@ fn iam_prefix(name: &str) -> Option<&str> {
 }
 
 impl Records {
-    pub fn get(&self, name: &str) -> Option<&String> {
+    pub fn get(&self, name: &str) -> Option<String> {
         self.map.get(name)
     }
 
@@ -61,7 +63,7 @@ impl Records {
     }
 
     /// The document of a shared policy.
-    pub fn policy(&self, name: &str) -> Option<&String> {
+    pub fn policy(&self, name: &str) -> Option<String> {
         self.get(&format!("policy/{name}"))
     }
 
@@ -69,7 +71,7 @@ impl Records {
     pub fn policies_after<'a>(
         &'a self,
         after: Option<&str>,
-    ) -> impl Iterator<Item = (&'a str, &'a String)> + use<'a> {
+    ) -> impl Iterator<Item = (String, String)> + use<'a> {
         self.page("policy/", after)
     }
 
@@ -78,14 +80,15 @@ impl Records {
     }
 
     /// The access keys of a user, or of the IAM user `ACCOUNT:NAME`.
-    pub fn access_keys_of<'a>(&'a self, holder: &str) -> impl Iterator<Item = &'a str> + use<'a> {
-        entries(&self.key_holders, &format!("{holder}/"), None).map(|(access, ())| access)
+    pub fn access_keys_of<'a>(&'a self, holder: &str) -> impl Iterator<Item = String> + use<'a> {
+        self.key_holders.names(&format!("{holder}/"), None)
     }
 
     /// The access keys of all IAM users in an account.
-    pub fn iam_access_keys<'a>(&'a self, account: &str) -> impl Iterator<Item = &'a str> + use<'a> {
-        entries(&self.key_holders, &format!("{account}:"), None)
-            .filter_map(|(rest, ())| Some(rest.split_once('/')?.1))
+    pub fn iam_access_keys<'a>(&'a self, account: &str) -> impl Iterator<Item = String> + use<'a> {
+        self.key_holders
+            .names(&format!("{account}:"), None)
+            .filter_map(|rest| Some(rest.split_once('/')?.1.to_owned()))
     }
 
     /// The number of records below `iam/ACCOUNT/KIND/`.
@@ -100,12 +103,12 @@ impl Records {
 
     /// A JSON record; `None` if it is missing or damaged.
     pub fn parse<T: serde::de::DeserializeOwned>(&self, name: &str) -> Option<T> {
-        serde_json::from_str(self.get(name)?).ok()
+        serde_json::from_str(&self.get(name)?).ok()
     }
 
     /// The records whose names begin with `prefix`, with the rest of their names.
-    pub fn below<'a>(&'a self, prefix: &str) -> impl Iterator<Item = (&'a str, &'a String)> + use<'a> {
-        entries(&self.map, prefix, None)
+    pub fn below<'a>(&'a self, prefix: &str) -> impl Iterator<Item = (String, String)> + use<'a> {
+        self.map.below(prefix, None)
     }
 
     /// [`Self::below`], after a name.
@@ -113,30 +116,41 @@ impl Records {
         &'a self,
         prefix: &str,
         after: Option<&str>,
-    ) -> impl Iterator<Item = (&'a str, &'a String)> + use<'a> {
-        entries(&self.map, prefix, after)
+    ) -> impl Iterator<Item = (String, String)> + use<'a> {
+        self.map.below(prefix, after)
+    }
+
+    /// [`Self::page`] for JSON records. Damaged ones are left out.
+    pub fn parse_below<'a, T: serde::de::DeserializeOwned>(
+        &'a self,
+        prefix: &str,
+        after: Option<&str>,
+    ) -> impl Iterator<Item = (String, T)> + use<'a, T> {
+        self.page(prefix, after).filter_map(|(name, text)| Some((name, serde_json::from_str(&text).ok()?)))
     }
 
     pub fn insert(&mut self, name: String, text: String) {
         self.remove(&name);
+        self.count += 1;
         self.bytes += name.len() + text.len();
         if let Some(entry) = holder_entry(&name, &text) {
-            self.key_holders.insert_mut(entry, ());
+            self.key_holders.set(&entry, Some(""));
         }
         if let Some(prefix) = iam_prefix(&name) {
             let (count, bytes) = self.iam_usage.get(prefix).copied().unwrap_or_default();
             self.iam_usage.insert_mut(prefix.to_owned(), (count + 1, bytes + name.len() + text.len()));
         }
-        self.touched.insert(name.clone());
-        self.map.insert_mut(name, text);
+        self.map.set(&name, Some(&text));
+        self.touched.insert(name);
     }
 
     pub fn remove(&mut self, name: &str) -> Option<String> {
-        let text = self.map.get(name)?.clone();
-        self.map.remove_mut(name);
+        let text = self.map.get(name)?;
+        self.map.set(name, None);
+        self.count -= 1;
         self.bytes -= name.len() + text.len();
         if let Some(entry) = holder_entry(name, &text) {
-            self.key_holders.remove_mut(&entry);
+            self.key_holders.set(&entry, None);
         }
         if let Some(prefix) = iam_prefix(name)
             && let Some((count, bytes)) = self.iam_usage.get(prefix).copied()
@@ -154,7 +168,11 @@ impl Records {
     }
 
     pub(crate) fn count(&self) -> usize {
-        self.map.size()
+        self.count
+    }
+
+    pub(crate) fn maps(&mut self) -> [&mut PagedMap; 2] {
+        [&mut self.map, &mut self.key_holders]
     }
 
     pub(crate) fn bytes(&self) -> usize {

@@ -209,6 +209,9 @@ mod tests {
         identities.records = after;
         identities.apply(vec![login("new", now_ms + 600_000)]);
         assert!(!identities.sign_on.require_totp);
-        assert_eq!(["old", "new"].map(|id| identities.device_name("ann", id, now_ms)), [None, Some("new")]);
+        assert_eq!(
+            ["old", "new"].map(|id| identities.device_name("ann", id, now_ms)),
+            [None, Some("new".to_owned())]
+        );
     }
 }

@@ -43,7 +43,7 @@ impl RootKey {
 /// The keys in the record; `None` before the first rotation. A damaged record allows no key.
 pub(crate) fn parse(records: &Records) -> Option<Vec<RootKey>> {
     let text = records.get(RECORD)?;
-    Some(serde_json::from_str(text).unwrap_or_else(|_| {
+    Some(serde_json::from_str(&text).unwrap_or_else(|_| {
         tracing::error!("the record of the root keys is damaged: run \"holdfast key rotate-root\"");
         Vec::new()
     }))
@@ -84,7 +84,7 @@ pub async fn rotate(meta: &Meta, overlap_ms: u64) -> Result<RootKey, IdentityErr
     add_detail("access_key", &access);
     let new = RootKey { access, secret, created_ms: now_ms, expires_ms: None };
     change(meta, |records| {
-        let stored = records.get(RECORD).map(|text| serde_json::from_str(text).unwrap_or_default());
+        let stored = records.get(RECORD).map(|text| serde_json::from_str(&text).unwrap_or_default());
         let mut keys: Vec<RootKey> = stored.unwrap_or_else(|| founding.clone());
         // A retry after a lost answer finds its own key.
         if keys.iter().any(|key| key.access == new.access) {

@@ -1,7 +1,6 @@
 //! Finds people and groups by the beginnings of words, within the [discovery setting](crate::discovery).
 //!
 //! The index is plain text with one line for each enabled user, about 80 bytes. A search reads all of it in sequence.
-//! It is split into shards, so a change of a user copies only a few kilobytes.
 
 use crate::{
     Identities, User,
@@ -9,11 +8,7 @@ use crate::{
     groups,
 };
 use icu_normalizer::DecomposingNormalizerBorrowed;
-use rpds::RedBlackTreeMapSync;
-use std::hash::{DefaultHasher, Hash, Hasher};
-
-/// With 100,000 users, a shard has about 100 lines.
-const SHARDS: u64 = 1024;
+use std::collections::BTreeSet;
 
 /// Suggestions in one answer. A longer list is slower to read than typing another letter.
 pub const FOUND_MAX: usize = 10;
@@ -61,42 +56,12 @@ fn fold(text: &str) -> String {
     folded
 }
 
-/// Each line has four fields between tabs: the words of the display name, the words of the login and the address, the
-/// login, and the groups between slashes.
-#[derive(Clone, Default)]
-pub(crate) struct Index(RedBlackTreeMapSync<u64, String>);
-
-impl Index {
-    /// The line of a user, which is empty for a disabled one.
-    pub fn line<'a>(user: &User, groups: impl Iterator<Item = &'a str>) -> String {
-        if user.disabled {
-            return String::new();
-        }
-        let (name, login) = (fold(&user.display_name), fold(&user.name));
-        let address = fold(user.email.as_deref().unwrap_or_default());
-        format!("{name}\t{login}{address}\t{}\t{}\n", user.name, groups.collect::<Vec<_>>().join("/"))
-    }
-
-    /// Replaces the line of a user. An empty one removes it.
-    pub fn set(&mut self, login: &str, line: &str, is_new: bool) {
-        let mut hasher = DefaultHasher::new();
-        login.hash(&mut hasher);
-        let number = hasher.finish() % SHARDS;
-        let old = self.0.get(&number).map_or("", String::as_str);
-        let (before, after) = match (!is_new).then(|| old.split_once(&format!("\t{login}\t"))).flatten() {
-            Some((before, after)) => (
-                before.rfind('\n').map_or("", |end| &before[..=end]),
-                after.split_once('\n').map_or("", |(_, rest)| rest),
-            ),
-            None => (old, ""),
-        };
-        let text = [before, line, after].concat();
-        self.0.insert_mut(number, text);
-    }
-
-    fn lines(&self) -> impl Iterator<Item = &str> {
-        self.0.values().flat_map(|shard| shard.split_terminator('\n'))
-    }
+/// A user's line has three fields between tabs: the words of the display name, the words of the login and the address, and
+/// the groups between slashes.
+pub(crate) fn line(user: &User, groups: impl Iterator<Item = String>) -> String {
+    let (name, login) = (fold(&user.display_name), fold(&user.name));
+    let address = fold(user.email.as_deref().unwrap_or_default());
+    format!("{name}\t{login}{address}\t{}", groups.collect::<Vec<_>>().join("/"))
 }
 
 /// How well a person or a group matches, best first.
@@ -149,23 +114,23 @@ pub struct Found {
 }
 
 /// The rank, whether it is outside the caller's groups, the folded name, and the login or `group:NAME`.
-type Candidate<Text> = (Rank, bool, Text, Text);
+type Candidate = (Rank, bool, String, String);
 
-fn best_people<'a>(
-    identities: &'a Identities,
+fn best_people(
+    identities: &Identities,
     caller: &str,
     text: &str,
     query: &Query,
     discovery: Discovery,
-) -> Vec<Candidate<&'a str>> {
-    let own_groups: Vec<&str> = identities.groups_of(caller).collect();
-    let is_outside = |groups: &str| !groups.split('/').any(|group| own_groups.binary_search(&group).is_ok());
-    let exact = (identities.users.get(text).or_else(|| identities.by_email(text)))
-        .or_else(|| identities.users.get(&text.to_lowercase()))
-        .map(|known| known.user.name.as_str());
-    let mut best: Vec<Candidate<&'a str>> = Vec::new();
-    let mut offer = |candidate: Candidate<&'a str>| {
-        let (_, is_outside, _, login) = candidate;
+) -> Vec<Candidate> {
+    let own_groups: BTreeSet<String> = identities.groups_of(caller).collect();
+    let is_outside = |groups: &str| !groups.split('/').any(|group| own_groups.contains(group));
+    let exact = (identities.user(text).or_else(|| identities.by_email(text)))
+        .or_else(|| identities.user(&text.to_lowercase()))
+        .map(|known| known.user.name.clone());
+    let mut best: Vec<Candidate> = Vec::new();
+    let mut offer = |candidate: Candidate| {
+        let (_, is_outside, _, ref login) = candidate;
         if (is_outside && discovery == Discovery::Groups)
             || best.get(FOUND_MAX - 1).is_some_and(|worst| *worst < candidate)
             || login == caller
@@ -177,17 +142,22 @@ fn best_people<'a>(
         best.insert(place, candidate);
         best.truncate(FOUND_MAX);
     };
-    if let Some(login) = exact {
-        offer((Rank::Exact, identities.groups_of(login).all(is_outside), "", login));
+    if let Some(login) = &exact {
+        offer((
+            Rank::Exact,
+            identities.groups_of(login).all(|group| is_outside(&group)),
+            String::new(),
+            login.clone(),
+        ));
     }
     if discovery != Discovery::Exact {
         // Only the folded fields have spaces, so the words cannot match in the others.
-        for line in identities.search.lines().filter(|line| query.matches(line)) {
+        for (login, line) in identities.search.below("", None).filter(|(_, line)| query.matches(line)) {
             let mut fields = line.split('\t');
-            if let (Some(name), Some(login), Some(groups)) = (fields.next(), fields.nth(1), fields.next())
-                && Some(login) != exact
+            if let (Some(name), Some(groups)) = (fields.next(), fields.nth(1))
+                && Some(&login) != exact.as_ref()
             {
-                offer((query.rank(name), is_outside(groups), name, login));
+                offer((query.rank(name), is_outside(groups), name.to_owned(), login));
             }
         }
     }
@@ -200,25 +170,22 @@ pub fn find(identities: &Identities, caller: &str, text: &str) -> Vec<Found> {
     let (text, discovery) = (text.trim(), Discovery::of_cluster(&identities.records));
     let group_text = groups::name_of(text).unwrap_or(text);
     let query = Query::new(group_text);
-    let mut best: Vec<Candidate<String>> = Vec::new();
+    let mut best: Vec<Candidate> = Vec::new();
     if group_text == text {
-        let people = best_people(identities, caller, text, &query, discovery).into_iter();
-        best.extend(
-            people.map(|(rank, is_outside, name, login)| (rank, is_outside, name.into(), login.into())),
-        );
+        best = best_people(identities, caller, text, &query, discovery);
     }
-    let own_groups: Vec<&str> = identities.groups_of(caller).collect();
+    let own_groups: BTreeSet<String> = identities.groups_of(caller).collect();
     for group in visible_groups(identities, caller, text) {
-        let name = fold(group);
+        let name = fold(&group);
         if query.matches(&name) {
             let rank = if group.eq_ignore_ascii_case(group_text) { Rank::Exact } else { query.rank(&name) };
-            best.push((rank, !own_groups.contains(&group), name, groups::subject(group)));
+            best.push((rank, !own_groups.contains(&group), name, groups::subject(&group)));
             best.sort_unstable();
             best.truncate(FOUND_MAX);
         }
     }
-    let describe = |(_, _, _, subject): Candidate<String>| {
-        let address = identities.users.get(&subject).and_then(|known| known.user.email.clone());
+    let describe = |(_, _, _, subject): Candidate| {
+        let address = identities.user(&subject).and_then(|known| known.user.email.clone());
         let is_shown =
             |address: &String| discovery != Discovery::Exact || address.to_lowercase() == text.to_lowercase();
         Found { display_name: identities.display_name(&subject), address: address.filter(is_shown), subject }
@@ -303,6 +270,6 @@ mod tests {
         assert_eq!(subjects(&identities, "old"), "u2499");
         let first: Vec<String> = (1000..1010).map(|number| format!("u{number}")).collect();
         assert_eq!(subjects(&identities, "new"), first.join(" "));
-        assert_eq!(identities.search.lines().count(), 1503);
+        assert_eq!(identities.search.names("", None).count(), 1503);
     }
 }

@@ -75,8 +75,8 @@ impl SourceKey {
     /// Whether a user's key has been neither deleted nor disabled since `began_ms`.
     fn is_intact(&self, identities: &Identities, began_ms: u64) -> bool {
         identities
-            .keys
-            .get(&self.access)
+            .records
+            .access_key(&self.access)
             .is_some_and(|key| !key.disabled && Some(key.created_ms) == self.created_ms)
             && !is_cut_off(&identities.records, &format!("key:{}", self.access), began_ms)
     }
@@ -183,7 +183,7 @@ pub async fn source_of(
     if let Some(token) = token {
         return Ok(open(keyring, access, token).await?.source);
     }
-    let created_ms = directory.now().keys.get(access).map(|key| key.created_ms);
+    let created_ms = directory.now().records.access_key(access).map(|key| key.created_ms);
     Ok(Some(SourceKey { access: access.to_owned(), created_ms }))
 }
 

@@ -70,7 +70,7 @@ fn code_at(secret: &str, step: u64) -> String {
 pub(crate) fn is_enabled(records: &Records, user: &str) -> bool {
     records
         .get(&key_of(user))
-        .is_some_and(|text| serde_json::from_str::<Totp>(text).map_or(true, |totp| totp.enabled))
+        .is_some_and(|text| serde_json::from_str::<Totp>(&text).map_or(true, |totp| totp.enabled))
 }
 
 pub fn recovery_codes_left(records: &Records, user: &str) -> usize {

@@ -132,16 +132,16 @@ fn recipients(
     let mut users = BTreeSet::new();
     for subject in to {
         let room = RECIPIENTS_MAX - users.len();
-        let is_wanted = |user: &&str| {
-            Some(*user) != actor && identities.users.contains_key(*user) && identities.is_enabled(user)
+        let is_wanted = |user: &String| {
+            Some(user.as_str()) != actor && identities.has_user(user) && identities.is_enabled(user)
         };
         match groups::name_of(subject) {
             Some(group) => users.extend(identities.members_of(group, None).filter(is_wanted).take(room)),
-            None => users.extend(std::iter::once(subject.as_str()).filter(is_wanted).take(room)),
+            None => users.extend(std::iter::once(subject.clone()).filter(is_wanted).take(room)),
         }
     }
-    let has_address = |user: &str| identities.users.get(user).is_some_and(|known| known.user.email.is_some());
-    users.into_iter().map(|user| (user.to_owned(), has_mail && has_address(user))).collect()
+    let has_address = |user: &str| identities.user(user).is_some_and(|known| known.user.email.is_some());
+    users.into_iter().map(|user| (user.clone(), has_mail && has_address(&user))).collect()
 }
 
 /// Notifies the users and the members of each `group:NAME` in `to`, except the actor and disabled users.

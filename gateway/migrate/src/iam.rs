@@ -111,7 +111,7 @@ pub async fn import(
         authorize().await?;
         change(meta, |records| {
             for (key, text) in batch {
-                if records.get(key) != stored.get(key) && records.get(key) != text.as_ref() {
+                if records.get(key) != stored.get(key) && records.get(key) != *text {
                     return Err(IdentityError::Busy(
                         "another client is changing the same users: run the command again",
                     ));

@@ -332,7 +332,7 @@ impl BranchFacts {
         let owner =
             if space.is_owned_by_caller() { &session.caller.user } else { &space.bucket().config.owner };
         let identities = session.files.gateway().identities.directory.now();
-        let owner_name = identities.users.get(owner).map(|known| known.user.display_name.clone());
+        let owner_name = identities.user(owner).map(|known| known.user.display_name.clone());
         let mut facts = Self {
             owner: shown(owner).to_owned(),
             owner_name: owner_name.unwrap_or_default(),

@@ -161,8 +161,8 @@ fn kept_id(shown: &str) -> String {
 
 /// An owner as S3 shows it.
 pub fn owner(canonical: &str, identities: &Identities) -> Owner {
-    let known = identities.users.get(canonical);
-    let display_name = known.map_or(shown(canonical), |known| &known.user.display_name).to_owned();
+    let known = identities.user(canonical);
+    let display_name = known.as_ref().map_or(shown(canonical), |known| &known.user.display_name).to_owned();
     Owner { display_name: Some(display_name), id: Some(shown(canonical).to_owned()) }
 }
 

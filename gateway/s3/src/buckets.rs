@@ -301,7 +301,7 @@ pub async fn list_buckets(
     if mine.is_empty() {
         let (identities, index) =
             (door.identities.directory.now(), holdfast_gateway_bucket::root_access::INDEX);
-        let names: Vec<String> = identities.records.below(index).map(|(name, _)| name.to_owned()).collect();
+        let names: Vec<String> = identities.records.below(index).map(|(name, _)| name).collect();
         for name in names {
             let (view, _) = door.look(&name, None).await?;
             let kept = view.filter(|view| !view.config.owner.is_empty() && view.keeps_access_of(&scene.who));

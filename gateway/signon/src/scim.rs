@@ -225,7 +225,7 @@ impl View<'_> {
             (None, Some(id)) => {
                 store::user_by_external_id(self.records, id).into_iter().map(|user| user.id).collect()
             }
-            (None, None) => store::user_ids(self.records).into_iter().map(str::to_owned).collect(),
+            (None, None) => store::user_ids(self.records),
         };
         ids.retain(|id| show(id).is_some_and(|user| filter.matches(&user)));
         query.page(&ids, |id| show(id))

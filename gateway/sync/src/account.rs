@@ -45,7 +45,7 @@ pub async fn found(meta: &Meta) -> Result<Identity, IdentityError> {
     let kept = change(meta, |records| {
         let invalid = |error: serde_json::Error| IdentityError::Invalid(error.to_string());
         let mut kept = match records.get(SYNC_RECORD) {
-            Some(text) => serde_json::from_str::<Kept>(text).map_err(invalid)?,
+            Some(text) => serde_json::from_str::<Kept>(&text).map_err(invalid)?,
             None => fresh.clone(),
         };
         // Numbered, so that devices know one that is too old to be remembered.
@@ -72,7 +72,7 @@ pub async fn renew_epoch(meta: &Meta) -> Result<(), IdentityError> {
     change(meta, |records| {
         let Some(text) = records.get(SYNC_RECORD) else { return Ok(()) };
         let damaged = |error: serde_json::Error| IdentityError::Invalid(error.to_string());
-        let kept = Kept { epoch: fresh.clone(), ..serde_json::from_str(text).map_err(damaged)? };
+        let kept = Kept { epoch: fresh.clone(), ..serde_json::from_str(&text).map_err(damaged)? };
         records.insert(SYNC_RECORD.to_owned(), serde_json::to_string(&kept).map_err(damaged)?);
         Ok(())
     })
@@ -91,7 +91,7 @@ impl Session {
 
     /// A login attempt, for the audit log. An unknown name is left out, because it may be a mistyped password.
     fn login_action(&self, user: &str, name: &str) -> Action {
-        match self.door.gateway().identities.directory.now().users.contains_key(user) {
+        match self.door.gateway().identities.directory.now().has_user(user) {
             true => Action::of_user(user, self.address, name),
             false => Action::new(AuditClass::Anonymous, "anonymous", self.address.ip().to_canonical(), name),
         }
@@ -106,9 +106,9 @@ impl Session {
         let turn = door.files.accounts().password_hashes().clone().acquire_owned().await;
         door.gateway().refresh_identities().await?;
         let identities = door.gateway().identities.directory.now();
-        let user = identities.users.get(&asked.user).map(|known| known.user.clone());
+        let user = identities.user(&asked.user).map(|known| known.user.clone());
         let (name, Pair { password, code: given, .. }) = (asked.user.clone(), asked.clone());
-        let code = identities.codes.get(&name).filter(|_| !given.is_empty()).cloned();
+        let code = identities.pairing_code(&name).filter(|_| !given.is_empty());
         let by = code.clone();
         let guesses = door.guesses.clone();
         let guesser = (*blake3::hash(name.as_bytes()).as_bytes(), address_of(self.address));
@@ -177,8 +177,8 @@ impl Session {
     pub(super) async fn sign_in(&self, stream: &mut Stream, asked: SignIn) -> Answer {
         self.door.gateway().refresh_identities().await?;
         let identities = self.door.gateway().identities.directory.now();
-        let known = identities.devices.get(&asked.device);
-        let good = known.is_some_and(|(user, device)| *user == asked.user && device.has(&asked.secret));
+        let known = identities.device(&asked.device);
+        let good = known.is_some_and(|(user, device)| user == asked.user && device.has(&asked.secret));
         let suspension =
             holdfast_gateway_identity::sign_on::status::suspension(&identities, &asked.user, unix_ms());
         if let Some(reason) = suspension.filter(|_| good) {

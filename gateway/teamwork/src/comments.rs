@@ -217,7 +217,7 @@ impl Thread<'_> {
         if words.len() > MENTIONS_MAX {
             return invalid(format!("a comment can mention at most {MENTIONS_MAX} people: split it"));
         }
-        let is_user = |name: &str| identities.users.contains_key(name);
+        let is_user = |name: &str| identities.has_user(name);
         let mut users: Vec<String> = words.iter().filter_map(|word| mentioned_login(word, is_user)).collect();
         users.sort();
         users.dedup();
@@ -272,9 +272,7 @@ impl Thread<'_> {
         }
         let identities = self.identities();
         users.retain(|user| {
-            identities.users.contains_key(user.as_str())
-                && *user != self.caller.user
-                && !mentioned.contains(user)
+            identities.has_user(user.as_str()) && *user != self.caller.user && !mentioned.contains(user)
         });
         readers_among(self.files, self.caller, self.node, &users).await
     }
@@ -392,17 +390,17 @@ impl Thread<'_> {
 
     fn candidates(&self, subjects: &[String], search: &str) -> Vec<String> {
         let (identities, mut found) = (self.identities(), Vec::<String>::new());
-        let direct = subjects.iter().map(|subject| (subject.as_str(), true));
+        let direct = subjects.iter().map(|subject| (subject.clone(), true));
         let groups = subjects.iter().filter_map(|subject| groups::name_of(subject));
         let members = groups.flat_map(|group| identities.members_of(group, None)).map(|user| (user, false));
         for (user, is_direct) in direct.chain(members).take(COMPARED_MAX) {
-            let Some(known) = identities.users.get(user) else { continue };
-            if [user, known.user.display_name.as_str()]
+            let Some(known) = identities.user(&user) else { continue };
+            if [user.as_str(), known.user.display_name.as_str()]
                 .iter()
                 .any(|name| name.to_lowercase().contains(search))
                 && user != self.caller.user
-                && !found.iter().any(|other| other == user)
-                && (is_direct || may_find(&identities, &self.caller.user, user, false))
+                && !found.contains(&user)
+                && (is_direct || may_find(&identities, &self.caller.user, &user, false))
             {
                 found.push(user.to_owned());
                 if found.len() == CANDIDATES_MAX {

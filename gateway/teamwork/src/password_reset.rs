@@ -51,7 +51,7 @@ pub async fn request(files: &Files, name: &str, peer: Peer) -> Result<Option<Dur
 async fn send(files: &Files, name: &str, peer: Peer) -> Result<()> {
     let (meta, identities) = (files.gateway().meta(), files.gateway().identities.directory.now());
     let user = identities.resolve_login(name);
-    let Some(address) = identities.users.get(&user).and_then(|known| known.user.email.clone()) else {
+    let Some(address) = identities.user(&user).and_then(|known| known.user.email.clone()) else {
         return Ok(());
     };
     let now_ms = unix_ms();

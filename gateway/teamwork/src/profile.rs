@@ -29,7 +29,7 @@ pub struct Addresses {
 pub async fn addresses(files: &Files, caller: &Caller) -> Result<Addresses> {
     files.identify(caller).await?;
     let identities = files.gateway().identities.directory.now();
-    let user = &identities.users.get(&caller.user).ok_or(IdentityError::Unknown("user"))?.user;
+    let user = &identities.user(&caller.user).ok_or(IdentityError::Unknown("user"))?.user;
     let pending = mailed_links::pending_address(files.gateway().meta(), user).await?;
     Ok(Addresses { confirmed: user.email.clone(), pending, has_mail: mail::settings(&identities).is_some() })
 }

@@ -57,15 +57,15 @@ pub struct UserAccess {
 fn pending_credentials(identities: &Identities, now_ms: u64) -> impl Iterator<Item = PendingCredential> {
     let links = invitations::pending(&identities.records, now_ms).map(|(user, link)| PendingCredential {
         kind: PendingKind::PasswordLink,
-        user: user.to_owned(),
+        user,
         issuer: link.issuer,
         expires_ms: link.until_ms,
     });
-    let codes = identities.codes.iter().filter(move |(_, code)| now_ms < code.until_ms);
+    let codes = identities.pairing_codes().filter(move |(_, code)| now_ms < code.until_ms);
     links.chain(codes.map(|(user, code)| PendingCredential {
         kind: PendingKind::PairingCode,
-        user: user.clone(),
-        issuer: code.issuer.clone(),
+        user,
+        issuer: code.issuer,
         expires_ms: code.until_ms,
     }))
 }
@@ -73,7 +73,7 @@ fn pending_credentials(identities: &Identities, now_ms: u64) -> impl Iterator<It
 /// The IAM user that `name` means, and the number of its account.
 fn find_iam_user(identities: &Identities, name: &str) -> Result<(IamEntry, String), IdentityError> {
     let user = identities.iam_user(name)?;
-    let account = identities.account_number(&user.owner).ok_or(IdentityError::Unknown("user"))?.to_owned();
+    let account = identities.account_number(&user.owner).ok_or(IdentityError::Unknown("user"))?;
     Ok((user, account))
 }
 
@@ -125,7 +125,7 @@ impl Admin {
         let issued_keys = identities
             .keys_issued_by(&issuer)
             .into_iter()
-            .map(|(access, key)| KeyShown::of(&identities, access, key))
+            .map(|(access, key)| KeyShown::of(&identities, &access, &key))
             .filter(|key| key.user != name)
             .collect();
         let [iam_users, iam_roles] = [IamKind::Users, IamKind::Roles]
@@ -149,7 +149,7 @@ impl Admin {
     pub async fn sign_out_everywhere(&self, name: String) -> Result<SignedOut, AdminError> {
         let meta = self.metadata();
         let identities = current(&meta).await?;
-        if identities.users.contains_key(&name) {
+        if identities.has_user(&name) {
             revocation::sign_out_everywhere(&meta, &name).await?;
             return Ok(SignedOut { warnings: ambiguity_warnings(&identities, &name), name });
         }

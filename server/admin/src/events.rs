@@ -129,7 +129,7 @@ impl Admin {
         let stored = identities
             .records
             .below("webhook/")
-            .filter_map(|(_, text)| serde_json::from_str::<Webhook>(text).ok());
+            .filter_map(|(_, text)| serde_json::from_str::<Webhook>(&text).ok());
         Ok(stored.map(WebhookShown::from).collect())
     }
 

@@ -64,8 +64,8 @@ impl Admin {
         let (identities, matches) = (current(&meta).await?, page.matcher());
         let names =
             identities.records.page("group/", page.after.as_deref()).filter(|(name, _)| matches(name));
-        let reads: Vec<_> =
-            names.take(page.limit()).map(|(name, _)| show(&meta, &identities, name)).collect();
+        let names: Vec<String> = names.take(page.limit()).map(|(name, _)| name).collect();
+        let reads: Vec<_> = names.iter().map(|name| show(&meta, &identities, name)).collect();
         futures::future::try_join_all(reads).await
     }
 
@@ -111,7 +111,7 @@ impl Admin {
         let (identities, matches) = (current(&meta).await?, page.matcher());
         let users = identities
             .members_of(&group, page.after.as_deref())
-            .filter_map(|name| Some(&identities.users.get(name)?.user));
+            .filter_map(|name| Some(identities.user(&name)?.user.clone()));
         let shown =
             users.filter(|user| matches(&user.name) || matches(&user.display_name)).map(|user| GroupMember {
                 name: user.name.clone(),

@@ -85,7 +85,9 @@ pub struct HandedOver {
 fn affected_keys(identities: &Identities, owner: &str, access: AccessChange) -> AffectedKeys {
     let owner = shown(owner);
     let keys: Vec<_> = match groups::name_of(owner) {
-        Some(group) => identities.members_of(group, None).flat_map(|user| identities.keys_of(user)).collect(),
+        Some(group) => {
+            identities.members_of(group, None).flat_map(|user| identities.keys_of(&user)).collect()
+        }
         None => [identities.keys_of(owner), identities.iam_keys_of(owner)].concat(),
     };
     let holders: BTreeSet<&str> = keys

@@ -80,14 +80,14 @@ impl Admin {
     /// One user.
     pub async fn user(&self, name: String) -> Result<UserShown, AdminError> {
         let meta = self.metadata();
-        let user = current(&meta).await?.users.get(&name).ok_or(IdentityError::Unknown("user"))?.user.clone();
+        let user = current(&meta).await?.user(&name).ok_or(IdentityError::Unknown("user"))?.user.clone();
         Ok(UserShown::of(&meta, user).await?)
     }
 
     /// A user's own policies.
     pub async fn user_policies(&self, name: String) -> Result<Vec<PolicyShown>, AdminError> {
         let meta = self.metadata();
-        let user = current(&meta).await?.users.get(&name).ok_or(IdentityError::Unknown("user"))?.user.clone();
+        let user = current(&meta).await?.user(&name).ok_or(IdentityError::Unknown("user"))?.user.clone();
         Ok(user.policies.into_iter().map(|(name, document)| PolicyShown { name, document }).collect())
     }
 
@@ -112,7 +112,7 @@ impl Admin {
     pub async fn revoke_credential(&self, name: String, revocation: Revocation) -> Result<(), AdminError> {
         let meta = self.metadata();
         let id = revocation.id;
-        match current(&meta).await?.devices.contains_key(&id) {
+        match current(&meta).await?.device(&id).is_some() {
             true => devices::revoke(&meta, &name, &id).await?,
             false => logins::revoke(&meta, &name, &id).await?,
         }
@@ -128,7 +128,7 @@ impl Admin {
     ) -> Result<InvitationShown, AdminError> {
         let meta = self.metadata();
         let identities = current(&meta).await?;
-        let user = &identities.users.get(&name).ok_or(IdentityError::Unknown("user"))?.user;
+        let user = &identities.user(&name).ok_or(IdentityError::Unknown("user"))?.user;
         let web_url = mail::settings(&identities).map(|settings| settings.web_url);
         // Checked first, so that a refusal leaves the earlier link valid.
         let to = match (order.send_mail, &web_url, &user.email) {

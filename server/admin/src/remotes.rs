@@ -49,7 +49,7 @@ impl Admin {
         let stored = identities
             .records
             .below("remote/")
-            .filter_map(|(_, text)| serde_json::from_str::<Remote>(text).ok());
+            .filter_map(|(_, text)| serde_json::from_str::<Remote>(&text).ok());
         Ok(stored.map(RemoteShown::from).collect())
     }
 

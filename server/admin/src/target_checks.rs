@@ -46,7 +46,7 @@ impl Admin {
         let prefix = format!("{kind}/");
         let mut records = identities.records.below(&prefix);
         let found = records.find_map(|(_, text)| {
-            serde_json::from_str::<serde_json::Value>(text).ok().filter(|record| record["name"] == name)
+            serde_json::from_str::<serde_json::Value>(&text).ok().filter(|record| record["name"] == name)
         });
         let missing = || AdminError::new(Code::NotFound, format!("there is no {kind} {name}"));
         serde_json::from_value(found.ok_or_else(missing)?).map_err(internal)

@@ -87,7 +87,7 @@ impl UserShown {
         let account = meta.ask(AccountOf { owner: user.name.clone() }).await?;
         Ok(Self {
             role: identities.role_of(&user.name),
-            groups: identities.groups_of(&user.name).map(str::to_owned).collect(),
+            groups: identities.groups_of(&user.name).collect(),
             issuer: user.external.map(|external| external.issuer),
             provider_status: status::provider_status(identities, &user.name, unix_ms()),
             has_password: user.password.is_some(),
@@ -350,11 +350,11 @@ impl Admin {
         } else {
             (used(&meta).await?, usize::MAX)
         };
-        let is_wanted = |user: &&User| {
+        let is_wanted = |user: &User| {
             matches(&user.name) || matches(&user.display_name) || user.email.as_deref().is_some_and(&matches)
         };
         let found: Vec<User> =
-            identities.users_after(page.after.as_deref()).filter(is_wanted).take(limit).cloned().collect();
+            identities.users_after(page.after.as_deref()).filter(is_wanted).take(limit).collect();
         let mut shown = Vec::new();
         for batch in found.chunks(QUOTAS_AT_ONCE) {
             let reads: Vec<_> =
@@ -395,7 +395,7 @@ impl Admin {
             && rest.is_of_quota()
             && rest.quota.is_none()
             && !rest.no_quota
-            && !identities.users.contains_key(&name)
+            && !identities.has_user(&name)
         {
             return self.set_iam_user_disabled(&name, disabled).await;
         }
@@ -484,8 +484,12 @@ impl Admin {
         let has_root = of.user.as_deref().is_none_or(|user| user == OWNER);
         let root = root.iter().filter(|_| has_root).map(KeyShown::of_root);
         let of_account = |user: &str| [identities.keys_of(user), identities.iam_keys_of(user)].concat();
-        let keys: Vec<(&str, &Key)> = match of.user.as_deref() {
-            None => identities.users.keys().map(String::as_str).chain([OWNER]).flat_map(of_account).collect(),
+        let keys: Vec<(String, Key)> = match of.user.as_deref() {
+            None => identities
+                .users_after(None)
+                .flat_map(|user| of_account(&user.name))
+                .chain(of_account(OWNER))
+                .collect(),
             Some(user) if identities.is_user(user) => of_account(user),
             Some(name) => {
                 let holder = |user: IamEntry| {
@@ -495,7 +499,11 @@ impl Admin {
                 holders.flat_map(|holder| identities.keys_of(&holder)).collect()
             }
         };
-        Ok(keys.into_iter().map(|(access, key)| KeyShown::of(&identities, access, key)).chain(root).collect())
+        Ok(keys
+            .into_iter()
+            .map(|(access, key)| KeyShown::of(&identities, &access, &key))
+            .chain(root)
+            .collect())
     }
 
     /// Disables or enables the access key of a user or an IAM user.
@@ -559,9 +567,7 @@ impl Admin {
         let found =
             identities.records.policies_after(page.after.as_deref()).filter(|(name, _)| matches(name));
         let found = found.take(if page.limit.is_some() { page.limit() } else { usize::MAX });
-        Ok(found
-            .map(|(name, document)| PolicyShown { name: name.to_owned(), document: document.clone() })
-            .collect())
+        Ok(found.map(|(name, document)| PolicyShown { name, document }).collect())
     }
 
     /// Keeps a policy that users can share.

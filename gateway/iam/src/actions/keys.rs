@@ -29,7 +29,7 @@ fn whose(call: &Call<'_>, records: &Records) -> Result<(String, String), Refusal
 
 fn keys_of(records: &Records, holder: &str) -> Vec<(String, Key)> {
     let keys = records.access_keys_of(holder);
-    keys.filter_map(|access| Some((access.to_owned(), records.access_key(access)?))).collect()
+    keys.filter_map(|access| Some((access.clone(), records.access_key(&access)?))).collect()
 }
 
 fn status(key: &Key) -> &'static str {

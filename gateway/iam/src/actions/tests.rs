@@ -152,7 +152,7 @@ proptest! {
         let _answered = run(&call, &mut records);
         // Whatever was done, all of it can be read.
         for (key, text) in records.below("") {
-            let read = serde_json::from_str::<serde_json::Value>(text);
+            let read = serde_json::from_str::<serde_json::Value>(&text);
             prop_assert!(read.is_ok(), "{key}");
         }
     }

@@ -4,7 +4,7 @@ use super::{
     LDAP, RECORD,
     status::{self, Removal, Status},
 };
-use crate::{Identities, IdentityError, Records, change::change_indexed, revocation::require_version};
+use crate::{Identities, IdentityError, Records, User, change::change_indexed, revocation::require_version};
 use holdfast_meta_raft_machine::{cluster_version::CREDENTIAL_REVOCATION, records::AuditClass};
 use holdfast_meta_raft_server::{
     Meta,
@@ -39,16 +39,12 @@ pub struct DirectoryCheck {
 
 /// The names and subjects of the directory's users, with the suspended ones and without those who are removed already.
 pub fn users(identities: &Identities) -> Vec<(String, String)> {
-    let all = identities
-        .users
-        .values()
-        .filter(|known| known.status.removed.is_none() || known.status.delete_at_ms.is_some());
-    all.map(|known| &known.user)
-        .filter_map(|user| {
-            let external = user.external.as_ref().filter(|external| external.issuer == LDAP)?;
-            Some((user.name.clone(), external.subject.clone()))
-        })
-        .collect()
+    let listed = |user: User| {
+        let external = user.external.filter(|external| external.issuer == LDAP)?;
+        let status = Status::of(&identities.records, &user.name);
+        (status.removed.is_none() || status.delete_at_ms.is_some()).then_some((user.name, external.subject))
+    };
+    identities.users_after(None).filter_map(listed).collect()
 }
 
 /// The users whose findings look like a fault of the directory: most users have vanished or lost all mapped groups.
@@ -157,7 +153,7 @@ pub async fn apply(
                 ));
             }
             // A sign-in since then has read the directory later than this check.
-            let is_current = before.users.contains_key(user.as_str())
+            let is_current = before.has_user(user.as_str())
                 && Status::of(records, user).signed_in_ms <= findings.started_ms
                 && status::removal(before, user) == status::removal(checked, user);
             if is_current {

@@ -74,10 +74,10 @@ pub(super) fn sign_in(
     let oidc = settings.oidc.as_ref().filter(|_| issuer != LDAP);
     let subjects = std::iter::once(&profile.external.subject).chain(&profile.former_subject);
     let bindings: Vec<String> = subjects.map(|subject| binding(issuer, subject)).collect();
-    let bound = bindings.iter().find_map(|binding| records.get(binding)).cloned();
+    let bound = bindings.iter().find_map(|binding| records.get(binding));
     let provisioned = oidc.and_then(|_| scim::find_for_sign_in(before, bound.as_deref(), profile));
     let name = bound.clone().or_else(|| provisioned.as_ref().and_then(|found| found.unused_user(before)));
-    let known = match name.map(|name| before.users.get(&name)) {
+    let known = match name.map(|name| before.user(&name)) {
         Some(Some(known)) if !known.user.disabled => Some(known.user.clone()),
         Some(_) => return Ok(Err(Barred::Disabled)),
         None => None,

@@ -79,19 +79,19 @@ pub fn user(records: &Records, id: &str) -> Option<ScimUser> {
 }
 
 pub fn user_by_name(records: &Records, user_name: &str) -> Option<ScimUser> {
-    user(records, records.get(&name_key(user_name))?)
+    user(records, &records.get(&name_key(user_name))?)
 }
 
 pub fn user_by_external_id(records: &Records, external_id: &str) -> Option<ScimUser> {
-    user(records, records.get(&external_key(external_id))?)
+    user(records, &records.get(&external_key(external_id))?)
 }
 
 /// The SCIM user that manages a user of this name.
 pub fn manager_of(records: &Records, name: &str) -> Option<ScimUser> {
-    user(records, records.get(&format!("scim/of/{name}"))?)
+    user(records, &records.get(&format!("scim/of/{name}"))?)
 }
 
-pub fn user_ids(records: &Records) -> Vec<&str> {
+pub fn user_ids(records: &Records) -> Vec<String> {
     records.below("scim/user/").map(|(id, _)| id).collect()
 }
 
@@ -100,16 +100,16 @@ pub fn group(records: &Records, id: &str) -> Option<ScimGroup> {
 }
 
 pub fn groups(records: &Records) -> Vec<ScimGroup> {
-    records.below("scim/group/").filter_map(|(_, text)| serde_json::from_str(text).ok()).collect()
+    records.below("scim/group/").filter_map(|(_, text)| serde_json::from_str(&text).ok()).collect()
 }
 
 /// The IDs of a group's members.
 pub fn members(records: &Records, group_id: &str) -> Vec<String> {
-    records.below(&format!("scim/member/{group_id}/")).map(|(id, _)| id.to_owned()).collect()
+    records.below(&format!("scim/member/{group_id}/")).map(|(id, _)| id).collect()
 }
 
 fn group_ids(records: &Records, user_id: &str) -> Vec<String> {
-    records.below(&format!("scim/in/{user_id}/")).map(|(id, _)| id.to_owned()).collect()
+    records.below(&format!("scim/in/{user_id}/")).map(|(id, _)| id).collect()
 }
 
 /// The names by which mappings can match a SCIM user's groups.
@@ -135,7 +135,7 @@ impl ScimUser {
 
     /// The user, if SCIM has created it and nobody has signed in as it.
     pub(super) fn unused_user(&self, identities: &Identities) -> Option<String> {
-        let is_unused = match identities.users.get(&self.user) {
+        let is_unused = match identities.user(&self.user) {
             Some(known) => known
                 .user
                 .external
@@ -169,7 +169,7 @@ impl ScimUser {
 
     fn store(&self, records: &mut Records) -> Result<(), IdentityError> {
         for key in self.index_keys() {
-            if records.get(&key).is_some_and(|id| *id != self.id) {
+            if records.get(&key).is_some_and(|id| id != self.id) {
                 return Err(IdentityError::Exists("userName or externalId"));
             }
             records.insert(key, self.id.clone());
@@ -178,8 +178,8 @@ impl ScimUser {
     }
 }
 
-fn issuer_of<'a>(identities: &'a Identities, name: &str) -> Option<&'a str> {
-    Some(identities.users.get(name)?.user.external.as_ref()?.issuer.as_str())
+fn issuer_of(identities: &Identities, name: &str) -> Option<String> {
+    Some(identities.user(name)?.user.external.as_ref()?.issuer.clone())
 }
 
 /// The SCIM user of a person who signs in, and who is `bound` to a user if this is not the first time.
@@ -191,7 +191,9 @@ pub(super) fn find_for_sign_in(
     let records = &identities.records;
     let is_open = |found: &ScimUser| {
         !found.confirmed
-            || issuer_of(identities, &found.user).is_some_and(|issuer| issuer != profile.external.issuer)
+            || issuer_of(identities, &found.user)
+                .as_deref()
+                .is_some_and(|issuer| issuer != profile.external.issuer)
     };
     let subjects = std::iter::once(&profile.external.subject).chain(&profile.former_subject);
     let by_subject = subjects.filter_map(|subject| user_by_external_id(records, subject));
@@ -207,7 +209,7 @@ pub(super) fn confirm(
     name: &str,
     now_ms: u64,
 ) -> Result<(), IdentityError> {
-    if found.user != name && found.unused_user(before).is_some() && before.users.contains_key(&found.user) {
+    if found.user != name && found.unused_user(before).is_some() && before.has_user(&found.user) {
         status::remove(records, before, &found.user, Removal::Deprovisioned, now_ms)?;
     }
     found.erase(records);
@@ -229,8 +231,8 @@ pub(super) fn index_login(records: &mut Records, name: &str, old: Option<&str>, 
 /// The provider's user whom a new SCIM user describes, if that person has signed in already.
 fn existing_user(before: &Identities, issuer: &str, fields: &UserFields) -> Option<String> {
     let records = &before.records;
-    let by_subject = fields.external_id.as_ref().and_then(|id| records.get(&binding(issuer, id))).cloned();
-    let by_login = records.get(&login_key(&fields.user_name)).cloned();
+    let by_subject = fields.external_id.as_ref().and_then(|id| records.get(&binding(issuer, id)));
+    let by_login = records.get(&login_key(&fields.user_name));
     // Sign-ins of older versions did not record the claim.
     let by_name =
         Some(fields.user_name.to_lowercase()).filter(|name| Status::of(records, name).login.is_none());
@@ -239,10 +241,9 @@ fn existing_user(before: &Identities, issuer: &str, fields: &UserFields) -> Opti
         .into_iter()
         .chain(by_name)
         .filter(|name| status::removal(before, name) != Some(Removal::Deprovisioned));
-    by_subject
-        .into_iter()
-        .chain(named)
-        .find(|name| issuer_of(before, name) == Some(issuer) && manager_of(records, name).is_none())
+    by_subject.into_iter().chain(named).find(|name| {
+        issuer_of(before, name).as_deref() == Some(issuer) && manager_of(records, name).is_none()
+    })
 }
 
 /// Gives the user what the SCIM user's state and groups say. `left` is a group that it has just left.
@@ -262,7 +263,7 @@ pub(super) fn follow(
     let claimed =
         status.groups_without(before, name, &left.cloned().map(ScimGroup::names).unwrap_or_default());
     let groups = claimed.iter().cloned().chain(group_names(records, &scim.id));
-    let matched = status::matching(&before.sign_on, issuer, groups);
+    let matched = status::matching(&before.sign_on, &issuer, groups);
     let is_barred = matches!(status.removed, Some(Removal::Deprovisioned | Removal::Unmapped));
     if before.sign_on.require_mapping && matched.is_empty() && (left.is_some() || is_barred) {
         return status::remove(records, before, name, Removal::Unmapped, now_ms);
@@ -359,7 +360,7 @@ pub async fn update_user<E: From<IdentityError>>(
         add_detail("active", new.fields.active);
         old.erase(records);
         new.store(records)?;
-        if let Some(known) = before.users.get(&new.user)
+        if let Some(known) = before.user(&new.user)
             && let Some(display_name) = names::display_name(new.fields.display_name.as_deref())
         {
             write(

@@ -33,13 +33,13 @@ pub struct ScimToken {
     pub valid: bool,
 }
 
-fn stored(records: &Records) -> Vec<(&str, Stored)> {
-    records.below(PREFIX).filter_map(|(name, text)| Some((name, serde_json::from_str(text).ok()?))).collect()
+fn stored(records: &Records) -> Vec<(String, Stored)> {
+    records.parse_below(PREFIX, None).collect()
 }
 
 pub fn list(identities: &Identities) -> Vec<ScimToken> {
-    let shown = |(name, token): (&str, Stored)| ScimToken {
-        name: name.to_owned(),
+    let shown = |(name, token): (String, Stored)| ScimToken {
+        name,
         created_ms: token.created_ms,
         valid: may_issue(&identities.records, &token.issuer),
         issuer: token.issuer,

@@ -178,12 +178,12 @@ impl Status {
 
 /// Why the provider no longer admits a user, if that is so.
 pub fn removal(identities: &Identities, user: &str) -> Option<Removal> {
-    identities.users.get(user)?.status.removed
+    identities.user(user)?.status.removed
 }
 
 /// When the credentials of an OpenID Connect user lapse, unless a sign-in renews them.
 pub fn lapses_at(identities: &Identities, user: &str) -> Option<u64> {
-    lapse_of(identities, identities.users.get(user)?)
+    lapse_of(identities, &*identities.user(user)?)
 }
 
 fn lapse_of(identities: &Identities, known: &Known) -> Option<u64> {
@@ -204,7 +204,7 @@ pub fn suspension(identities: &Identities, user: &str, now_ms: u64) -> Option<&'
 /// Why a user's credentials do not count now, for administrators. `None` if they count, and for local users.
 pub fn provider_status(identities: &Identities, user: &str, now_ms: u64) -> Option<ProviderStatus> {
     suspension(identities, user, now_ms)?;
-    let status = &identities.users.get(user)?.status;
+    let status = &identities.user(user)?.status;
     let (state, reason) = match (status.removed, status.delete_at_ms) {
         (Some(reason), Some(_)) => (ProviderState::Suspended, reason.describe()),
         (Some(reason), None) => (ProviderState::Removed, reason.describe()),
@@ -233,8 +233,11 @@ pub async fn remove_long_suspended(meta: &Meta, now_ms: u64) -> Result<(), Ident
 }
 
 pub(super) fn long_suspended(identities: &Identities, now_ms: u64) -> Vec<String> {
-    let due = identities.users.iter().filter(|(_, known)| known.status.is_deletion_due(now_ms));
-    due.map(|(name, _)| name.clone()).collect()
+    identities
+        .suspended
+        .names("", None)
+        .filter(|user| Status::of(&identities.records, user).is_deletion_due(now_ms))
+        .collect()
 }
 
 /// One step of [`remove_long_suspended`]. The user may have been admitted again or deleted meanwhile.
@@ -244,7 +247,7 @@ pub(super) fn end_suspension(
     user: &str,
     now_ms: u64,
 ) -> Result<(), IdentityError> {
-    if !before.users.contains_key(user) {
+    if !before.has_user(user) {
         return Ok(());
     }
     let mut status = Status::of(records, user);
@@ -289,7 +292,7 @@ pub(super) fn names_of<'a>(mappings: impl IntoIterator<Item = &'a Mapping>) -> B
 /// Replaces a user's mapped memberships and role.
 pub(super) fn assign(records: &mut Records, before: &Identities, user: &str, matched: &[&Mapping]) {
     for group in before.groups_of(user).filter(|group| groups::is_mapped(&before.records, group, user)) {
-        records.remove(&groups::membership(group, user));
+        records.remove(&groups::membership(&group, user));
     }
     for group in matched.iter().filter_map(|mapping| mapping.group.as_deref()).take(GROUPS_PER_USER) {
         let membership = groups::membership(group, user);
@@ -310,7 +313,7 @@ pub(super) fn assign(records: &mut Records, before: &Identities, user: &str, mat
 pub(super) fn end_sessions(records: &mut Records, before: &Identities, user: &str, now_ms: u64) {
     assign(records, before, user, &[]);
     logins::remove_where(records, user, |login| login.kind == LoginKind::Browser);
-    if let Some(known) = before.users.get(user) {
+    if let Some(known) = before.user(user) {
         revocation::end_temporary(records, user, &known.user.account, now_ms);
     }
 }

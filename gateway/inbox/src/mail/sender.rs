@@ -99,7 +99,7 @@ async fn compose(
                     excerpt.clear();
                 }
             }
-            let to = identities.users.get(user).and_then(|known| known.user.email.clone());
+            let to = identities.user(user).and_then(|known| known.user.email.clone());
             Ok(to.zip(catalogue::bundle(&identities, wanted.language.unwrap_or_default(), &events)))
         }
     }

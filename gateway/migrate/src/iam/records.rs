@@ -85,7 +85,8 @@ pub fn plan(export: &Export, context: &Context<'_>, report: &Report) -> Vec<(Str
         .filter(|key| !planner.taken.contains(key) && planner.is_imported(key))
         .map(|key| (key, None))
         .collect();
-    let changed = planner.records.into_iter().filter(|(key, text)| context.stored.get(key) != Some(text));
+    let changed =
+        planner.records.into_iter().filter(|(key, text)| context.stored.get(key).as_ref() != Some(text));
     removed.into_iter().chain(changed.map(|(key, text)| (key, Some(text)))).collect()
 }
 

@@ -41,7 +41,7 @@ fn users_named(identities: &Identities, caller: &str, text: &str) -> Vec<String>
     users.extend(found.into_iter().map(|found| found.subject).filter(|user| groups::name_of(user).is_none()));
     if text == caller || users[1..].contains(&users[0]) {
         users.truncate(1);
-    } else if let Some(known) = identities.users.get(caller) {
+    } else if let Some(known) = identities.user(caller) {
         let (own, wanted) = (terms::list(&known.user.display_name), terms::list(text));
         let is_address = known.user.email.as_ref().is_some_and(|address| address.eq_ignore_ascii_case(text));
         if is_address || !wanted.is_empty() && wanted.iter().all(|term| own.contains(term)) {

@@ -223,10 +223,7 @@ impl Preferences {
             quota: shown(stored.quota),
             health: shown(stored.health),
             mail_available: inbox::mail::settings(&identities).is_some(),
-            has_address: identities
-                .users
-                .get(&user.caller.user)
-                .is_some_and(|known| known.user.email.is_some()),
+            has_address: identities.user(&user.caller.user).is_some_and(|known| known.user.email.is_some()),
         }
     }
 }

@@ -23,7 +23,7 @@ use holdfast_server_config::{
     flags::Quota,
     state::{self, State},
 };
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 /// A change, and the operation that makes it.
 pub(super) struct Planned {
@@ -139,7 +139,7 @@ impl Planner<'_> {
     }
 
     fn require_user(&mut self, user: &str, needed_by: &str) {
-        let stays = self.identities.users.contains_key(user) && !self.prune.contains(&Prune::Users);
+        let stays = self.identities.has_user(user) && !self.prune.contains(&Prune::Users);
         if !stays && !self.state.users.contains_key(user) {
             self.conflicts.push(format!("{needed_by}: the user {user:?} is unknown: add a [[user]]"));
         }
@@ -148,7 +148,7 @@ impl Planner<'_> {
     fn policies(&mut self) {
         for (name, document) in &self.state.policies {
             let action = match self.records.policy(name) {
-                Some(stored) if is_same_json(stored, document) => continue,
+                Some(stored) if is_same_json(&stored, document) => continue,
                 Some(_) => "policy.update",
                 None => "policy.create",
             };
@@ -162,7 +162,7 @@ impl Planner<'_> {
                 .conflicts
                 .push(format!("user {name}: a user of this name was deleted: choose another name"));
         }
-        let existing = self.identities.users.get(name).map(|known| known.user.clone());
+        let existing = self.identities.user(name).map(|known| known.user.clone());
         if existing.as_ref().is_some_and(|user| user.external.is_some()) {
             return self
                 .conflicts
@@ -313,37 +313,38 @@ impl Planner<'_> {
     }
 
     fn deletions(&mut self) {
-        let (state, users) = (self.state, self.identities.users.clone());
+        if self.prune.is_empty() {
+            return;
+        }
+        let (state, identities) = (self.state, self.identities.clone());
         // No file can list the users who come from a provider.
-        let is_local = |name: &String| users.get(name).is_some_and(|known| known.user.external.is_none());
-        let deletes_user = |name: &String| {
-            self.prune.contains(&Prune::Users) && !state.users.contains_key(name) && is_local(name)
-        };
-        let (deleted, kept): (Vec<_>, Vec<_>) = users.iter().partition(|(name, _)| deletes_user(name));
+        let local = identities.users_after(None).filter(|user| user.external.is_none()).map(|user| user.name);
+        let (deleted, kept): (BTreeSet<_>, BTreeSet<_>) =
+            local.partition(|name| self.prune.contains(&Prune::Users) && !state.users.contains_key(name));
         if !deleted.is_empty() && state.users.is_empty() {
             self.conflicts.push("the file lists no user, so --prune would delete all of them".to_owned());
         }
-        for (name, _) in kept.iter().filter(|(name, _)| self.prune.contains(&Prune::Keys) && is_local(name)) {
-            let keys: Vec<String> =
-                self.identities.keys_of(name).iter().map(|(access, _)| (*access).to_owned()).collect();
-            for access in keys.iter().filter(|access| !state.keys.contains_key(*access)) {
+        for name in kept.iter().filter(|_| self.prune.contains(&Prune::Keys)) {
+            for (access, _) in
+                identities.keys_of(name).iter().filter(|(access, _)| !state.keys.contains_key(access))
+            {
                 self.push("key.delete", access, format!("user {name}"), Step::DeleteKey);
             }
         }
-        deleted.iter().for_each(|(name, _)| {
+        deleted.iter().for_each(|name| {
             self.push("user.delete", name, "the user's buckets are not deleted", Step::DeleteUser)
         });
         let policies = self.records.policies_after(None).map(|(name, _)| name);
         let unlisted = policies
-            .filter(|name| self.prune.contains(&Prune::Policies) && !state.policies.contains_key(*name));
-        for policy in unlisted.map(str::to_owned).collect::<Vec<_>>() {
+            .filter(|name| self.prune.contains(&Prune::Policies) && !state.policies.contains_key(name));
+        for policy in unlisted.collect::<Vec<_>>() {
             let is_redeclared =
                 |name: &str| state.users.get(name).is_some_and(|user| user.policies.is_some());
-            match kept
-                .iter()
-                .find(|(name, known)| known.user.attached.contains(&policy) && !is_redeclared(name))
+            match identities
+                .users_with_policy(&policy)
+                .find(|name| !deleted.contains(name) && !is_redeclared(name))
             {
-                Some((user, _)) => self
+                Some(user) => self
                     .conflicts
                     .push(format!("policy {policy}: {user} has it attached: detach it, or list it")),
                 None => self.push("policy.delete", &policy, "", Step::DeletePolicy),

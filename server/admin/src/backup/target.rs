@@ -81,7 +81,7 @@ impl Admin {
     async fn stored_remotes(&self) -> Result<Vec<Remote>, AdminError> {
         let identities = holdfast_gateway_identity::current(&self.metadata()).await?;
         let records = identities.records.below("remote/");
-        let remotes = records.filter_map(|(_, text)| serde_json::from_str::<Remote>(text).ok()).collect();
+        let remotes = records.filter_map(|(_, text)| serde_json::from_str::<Remote>(&text).ok()).collect();
         Ok(remotes)
     }
 

@@ -28,7 +28,7 @@ pub(super) fn all<'a, T: DeserializeOwned + 'a>(
     records: &'a Records,
     kind: &str,
 ) -> impl Iterator<Item = T> + use<'a, T> {
-    records.below(&path(kind, "")).filter_map(|(_, text)| serde_json::from_str(text).ok())
+    records.below(&path(kind, "")).filter_map(|(_, text)| serde_json::from_str(&text).ok())
 }
 
 pub(super) fn listed<T>(entries: impl Iterator<Item = T>) -> Result<Vec<T>, Error> {
@@ -177,7 +177,7 @@ pub(super) fn save_user(
 }
 
 fn keys_of(records: &Records, user: &Entity) -> Vec<String> {
-    records.access_keys_of(&holder(user)).map(str::to_owned).collect()
+    records.access_keys_of(&holder(user)).collect()
 }
 
 /// Removes users or service accounts with their keys and memberships, which a later user of the same name must not inherit.

@@ -6,6 +6,7 @@ mod clients;
 mod encryption;
 mod federation;
 mod hostile;
+mod identity_cache;
 mod migrate;
 mod notifications;
 mod policy_actions;

@@ -163,6 +163,13 @@ pub async fn run(
     running
         .duties
         .spawn(partition_duties::run(host.clone(), engine.clone(), gateway.clone(), shipper).map(Ok));
+    if s3.is_some() {
+        tokio::select! {
+            () = &mut stopping => return Ok(()),
+            () = gateway::load_identities(&host) => {}
+            Some(result) = running.duties.join_next() => return flatten(result),
+        }
+    }
     if let Some(file) = host.config.apply.as_ref().filter(|_| gateway.is_some()) {
         let is_leader = running.node.as_ref().is_some_and(|node| node.handle().leads());
         apply::at_start(&Meta::Remote(host.remote.clone()), file, &host.config.name, is_leader).await;
@@ -300,6 +307,7 @@ async fn start(
     }
     let remote = RemoteMeta::start(tls.clone(), &members, pool.clone())
         .with_member(node.as_ref().map(MetaNode::handle));
+    holdfast_gateway_identity::cache_in(&Meta::Remote(remote.clone()), &config.data);
     if let Some(settings) = &config.vault {
         let vault =
             holdfast_gateway_identity::vault::Vault::new(settings.connection.clone()).or_else(refuse)?;

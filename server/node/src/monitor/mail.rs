@@ -140,12 +140,12 @@ fn letters(identities: &Identities, health: &Health, news: &Settled) -> Vec<(Str
     let settled = health.reasons.iter().filter(|reason| news.codes.contains(reason.code.name()));
     let reasons: Vec<String> = settled.map(|reason| reason.message.clone()).collect();
     let letter = |name: &str| {
-        let user = &identities.users.get(name)?.user;
+        let user = &identities.user(name)?.user;
         let to = user.email.clone().filter(|_| identities.is_enabled(name))?;
         let status = news.level.name().to_owned();
         Some((to, Letter::Health { user: user.name.clone(), status, reasons: reasons.clone() }))
     };
-    administrators::names(&identities.records).filter_map(letter).collect()
+    administrators::names(&identities.records).filter_map(|name| letter(&name)).collect()
 }
 
 async fn read_queue(meta: &Meta, settings: &Settings, now_ms: u64) -> Result<MailQueue, IdentityError> {

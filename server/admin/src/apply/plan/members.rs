@@ -49,7 +49,7 @@ impl Planner<'_> {
     }
 
     fn members(&mut self, group: &str, wanted: &BTreeSet<String>) {
-        let stored: BTreeSet<String> = self.identities.members_of(group, None).map(str::to_owned).collect();
+        let stored: BTreeSet<String> = self.identities.members_of(group, None).collect();
         for user in stored.difference(wanted) {
             if !groups::is_mapped(&self.records, group, user) {
                 self.push("group.update", group, format!("remove {user}"), Step::RemoveMember(user.clone()));
@@ -57,7 +57,7 @@ impl Planner<'_> {
         }
         for user in wanted.difference(&stored) {
             // No file can list the users who come from a provider, and they are never pruned.
-            if self.identities.users.get(user).is_none_or(|known| known.user.external.is_none()) {
+            if self.identities.user(user).is_none_or(|known| known.user.external.is_none()) {
                 self.require_user(user, &format!("group {group}"));
             }
             self.push("group.update", group, format!("add {user}"), Step::AddMember(user.clone()));
@@ -170,7 +170,8 @@ impl Planner<'_> {
     /// In other stores, a user without a policy may do nothing.
     pub(super) fn unrestricted_users_warning(&self) -> Option<String> {
         let unrestricted = self.state.users.iter().filter(|(name, wanted)| {
-            let stored = self.identities.users.get(name.as_str()).map(|known| &known.user);
+            let known = self.identities.user(name);
+            let stored = known.as_ref().map(|known| &known.user);
             let attached = wanted.policies.as_ref().or(stored.map(|user| &user.attached));
             attached.is_none_or(BTreeSet::is_empty) && stored.is_none_or(|user| user.policies.is_empty())
         });

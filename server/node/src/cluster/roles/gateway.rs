@@ -13,6 +13,7 @@ use holdfast_gateway_pipeline::Engine;
 use holdfast_gateway_search::Search;
 use holdfast_gateway_server::{Endpoints, MinioRoutes, Nextcloud, Services, WebApp, serve};
 use holdfast_gateway_sync::{ConnectionLimit, SyncDoor};
+use holdfast_meta_raft_server::Meta;
 use holdfast_server_admin::{http::console, minio, recorder};
 use std::net::SocketAddr;
 use tokio::{net::TcpListener, task::JoinHandle};
@@ -111,4 +112,13 @@ async fn start_sync(
         Ok(())
     });
     Ok((endpoint, tunnels))
+}
+
+/// Waits until the identities are read. No request could be answered before that.
+pub(super) async fn load_identities(host: &Host) {
+    let meta = Meta::Remote(host.remote.clone());
+    while let Err(error) = holdfast_gateway_identity::current(&meta).await {
+        tracing::warn!(%error, "cannot read the users and keys; will retry");
+        tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+    }
 }

@@ -128,7 +128,7 @@ async fn remove_old_hardware(meta: &Meta, new: HostId) -> Result<(), SystemError
 async fn save_remote(meta: &Meta, access: &RemoteAccess) -> Result<String, SystemError> {
     let identities = holdfast_gateway_identity::current(meta).await?;
     let known = |name: &str| -> Option<Remote> {
-        serde_json::from_str(identities.records.get(&Remote::path(name))?).ok()
+        serde_json::from_str(&identities.records.get(&Remote::path(name))?).ok()
     };
     let (old, old_access) = match meta.ask(BackupNow {}).await?.map(|backup| (backup.target, backup.access)) {
         Some((BackupTarget::S3 { remote, .. }, access)) => (Some(remote), access),
