@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 
 pub const SCENARIO: Scenario = Scenario {
     name: "catch-up",
-    small_size: 3000,
+    sizes: [3000, 30_000],
     counts: "entries",
     measures: &[SNAPSHOTS, DURATION],
     prepare,

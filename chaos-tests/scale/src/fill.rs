@@ -15,7 +15,7 @@ use holdfast_core::{
 };
 use holdfast_e2e::{cpu_s, random::Rng};
 use holdfast_meta_raft_machine::{
-    ask::BucketNamed,
+    ask::{BucketNamed, LookAt},
     command::{Command, Condition, NewContent, NewObject, NewPack, PackChunk, Request},
     records::{Attributes, ChunkRef, ClassPool, DeviceSpec, Etag, Extra, PgSpec, Pool, SegmentRef},
 };
@@ -102,6 +102,13 @@ impl Metadata {
                 .map_err(|rejection| format!("a synthetic command was rejected: {rejection}"))?;
         }
         Ok(())
+    }
+
+    /// Writes identity records in one change.
+    pub fn add_identities(&self, records: impl Iterator<Item = (String, serde_json::Value)>) -> Result {
+        let number = self.node.handle().glance(&LookAt::identities())?.identities;
+        let changes = records.map(|(name, record)| (name, Some(record.to_string()))).collect();
+        self.submit(vec![Command::ChangeIdentities { number, changes }])
     }
 
     pub fn bucket(&self, name: &str) -> Result<BucketId> {

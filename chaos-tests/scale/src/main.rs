@@ -1,6 +1,6 @@
 //! Measures how the costs of two Holdfast builds grow with the size of a cluster: `make bench-scale`.
 //!
-//! Each scenario runs the real binaries on synthetic state, at a small size and at ten times that size. The "before"
+//! Each scenario runs the real binaries on synthetic state, at a small and at a large size. The "before"
 //! binary creates the state, so the "after" binary finds it as it would after an upgrade.
 
 mod catch_up;
@@ -16,6 +16,7 @@ mod scenario;
 mod simulated;
 mod spaces;
 mod topology;
+mod users;
 
 use clap::{Parser, ValueEnum, builder::PossibleValuesParser};
 use report::Report;
@@ -24,13 +25,19 @@ use std::{env, fs, path::PathBuf, process::ExitCode, time::Duration};
 
 type Result<T = ()> = std::result::Result<T, Box<dyn std::error::Error + Send + Sync>>;
 
-const SCENARIOS: [Scenario; 5] =
-    [metadata::SCENARIO, spaces::SCENARIO, topology::SCENARIO, restart::SCENARIO, catch_up::SCENARIO];
+const SCENARIOS: [Scenario; 6] = [
+    metadata::SCENARIO,
+    spaces::SCENARIO,
+    topology::SCENARIO,
+    restart::SCENARIO,
+    catch_up::SCENARIO,
+    users::SCENARIO,
+];
 
 /// The scenario that runs no binary.
 const SIMULATED: &str = "simulated";
 
-/// Measure two builds of Holdfast at a small and a ten times larger size
+/// Measure two builds of Holdfast at a small and a large size
 #[derive(Parser)]
 struct Options {
     /// The earlier holdfast binary; it also creates the synthetic state

@@ -21,7 +21,7 @@ use std::{
 
 pub const SCENARIO: Scenario = Scenario {
     name: "metadata",
-    small_size: 1_000_000,
+    sizes: [1_000_000, 10_000_000],
     counts: "files",
     measures: &[GET, PUT, LIST, READ_P99, AUDIT, MEMORY, COLLECTION, WHOLE_STATE, REWRITTEN, RECOVERY],
     prepare,

@@ -142,11 +142,23 @@ fn request_costs(servers: &[Server; 2]) -> Result<Vec<Row>> {
             }
         }
     }
+    // Only the PUTs of one partition share packs and commits, so this compares equal batches.
+    let costs =
+        alternating(|case| Ok(load(&servers[case], [2, 30][case], &[0..1, 1..16][case], ("PUT", 4096))?.1))?;
+    rows.push(row(
+        "CPU per PUT of 4 KiB, two clients for each bucket",
+        "µs",
+        sizes,
+        costs,
+        Target::Growth(1.3),
+    ));
     Ok(rows)
 }
 
 /// One client for each group puts inline objects, so each PUT is one commit.
 fn throttled(binary: &Path, data: &Path) -> Result<Row> {
+    // A host without data: tracing slows background jobs, and they would hold up the requests.
+    with_partitions(binary, data, 9).stop();
     let mut strace = Command::new("strace");
     strace.args(THROTTLE).arg(binary);
     let server = start(strace, data);
@@ -159,7 +171,7 @@ fn throttled(binary: &Path, data: &Path) -> Result<Row> {
         "per s",
         ["1 group", "8 groups"],
         rates,
-        Target::AtLeast(6.4 * rates[0]),
+        Target::AtLeast((6.4 * rates[0]).ceil()),
     ))
 }
 
@@ -185,14 +197,14 @@ fn unthrottled(data: &Path) -> Result<Row> {
         "per s",
         ["1 group", "2 groups"],
         rates,
-        Target::AtLeast(1.6 * rates[0]),
+        Target::AtLeast((1.6 * rates[0]).ceil()),
     ))
 }
 
 pub fn rows(binary: &Path) -> Result<Vec<Row>> {
     let dir = tempfile::tempdir()?;
-    let [one, many] = ["one", "many"].map(|name| dir.path().join(name));
+    let [one, many, empty] = ["one", "many", "empty"].map(|name| dir.path().join(name));
     let mut rows = request_costs(&[with_partitions(binary, &one, 1), with_partitions(binary, &many, 16)])?;
-    rows.extend([throttled(binary, &many)?, unthrottled(&many)?]);
+    rows.extend([throttled(binary, &empty)?, unthrottled(&empty)?]);
     Ok(rows)
 }

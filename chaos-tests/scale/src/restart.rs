@@ -28,7 +28,7 @@ use std::{
 
 pub const SCENARIO: Scenario = Scenario {
     name: "restart",
-    small_size: 20_000,
+    sizes: [20_000, 200_000],
     counts: "segments a disk",
     measures: &[FIRST_HEARTBEAT, FIRST_SERVING, SECOND_HEARTBEAT, SECOND_SERVING],
     prepare,

@@ -14,15 +14,13 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// How many times larger the large size is.
-const GROWTH: u64 = 10;
-
 /// A directory of a state that is too large to copy. Runs use it through a link, and must not change it.
 pub const SHARED_DIR: &str = "shared";
 
 pub struct Scenario {
     pub name: &'static str,
-    pub small_size: u64,
+    /// The small and the large size.
+    pub sizes: [u64; 2],
     /// What the size counts.
     pub counts: &'static str,
     pub measures: &'static [Measure],
@@ -79,7 +77,7 @@ pub struct Runner {
 
 impl Runner {
     fn sizes(&self, scenario: &Scenario) -> [u64; 2] {
-        [1, GROWTH].map(|factor| (scenario.small_size * factor / self.divide).max(1))
+        scenario.sizes.map(|size| (size / self.divide).max(1))
     }
 
     /// Creates the missing states of a scenario.

@@ -26,7 +26,7 @@ use tokio::{runtime::Runtime, task::JoinSet};
 
 pub const SCENARIO: Scenario = Scenario {
     name: "spaces",
-    small_size: 1000,
+    sizes: [1000, 10_000],
     counts: "spaces",
     measures: &[LISTING, IDLE, LIFECYCLE, FOLLOWED, TRICKLE, TRICKLE_ALONE],
     prepare,

@@ -16,7 +16,7 @@ use std::{
 
 pub const SCENARIO: Scenario = Scenario {
     name: "topology",
-    small_size: 5 * HOST_DISKS,
+    sizes: [5 * HOST_DISKS, 50 * HOST_DISKS],
     counts: "disks",
     measures: &[CPU, CPU_PER_HOST, TRAFFIC, TRAFFIC_PER_HOST, START_TRAFFIC],
     prepare,
