@@ -311,7 +311,9 @@ impl Connections {
             (header_timeout(&self.engine), self.engine.config().client_timeout);
         let (own, idle_timeout) = (streams.clone(), self.idle_timeout);
         let draining = self.web.as_ref().map(|web| web.draining.clone());
-        let answer = service_fn(move |request| self.clone().answer(origin, request, own.clone()));
+        // A clone of the state would update dozens of reference counts that all threads share.
+        let shared = Arc::new(self);
+        let answer = service_fn(move |request| shared.clone().answer(origin, request, own.clone()));
         let mut stream = TimeoutStream::new(stream);
         stream.set_write_timeout(Some(write_timeout));
         if is_2 {
@@ -366,7 +368,7 @@ impl Connections {
 
     /// Finds a request's client, answers it, and counts it by operation.
     async fn answer(
-        self,
+        self: Arc<Self>,
         origin: Origin,
         mut request: Request<Incoming>,
         streams: Option<Arc<OfConnection>>,
