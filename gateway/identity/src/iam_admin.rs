@@ -4,7 +4,7 @@ use crate::{
     Identities, IdentityError, OWNER, OWNER_ACCOUNT, Records,
     change::{change, invalid, read, write},
     iam::{Account, Entity, Kind, Managed, arn, record_key},
-    revocation::{REMOVED_AT_ONCE, cut_off, require_version},
+    revocation::{REMOVED_AT_ONCE, cut_off, require_version, revoke_key},
     shown,
 };
 use holdfast_gateway_common::clock::unix_ms;
@@ -214,10 +214,8 @@ async fn sign_out_one(meta: &Meta, account: &str, name: &str) -> Result<(), Iden
         let user: Entity = read(records, &record_key(account, Kind::User, name), "user")?;
         cut_off(records, &user.id, unix_ms());
         let keys = records.access_keys_of(&format!("{account}:{}", user.name));
-        let keys: Vec<String> = keys.take(REMOVED_AT_ONCE).map(|access| format!("key/{access}")).collect();
-        for key in &keys {
-            records.remove(key);
-        }
+        let keys: Vec<String> = keys.take(REMOVED_AT_ONCE).collect();
+        keys.iter().for_each(|access| revoke_key(records, access));
         Ok::<_, IdentityError>(keys.len() < REMOVED_AT_ONCE)
     };
     while !change(meta, step).await? {}

@@ -39,6 +39,23 @@ pub fn end_sessions_of_key(records: &mut Records, access: &str, now_ms: u64) {
     cut_off(records, &format!("key:{access}"), now_ms);
 }
 
+fn revoked_key_record(access: &str, secret: &str) -> String {
+    format!("revoked/{}", &blake3::hash(format!("{access}/{secret}").as_bytes()).to_hex()[..32])
+}
+
+/// Deletes an access key whose secret may be stolen, and remembers that.
+pub(crate) fn revoke_key(records: &mut Records, access: &str) {
+    if let Some(key) = records.access_key(access) {
+        records.insert(revoked_key_record(access, &key.secret), String::new());
+    }
+    records.remove(&format!("key/{access}"));
+}
+
+/// Whether a sign-out has ended this key pair. Nothing may then create it again automatically.
+pub fn is_key_revoked(records: &Records, access: &str, secret: &str) -> bool {
+    records.contains_key(&revoked_key_record(access, secret))
+}
+
 /// Fails while a host runs that would ignore a record of cluster version `version`.
 pub(crate) async fn require_version(meta: &Meta, version: u32) -> Result<(), IdentityError> {
     match meta.has_version(version).await? {
@@ -71,10 +88,8 @@ pub fn end_credentials(records: &mut Records, user: &str, now_ms: u64) -> Result
     records.remove(&invitations::key_of(user));
     end_temporary(records, user, &account, now_ms);
     let keys = records.access_keys_of(user).chain(records.iam_access_keys(&account));
-    let keys: Vec<String> = keys.take(REMOVED_AT_ONCE).map(|access| format!("key/{access}")).collect();
-    for name in &keys {
-        records.remove(name);
-    }
+    let keys: Vec<String> = keys.take(REMOVED_AT_ONCE).collect();
+    keys.iter().for_each(|access| revoke_key(records, access));
     Ok(keys.len() < REMOVED_AT_ONCE)
 }
 

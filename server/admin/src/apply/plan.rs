@@ -11,7 +11,7 @@ use holdfast_gateway_bucket::{BucketView, buckets, policy};
 use holdfast_gateway_files::NewSpace;
 use holdfast_gateway_identity::{
     Identities, OWNER, Records, User, administrators::AdminRole, current, devices, discovery::Discovery,
-    groups,
+    groups, revocation::is_key_revoked,
 };
 use holdfast_meta_raft_machine::{
     ask::{AccountOf, LookAt},
@@ -71,7 +71,15 @@ pub(super) async fn plan(meta: &Meta, state: &State, prune: &[Prune]) -> Result<
     }
     planner.groups(meta).await?;
     planner.iam();
-    state.keys.iter().for_each(|(access, wanted)| planner.key(access, wanted));
+    for (access, wanted) in &state.keys {
+        if is_key_revoked(&planner.records, access, &wanted.secret) {
+            warnings.push(format!(
+                "the key {access} was skipped, because a sign-out has revoked it: give it a new secret"
+            ));
+        } else {
+            planner.key(access, wanted);
+        }
+    }
     for (name, wanted) in &state.buckets {
         let look = meta.ask(LookAt { bucket: name.clone(), seen: None, key: None }).await?;
         let owner = look

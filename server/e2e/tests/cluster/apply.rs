@@ -147,3 +147,26 @@ fn a_user_policy_for_a_bucket_of_another_owner_gets_a_warning() {
         assert_eq!(warnings.contains("so it grants nothing there"), warns, "{warnings}");
     }
 }
+
+#[test]
+fn a_key_that_a_sign_out_ended_returns_only_with_a_new_secret() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let (server, file) = (Server::start(&dir.path().join("data"), &[]), dir.path().join("state.toml"));
+    let key = |user, access| {
+        format!("[[key]]\nuser = '{user}'\naccess_key = '{access}'\nsecret_key_file = 'secret'\n")
+    };
+    let users = "[[user]]\nname = 'ann'\n[[iam_user]]\nname = 'bot'\n";
+    fs::write(&file, [users, &key("ann", "key-ann"), &key("holdfast:bot", "key-bot")].concat())
+        .expect("written");
+    let keys_after_apply = |secret: &str| {
+        fs::write(dir.path().join("secret"), secret).expect("written");
+        server.order(&["apply", "-f", &file.to_string_lossy()]);
+        let list = server.order(&["key", "list"]);
+        ["key-ann", "key-bot"].map(|access| list.contains(access))
+    };
+    assert_eq!(keys_after_apply("the-stolen-secret"), [true; 2]);
+    server.order(&["user", "sign-out", "ann"]);
+    server.order(&["user", "sign-out", "holdfast:bot"]);
+    assert_eq!(keys_after_apply("the-stolen-secret"), [false; 2]);
+    assert_eq!(keys_after_apply("a-fresh-new-secret"), [true; 2]);
+}
