@@ -8,13 +8,14 @@ use crate::{
 };
 use arc_swap::ArcSwap;
 use async_recursion::async_recursion as boxed;
+use holdfast_gateway_common::priority::spawn_shared;
 use holdfast_meta_raft_machine::{
     ask::{IdentitiesAfter, IdentitiesNow, IdentityChanges},
     cluster_version::IDENTITY_LOG,
 };
 use holdfast_meta_raft_server::{Meta, MetaError};
 use std::{path::Path, sync::Arc};
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, oneshot};
 
 /// A map is moved to disk when its recent writes take this much memory.
 const SPILL_BYTES: usize = 4 << 20;
@@ -64,8 +65,8 @@ impl Cache {
             return Ok(known);
         }
         // A long read must not start again each time that a caller gives up.
-        let meta = meta.clone();
-        let task = tokio::spawn(async move {
+        let (meta, (sender, result)) = (meta.clone(), oneshot::channel());
+        let read = async move {
             let _turn = turn;
             let read = match follow(&meta, &known).await {
                 Err(MetaError::Refused(_)) if !meta.has_version(IDENTITY_LOG).await? => {
@@ -75,8 +76,9 @@ impl Cache {
             };
             self.known.store(Arc::new(read));
             Ok(self.known.load_full())
-        });
-        task.await.map_err(|_| MetaError::Stopped)?
+        };
+        spawn_shared(async move { drop(sender.send(read.await)) });
+        result.await.map_err(|_| MetaError::Stopped)?
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::Identities;
 use crate::{
-    Key, OWNER_ACCOUNT, Records, SYNC_RECORD, User, administrators,
+    Key, OWNER_ACCOUNT, Records, SYNC_RECORD, User,
     devices::{Code, Device},
     iam,
     logins::Login,
