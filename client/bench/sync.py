@@ -3,8 +3,8 @@
 
     client/bench/sync.py [--files 100000] [--large-mib 1024] [--saves 100] [--alone]
 
-It needs target/release/holdfast and target/release/hf ("make build"), rsync, rclone, and space for the data a few times
-over. Loopback's large packets flatter QUIC; for those of Ethernet:
+It needs target/release/holdfast and target/release/hf ("make build"), rsync, rclone, and about 25 GB of
+temporary space. Loopback's large packets flatter QUIC; for those of Ethernet:
 
     unshare -rn sh -c 'ip link set lo up mtu 1500 && client/bench/sync.py'
 """
