@@ -106,6 +106,10 @@ async fn another_user_does_not_learn_that_a_space_is_there() {
 #[tokio::test]
 async fn a_hash_is_no_key_to_anybodys_bytes() {
     let door = Door::open(&["alice", "bob"]);
+    // Deduplication ends at the partition, so both spaces must be in the same one.
+    for partition in 2..holdfast_e2e::random::number("HOLDFAST_TEST_PARTITIONS", 1) {
+        door.server.order(&["partition", "close", &partition.to_string()]);
+    }
     let (alice, bob) = (door.signed_in("alice").await, door.signed_in("bob").await);
     for (connection, space) in [(&alice, "alices"), (&bob, "bobs")] {
         let make = Asked::MakeSpace(MakeSpace { name: space.into(), versions: 3, ..MakeSpace::default() });
