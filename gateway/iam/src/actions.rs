@@ -168,8 +168,7 @@ fn write<T: serde::Serialize>(records: &mut Records, key: String, value: &T) -> 
 
 /// All records whose keys begin with `prefix`.
 fn all<T: serde::de::DeserializeOwned>(records: &Records, prefix: &str) -> Vec<T> {
-    let from = records.below(prefix);
-    from.filter_map(|(_, text)| serde_json::from_str(&text).ok()).collect()
+    records.values_below(prefix).collect()
 }
 
 /// A new record, where there is none and there may be more.

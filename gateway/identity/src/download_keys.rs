@@ -25,10 +25,7 @@ struct DownloadKey {
 }
 
 fn find(records: &Records, issuer: &str) -> Option<(String, DownloadKey)> {
-    records.below(PREFIX).find_map(|(access, text)| {
-        let key: DownloadKey = serde_json::from_str(&text).ok()?;
-        (key.issuer == issuer).then_some((access, key))
-    })
+    records.parse_below::<DownloadKey>(PREFIX, None).find(|(_, key)| key.issuer == issuer)
 }
 
 /// The key with which `issuer` signs a link that lasts until `until_ms`; `None` until all hosts are upgraded.

@@ -251,8 +251,8 @@ pub struct Account {
 
 /// The identity providers of an account. A damaged record is left out.
 pub(crate) fn providers(records: &Records, account: &str) -> Vec<(String, Provider)> {
-    let found = records.below(&format!("iam/{account}/oidc-provider/"));
-    found.filter_map(|(_, text)| Some((account.to_owned(), serde_json::from_str(&text).ok()?))).collect()
+    let found = records.values_below(&format!("iam/{account}/oidc-provider/"));
+    found.map(|provider| (account.to_owned(), provider)).collect()
 }
 
 /// A record of an account: `iam/ACCOUNT/KIND/NAME`.
@@ -275,11 +275,9 @@ impl Account {
             managed: BUILT_IN_POLICIES.clone(),
             ..Self::default()
         };
-        for (_, text) in records.below(&record_key(number, "policy", "")) {
-            if let Ok(policy) = serde_json::from_str::<Managed>(&text) {
-                let own_arn = arn(number, "policy", &policy.path, &policy.name);
-                account.managed.insert_mut(own_arn, read_policy(policy.document()));
-            }
+        for policy in records.values_below::<Managed>(&record_key(number, "policy", "")) {
+            let own_arn = arn(number, "policy", &policy.path, &policy.name);
+            account.managed.insert_mut(own_arn, read_policy(policy.document()));
         }
         for (name, _) in records.below(&record_key(number, Kind::Group, "")) {
             account.index_group(records, &name);

@@ -28,10 +28,9 @@ impl Invitation {
 
 /// The valid links, with the users whose passwords they set.
 pub fn pending(records: &Records, now_ms: u64) -> impl Iterator<Item = (String, Invitation)> {
-    records.below("invitation/").filter_map(move |(user, text)| {
-        let invitation: Invitation = serde_json::from_str(&text).ok()?;
-        invitation.is_valid(records, now_ms).then_some((user, invitation))
-    })
+    records
+        .parse_below::<Invitation>("invitation/", None)
+        .filter(move |(_, invitation)| invitation.is_valid(records, now_ms))
 }
 
 pub(crate) fn key_of(user: &str) -> String {

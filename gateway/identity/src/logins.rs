@@ -72,7 +72,7 @@ fn key_of(user: &str, id: &str) -> String {
 }
 
 fn logins_of(records: &Records, user: &str) -> Vec<Login> {
-    records.below(&key_of(user, "")).filter_map(|(_, text)| serde_json::from_str(&text).ok()).collect()
+    records.values_below(&key_of(user, "")).collect()
 }
 
 /// Removes the logins of a user that `selected` accepts.

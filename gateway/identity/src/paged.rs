@@ -74,7 +74,7 @@ impl PagedMap {
     }
 
     pub fn contains_key(&self, name: &str) -> bool {
-        self.get(name).is_some()
+        self.recent.get(name).map_or_else(|| self.get(name).is_some(), Option::is_some)
     }
 
     /// The entries whose names begin with `prefix` and sort after `prefix + after`, with the rest of their names.

@@ -129,6 +129,14 @@ impl Records {
         self.page(prefix, after).filter_map(|(name, text)| Some((name, serde_json::from_str(&text).ok()?)))
     }
 
+    /// The JSON records whose names begin with `prefix`. Damaged ones are left out.
+    pub fn values_below<'a, T: serde::de::DeserializeOwned>(
+        &'a self,
+        prefix: &str,
+    ) -> impl Iterator<Item = T> + use<'a, T> {
+        self.parse_below(prefix, None).map(|(_, value)| value)
+    }
+
     pub fn insert(&mut self, name: String, text: String) {
         self.remove(&name);
         self.count += 1;

@@ -126,10 +126,7 @@ impl Admin {
     pub async fn webhooks(&self) -> Result<Vec<WebhookShown>, AdminError> {
         let meta = self.metadata();
         let identities = holdfast_gateway_identity::current(&meta).await?;
-        let stored = identities
-            .records
-            .below("webhook/")
-            .filter_map(|(_, text)| serde_json::from_str::<Webhook>(&text).ok());
+        let stored = identities.records.values_below::<Webhook>("webhook/");
         Ok(stored.map(WebhookShown::from).collect())
     }
 

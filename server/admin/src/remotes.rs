@@ -46,10 +46,7 @@ impl Admin {
     pub async fn remotes(&self) -> Result<Vec<RemoteShown>, AdminError> {
         let meta = self.metadata();
         let identities = holdfast_gateway_identity::current(&meta).await?;
-        let stored = identities
-            .records
-            .below("remote/")
-            .filter_map(|(_, text)| serde_json::from_str::<Remote>(&text).ok());
+        let stored = identities.records.values_below::<Remote>("remote/");
         Ok(stored.map(RemoteShown::from).collect())
     }
 

@@ -44,10 +44,8 @@ impl Admin {
     async fn stored_target<T: DeserializeOwned>(&self, kind: &str, name: &str) -> Result<T, AdminError> {
         let identities = holdfast_gateway_identity::current(&self.metadata()).await?;
         let prefix = format!("{kind}/");
-        let mut records = identities.records.below(&prefix);
-        let found = records.find_map(|(_, text)| {
-            serde_json::from_str::<serde_json::Value>(&text).ok().filter(|record| record["name"] == name)
-        });
+        let mut records = identities.records.values_below::<serde_json::Value>(&prefix);
+        let found = records.find(|record| record["name"] == name);
         let missing = || AdminError::new(Code::NotFound, format!("there is no {kind} {name}"));
         serde_json::from_value(found.ok_or_else(missing)?).map_err(internal)
     }

@@ -34,7 +34,7 @@ fn table(columns: &[&str], rows: &[Value]) {
     for row in rows {
         table.add_row(columns.iter().map(|column| {
             match &row[*column] {
-                // Names are somebody's: they have no orders for the terminal.
+                // Names come from users, so control characters must not reach the terminal.
                 Value::String(text) => in_one_line(text),
                 Value::Null => "-".to_owned(),
                 Value::Array(list) => list

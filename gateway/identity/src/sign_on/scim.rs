@@ -100,7 +100,7 @@ pub fn group(records: &Records, id: &str) -> Option<ScimGroup> {
 }
 
 pub fn groups(records: &Records) -> Vec<ScimGroup> {
-    records.below("scim/group/").filter_map(|(_, text)| serde_json::from_str(&text).ok()).collect()
+    records.values_below("scim/group/").collect()
 }
 
 /// The IDs of a group's members.

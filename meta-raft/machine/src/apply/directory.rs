@@ -10,10 +10,15 @@ use crate::{
 };
 use holdfast_core::{ids::PartitionId, kv::View};
 
+fn has_room(partition: &Partition) -> bool {
+    partition.is_open() && !partition.full
+}
+
 /// The partition for a new owner, at random by weight. A full one is the last resort.
 fn choose(all: &Partitions, random: u64) -> PartitionId {
-    let has_room = all.values().any(|partition| partition.is_open() && !partition.full);
-    let open = || all.iter().filter(|(_, partition)| partition.is_open() && !(has_room && partition.full));
+    let any_has_room = all.values().any(has_room);
+    let open =
+        || all.iter().filter(|(_, partition)| partition.is_open() && !(any_has_room && partition.full));
     let has_weights = open().any(|(_, partition)| partition.weight > 0);
     let weight = |partition: &Partition| if has_weights { u64::from(partition.weight) } else { 1 };
     let mut point = random % open().map(|(_, partition)| weight(partition)).sum::<u64>().max(1);
@@ -138,7 +143,6 @@ impl<V: View + ?Sized> Tx<'_, V> {
         }
         let presence = partitions::presence(&self.kv, owner)?;
         let in_root = (quotas::owner_counts(&self.kv, owner)?.buckets > 0).then_some(PartitionId::ROOT);
-        let has_room = |partition: &Partition| partition.is_open() && !partition.full;
         let stays = |id: &PartitionId| {
             all.get(id).is_some_and(|home| has_room(home) || (home.is_open() && !all.values().any(has_room)))
         };

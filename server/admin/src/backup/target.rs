@@ -80,9 +80,7 @@ async fn check_owner(
 impl Admin {
     async fn stored_remotes(&self) -> Result<Vec<Remote>, AdminError> {
         let identities = holdfast_gateway_identity::current(&self.metadata()).await?;
-        let records = identities.records.below("remote/");
-        let remotes = records.filter_map(|(_, text)| serde_json::from_str::<Remote>(&text).ok()).collect();
-        Ok(remotes)
+        Ok(identities.records.values_below("remote/").collect())
     }
 
     /// The target that a request names, and the remote's address and key.

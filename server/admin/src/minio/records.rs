@@ -28,7 +28,7 @@ pub(super) fn all<'a, T: DeserializeOwned + 'a>(
     records: &'a Records,
     kind: &str,
 ) -> impl Iterator<Item = T> + use<'a, T> {
-    records.below(&path(kind, "")).filter_map(|(_, text)| serde_json::from_str(&text).ok())
+    records.values_below(&path(kind, ""))
 }
 
 pub(super) fn listed<T>(entries: impl Iterator<Item = T>) -> Result<Vec<T>, Error> {
