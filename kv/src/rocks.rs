@@ -225,6 +225,10 @@ impl Family {
         options: &ReadOptions,
         keys: &[Vec<u8>],
     ) -> Result<Vec<Option<Vec<u8>>>, KvError> {
+        // A batch has a set-up cost, which one key does not repay.
+        if let [key] = keys {
+            return Ok(vec![self.db.get_cf_opt(self.handle(), key, options).map_err(failed("reading"))?]);
+        }
         self.db
             .batched_multi_get_cf_opt(self.handle(), keys, false, options)
             .into_iter()

@@ -199,7 +199,7 @@ impl Engine {
     ) -> Result<Self, EngineError> {
         let resources = Arc::new(Resources {
             md5: Md5Lanes::start().map_err(EngineError::Thread)?,
-            buffers: BufferPool::with_huge_pages((config.upload_budget_mib / 8).min(IDLE_BUFFERS_MAX)),
+            buffers: BufferPool::for_packs((config.upload_budget_mib / 8).min(IDLE_BUFFERS_MAX)),
             read_cache: ReadCache::open(&config.read_cache, metrics.read_cache.clone())?,
             upload_memory: Arc::new(Semaphore::new(config.upload_budget_mib)),
             upload_slots: Arc::new(Semaphore::new(config.uploads_max)),

@@ -18,7 +18,7 @@ use std::{
         atomic::{AtomicBool, AtomicU64, Ordering},
     },
     thread::{self, JoinHandle},
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 const SLOT: usize = 16;
@@ -109,20 +109,22 @@ impl Drop for Keeper {
 }
 
 fn keep(file: &File, mut written: u64, durable: &AtomicU64, stop: &AtomicBool) {
-    let mut turn = 0u64;
+    let (mut turn, mut next_write) = (0u64, Instant::now());
     loop {
         let stopping = stop.load(Ordering::Acquire);
         let index = durable.load(Ordering::Acquire);
-        if index != written {
+        let pause = next_write.saturating_duration_since(Instant::now());
+        // Every new entry unparks the thread, so the pause is checked again.
+        if index != written && !stopping && !pause.is_zero() {
+            thread::park_timeout(pause);
+        } else if index != written {
             let at = (turn % 2) * SLOT as u64;
             if let Err(error) = file.write_all_at(&slot(index), at).and_then(|()| file.sync_data()) {
                 fail_stop("recording how far the metadata log was written", &error);
             }
             turn += 1;
             written = index;
-            if !stopping {
-                thread::park_timeout(PACE);
-            }
+            next_write = Instant::now() + PACE;
         } else if stopping {
             return;
         } else {
@@ -134,6 +136,22 @@ fn keep(file: &File, mut written: u64, durable: &AtomicU64, stop: &AtomicBool) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_busy_log_does_not_cause_a_flush_for_each_entry() {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let path = dir.path().join("watermark");
+        let keeper = Keeper::start(&path, Watermark(0)).expect("a keeper");
+        let (began, mut seen) = (Instant::now(), std::collections::BTreeSet::new());
+        for index in 1..=200 {
+            keeper.raise(index);
+            thread::sleep(Duration::from_millis(1));
+            seen.insert(read(&path).expect("a file").0);
+        }
+        assert!(seen.len() as u128 <= 2 + began.elapsed().as_millis() / PACE.as_millis(), "{seen:?}");
+        drop(keeper);
+        assert_eq!(read(&path).expect("a file"), Watermark(200));
+    }
 
     #[test]
     fn the_watermark_survives_a_torn_slot() {

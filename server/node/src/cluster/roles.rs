@@ -275,7 +275,7 @@ async fn start(
         admission: admission.clone(),
         admin: admin.clone(),
     });
-    let served = holdfast_net::serve(listener, handler, pool.clone());
+    let served = holdfast_net::serve(listener, handler, BufferPool::for_shards(IDLE_BUFFERS));
     duties.spawn(async move {
         served.await;
         Ok(())
