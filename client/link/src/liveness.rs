@@ -7,7 +7,7 @@ use bytes::Bytes;
 use quinn::{Connection, VarInt};
 use std::{
     sync::{
-        Arc,
+        Arc, LazyLock,
         atomic::{AtomicBool, Ordering},
     },
     time::Duration,
@@ -15,7 +15,7 @@ use std::{
 use tokio::{
     sync::watch,
     task::AbortHandle,
-    time::{Instant, sleep, sleep_until},
+    time::{Instant, sleep, sleep_until, timeout, timeout_at},
 };
 
 /// Silence after which the peer is probed. An older peer sends its keep-alives sooner.
@@ -25,14 +25,37 @@ const SILENCE: Duration = Duration::from_secs(4);
 const PROBES: u32 = 3;
 const PROBE_PAUSE: Duration = Duration::from_secs(2);
 
-/// The longest pause between probes of a quiet connection. Many NATs forget a UDP flow after 30 s.
-const QUIET_PAUSE_MAX: Duration = Duration::from_secs(25);
+/// The longest pause between a client's probes of a quiet connection. Many NATs forget a UDP flow after 30 s.
+const QUIET_PAUSE_MAX: Duration = Duration::from_secs(28);
+
+/// The gateway's pause is shorter, so a client normally only acknowledges.
+const GATEWAY_PAUSE: Duration = Duration::from_secs(25);
+
+/// A gateway sends its probes in batches this far apart. Waking up costs it several times as much as a probe.
+const BATCH_MS: u128 = 250;
+static FIRST_BATCH: LazyLock<Instant> = LazyLock::new(Instant::now);
+
+/// Datagrams of a call or two, such as a daemon's periodic check for changes.
+const BRIEF_USE: u64 = 8;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Side {
     Client,
-    /// Does nothing for a quiet connection, and leaves it to QUIC's idle timeout.
+    /// Leaves it to QUIC's idle timeout to close a quiet connection.
     Gateway,
+}
+
+impl Side {
+    /// When a timer for `wanted` fires. A gateway's fire in batches.
+    fn due(self, wanted: Instant) -> Instant {
+        match self {
+            Self::Client => wanted,
+            Self::Gateway => {
+                let since = wanted.duration_since(*FIRST_BATCH).as_millis();
+                *FIRST_BATCH + Duration::from_millis(since.next_multiple_of(BATCH_MS) as u64)
+            }
+        }
+    }
 }
 
 /// The open streams of a connection.
@@ -117,14 +140,19 @@ fn received(connection: &Connection) -> u64 {
 }
 
 async fn close_when_dead(connection: Connection, mut streams: watch::Receiver<Streams>, side: Side) {
+    let mut pause = SILENCE;
     loop {
-        let before = received(&connection);
-        sleep(SILENCE).await;
+        let (began, before) = (Instant::now(), received(&connection));
+        sleep_until(side.due(began + SILENCE)).await;
         let is_quiet = streams.borrow_and_update().is_quiet();
+        if !is_quiet || received(&connection) - before > BRIEF_USE {
+            pause = SILENCE;
+        }
         let is_alive = if is_quiet {
             tokio::select! {
                 changed = streams.changed() => changed.is_ok(),
-                () = probe_until_dead(&connection), if side == Side::Client => false,
+                () = probe_until_dead(&connection, began, &mut pause), if side == Side::Client => false,
+                () = keep_alive(&connection, began), if side == Side::Gateway => false,
             }
         } else {
             received(&connection) != before || answers(&connection).await
@@ -136,24 +164,40 @@ async fn close_when_dead(connection: Connection, mut streams: watch::Receiver<St
     }
 }
 
-/// The pause doubles, so a connection that was just in use is checked sooner.
-async fn probe_until_dead(connection: &Connection) {
-    let (mut pause, mut probed) = (SILENCE, Instant::now());
+/// The pause doubles, so a connection that was just in use is checked sooner. A probe from the gateway replaces the client's.
+async fn probe_until_dead(connection: &Connection, used: Instant, pause: &mut Duration) {
+    // The gateway's probes from while calls were running are stale.
+    while let Ok(Ok(_)) = timeout(Duration::ZERO, connection.read_datagram()).await {}
+    let mut due = (Instant::now() + *pause).min(used + QUIET_PAUSE_MAX);
     loop {
-        sleep_until(probed + pause).await;
-        probed = Instant::now();
-        if !answers(connection).await {
+        let was_probed = matches!(timeout_at(due, connection.read_datagram()).await, Ok(Ok(_)));
+        *pause = (*pause * 2).min(QUIET_PAUSE_MAX);
+        due = Instant::now() + *pause;
+        if !was_probed && !answers(connection).await {
             return;
         }
-        pause = (pause * 2).min(QUIET_PAUSE_MAX);
     }
 }
 
-/// The peer's QUIC acknowledges a datagram, although nothing reads it there.
+/// The client's acknowledgements keep its NAT's mapping.
+async fn keep_alive(connection: &Connection, used: Instant) {
+    let mut due = used;
+    loop {
+        due = Side::Gateway.due((due + GATEWAY_PAUSE).max(Instant::now()));
+        sleep_until(due).await;
+        send_probe(connection);
+    }
+}
+
+/// The peer's QUIC acknowledges a datagram, whether or not anything reads it there.
+fn send_probe(connection: &Connection) {
+    let _has_closed = connection.send_datagram(Bytes::from_static(&[0])).is_err();
+}
+
 async fn answers(connection: &Connection) -> bool {
     let before = received(connection);
     for _ in 0..PROBES {
-        let _is_closed = connection.send_datagram(Bytes::from_static(&[0])).is_err();
+        send_probe(connection);
         sleep(PROBE_PAUSE.max(connection.rtt())).await;
         if received(connection) != before {
             return true;

@@ -34,10 +34,10 @@ const STRANGE_CALLS_MAX: u32 = 64;
 /// Bytes of the socket's buffers, as far as the system allows.
 const SOCKET: usize = 4 << 20;
 
-/// Ends a quiet connection whose client has stopped probing. [`Monitor`] ends any other dead connection sooner.
+/// Ends a quiet connection whose client has stopped answering. [`Monitor`] ends any other dead connection sooner.
 const IDLE: Duration = Duration::from_secs(60);
 
-/// Room for the [`Monitor`]'s probes, which nothing reads. The oldest are dropped.
+/// Room for the [`Monitor`]'s probes. The oldest are dropped.
 const PROBE_BUFFER_BYTES: usize = 128;
 
 /// The assumed round-trip time before the first sample. A lost handshake packet is sent again after three times this, which

@@ -271,11 +271,11 @@ async fn a_subscribed_connection_is_almost_silent_and_still_notices_an_outage() 
     sign_in(&connection, pair(&connection, "alice").await).await;
     let mut stream = subscribe(&connection).await;
     let carried = || network.habits.carried.load(Ordering::Relaxed);
-    // The second probe is due after 16 s at the latest, and the third after 28 s at the earliest.
+    // The client's second probe is due after 16 s, and its third after 32 s. The gateway's comes after 25 s.
     sleep(Duration::from_secs(18)).await;
     let before = carried();
     sleep(Duration::from_secs(9)).await;
-    assert!(carried() - before <= 2, "{} datagrams in 9 s", carried() - before);
+    assert!((2..=3).contains(&(carried() - before)), "{} datagrams in 9 s", carried() - before);
     assert!(matches!(stream.has_news().await, Ok(false)), "the subscription has ended");
 
     network.habits.dark.store(true, Ordering::Relaxed);
