@@ -10,6 +10,11 @@ report() {
     rm -f "$held_output"
     printf '\n%-22s %7s\n' stage seconds
     printf '%-22s %7s\n' "${times[@]}" total "$SECONDS"
+    local free_gib
+    free_gib=$(df --output=avail --block-size=1G "${TMPDIR:-/tmp}" | tail -1)
+    if [ "${status:-0}" -ne 0 ] && ((free_gib < 15)); then
+        echo "Only $((free_gib)) GiB are free in ${TMPDIR:-/tmp}. Servers refuse writes on a nearly full disk, so free 15 GiB and try again."
+    fi
 }
 trap report EXIT
 

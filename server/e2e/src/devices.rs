@@ -19,10 +19,11 @@ pub fn hf() -> PathBuf {
 
 /// A system with the user alice.
 pub struct World {
-    pub dir: tempfile::TempDir,
     pub server: Option<Server>,
     pub sync: String,
     options: &'static [&'static str],
+    /// Last, so that it is removed after the processes that write to it have ended.
+    pub dir: tempfile::TempDir,
 }
 
 impl Default for World {

@@ -15,10 +15,11 @@ pub const PATIENCE: Duration = Duration::from_secs(20);
 
 /// A server of its own, and how its sync door is called.
 pub struct Door {
-    dir: tempfile::TempDir,
     pub server: Server,
     pub address: String,
     options: Vec<String>,
+    /// Last, so that it is removed after the processes that write to it have ended.
+    dir: tempfile::TempDir,
 }
 
 impl Door {

@@ -184,8 +184,9 @@ fn check_cluster(version: u32) {
 
 /// An unpacked archive.
 struct Fixture {
-    dir: tempfile::TempDir,
     manifest: Manifest,
+    /// Last, so that it is removed after the processes that write to it have ended.
+    dir: tempfile::TempDir,
 }
 
 impl Fixture {

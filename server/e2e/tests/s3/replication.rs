@@ -34,11 +34,12 @@ pub fn remember(data: &Path, name: &str, remote: &Server, more: &[&str]) {
 
 /// Two clusters, each with a bucket that keeps versions. The one here knows the other.
 struct Pair {
-    dir: tempfile::TempDir,
     here: PathBuf,
     there: PathBuf,
     near: Server,
     far: Server,
+    /// Last, so that it is removed after the processes that write to it have ended.
+    dir: tempfile::TempDir,
 }
 
 impl Pair {
