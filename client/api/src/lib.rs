@@ -25,12 +25,12 @@ use holdfast_client_link::{Connection, Fingerprint, LinkError, PATIENCE, Stream,
 use holdfast_core::ids::ChunkId;
 use holdfast_proto::sync::{
     Call, ChangePassword, Changes, ChunkRef, Commit, CommitChunks, Device, Emptied, EmptyTrash, Fetch,
-    FindVersions, FoundVersion, Have, KeepSegments, Link, ListDevices, ListDirectory, ListLinks, ListNames,
-    ListShares, ListSpaces, ListTrash, ListVersions, MadeLink, MakeCode, MakeLink, MakeSpace, Manifest,
-    NameChange, NameVersion, NamedVersion, Names, Outcome, Pair, Paired, PairingCode, Range, ReadChanges,
-    ReadManifest, ReadSignatures, RemoveLink, RemoveSpace, Restore, RestoreTo, Restored, RevokeDevice, Share,
-    ShareFolder, SignIn, SignedIn, SoughtFile, Spaces, Stage, Trash, Version, VersionOf, call::Call as Asked,
-    failure::Code, name_change, reply::Reply,
+    FilePart, FindVersions, FoundVersion, Have, IncomingFile, KeepSegments, Link, ListDevices, ListDirectory,
+    ListLinks, ListNames, ListShares, ListSpaces, ListTrash, ListVersions, MadeLink, MakeCode, MakeLink,
+    MakeSpace, Manifest, NameChange, NameVersion, NamedVersion, Names, Outcome, Pair, Paired, PairingCode,
+    Range, ReadChanges, ReadManifest, ReadSignatures, RemoveLink, RemoveSpace, Restore, RestoreTo, Restored,
+    RevokeDevice, Share, ShareFolder, SignIn, SignedIn, SoughtFile, Spaces, Stage, Trash, Version, VersionOf,
+    call::Call as Asked, failure::Code, name_change, reply::Reply,
 };
 use limits::Limits;
 pub use outgoing::{ChunkSource, Outgoing};
@@ -512,8 +512,8 @@ impl Server for Api {
         }
     }
 
-    async fn stage(&self, space: &str, chunks: &[(ChunkId, u32)]) -> Result<()> {
-        let stage = Stage { space: space.to_owned(), chunks: chunks.iter().map(reference).collect() };
+    async fn stage(&self, space: &str, chunks: &[(ChunkId, u32)], part: Option<FilePart>) -> Result<()> {
+        let stage = Stage { space: space.to_owned(), chunks: chunks.iter().map(reference).collect(), part };
         self.call(Asked::Stage(stage)).await?;
         self.receipts.forget(&chunks.iter().map(|(id, _)| *id).collect::<Vec<_>>());
         Ok(())
@@ -593,8 +593,22 @@ impl Server for Api {
         of: VersionOf,
         ranges: Vec<Range>,
     ) -> Result<Box<dyn Receiving + '_>> {
-        let fetch = Fetch { space: space.to_owned(), path: path.to_vec(), of: Some(of), ranges };
+        let fetch =
+            Fetch { space: space.to_owned(), path: path.to_vec(), of: Some(of), ranges, incoming: None };
         Ok(Box::new(Downward::new(self, fetch)))
+    }
+
+    fn fetch_incoming(
+        &self,
+        space: &str,
+        file: &IncomingFile,
+        start: u64,
+    ) -> Option<Box<dyn Receiving + '_>> {
+        let (path, ranges) = (file.path.clone(), vec![Range { start, end: file.staged_bytes }]);
+        // No version has this ID, so a gateway that does not know `incoming` refuses.
+        let of = Some(VersionOf::default());
+        let fetch = Fetch { space: space.to_owned(), path, of, ranges, incoming: Some(file.content.clone()) };
+        Some(Box::new(Downward::new(self, fetch)))
     }
 
     async fn fetch_files(

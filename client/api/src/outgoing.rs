@@ -23,6 +23,8 @@ pub trait ChunkSource {
 pub struct Outgoing<'a, S> {
     pub api: &'a Api,
     pub space: &'a str,
+    /// Where it will be, if that is certain.
+    pub path: Option<&'a [u8]>,
     pub source: &'a S,
     /// The size of the version that it replaces.
     pub bytes_before: u64,
@@ -39,11 +41,14 @@ impl<S: ChunkSource> Outgoing<'_, S> {
             return Ok(Put { chunks: chunks.iter().map(reference).collect(), ..Put::default() });
         }
         let mut staging = Staging::new(chunks, self.bytes_before);
+        if let Some(path) = self.path {
+            staging = staging.offered_at(path, versions);
+        }
         let now_ns = || UNIX_EPOCH.elapsed().unwrap_or_default().as_nanos() as i64;
         while let Some(segment) = staging.next(self.api, self.space, now_ns()).await? {
             self.send_chunks((segment.range.start, segment.chunks), &segment.near(versions), segment.behind)
                 .await?;
-            self.api.stage(self.space, segment.chunks).await?;
+            self.api.stage(self.space, segment.chunks, segment.part).await?;
         }
         Ok(Put { segments: segments(chunks), ..Put::default() })
     }

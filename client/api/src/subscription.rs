@@ -36,13 +36,19 @@ impl Subscription {
 }
 
 impl Api {
-    /// Waits until a space's journal no longer ends at `cursor`, or the role differs from `read_only`. Returns `None` at once
-    /// if the server has no subscriptions; [`Api::changes_within`] then does the waiting.
+    /// Waits until a space's journal no longer ends at `cursor`, or the role or the incoming files differ from those given.
+    /// Returns `None` at once if the server has no subscriptions; [`Api::changes_within`] then does the waiting.
     ///
     /// # Errors
     /// If the access ends or the connection fails.
-    pub async fn watch(&self, space: &str, cursor: u64, read_only: Option<bool>) -> Result<Option<Notice>> {
-        let watch = Watch { space: space.to_owned(), cursor, read_only, ..Watch::default() };
+    pub async fn watch(
+        &self,
+        space: &str,
+        cursor: u64,
+        read_only: Option<bool>,
+        incoming_mark: Option<u64>,
+    ) -> Result<Option<Notice>> {
+        let watch = Watch { space: space.to_owned(), cursor, read_only, incoming_mark, ..Watch::default() };
         let (waiter, answer) = oneshot::channel();
         self.connection().await?;
         self.queue_watch(watch, waiter).await;

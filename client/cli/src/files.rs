@@ -270,7 +270,8 @@ pub async fn upload(api: &Api, from: &Path, to: &Place, alone: bool) -> Result<(
     let before = on.map(|of| NamedVersion { path: path.as_bytes().to_vec(), of: Some(of), near: None });
     let bar = if alone { progress::bytes(cut.bytes, path) } else { ProgressBar::hidden() };
     let source = &LocalFile { file: &file, path: from, bar };
-    let put = Outgoing { api, space, source, bytes_before }.send(&cut.chunks, before.as_slice()).await?;
+    let outgoing = Outgoing { api, space, path: Some(path.as_bytes()), source, bytes_before };
+    let put = outgoing.send(&cut.chunks, before.as_slice()).await?;
     let properties = Properties { mtime_ns: Some(stat.mtime_ns), executable: stat.executable, link: is_link };
     let put = Put { path: path.as_bytes().to_vec(), on, properties: Some(properties), ..put };
     let text = format!(

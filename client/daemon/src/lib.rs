@@ -30,6 +30,7 @@ pub mod database;
 pub mod folders;
 pub mod home;
 mod hub;
+mod incoming;
 pub mod mounts;
 mod moved;
 mod orders;

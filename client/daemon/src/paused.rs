@@ -46,7 +46,7 @@ pub async fn watch_access(root: &Root, api: &Api, turn: &Turn) -> Result<()> {
         }
         sleep(ACCESS_CHECK).await;
         // The next check finds out what ended the wait.
-        let _timed_out = timeout(ACCESS_CHECK_MAX, api.watch(address, cursor, None)).await.is_err();
+        let _timed_out = timeout(ACCESS_CHECK_MAX, api.watch(address, cursor, None, None)).await.is_err();
     }
     let _turn = turn.lock().await;
     with_store(root, |store| store.set_access_lost(true).and_then(|()| store.keep_durably()))?;

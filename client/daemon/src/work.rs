@@ -6,6 +6,7 @@ use crate::{
     database::{Database, Root},
     home::Home,
     hub::{Hub, Tasks},
+    incoming::{Incoming, prefetch},
 };
 use async_trait::async_trait;
 use holdfast_client_api::Api;
@@ -229,7 +230,9 @@ async fn keep_in_sync(
         Heard::Anything => heard.all(),
         Heard::Echo => echo.hear(),
     });
-    let listening = listen(api.clone(), driver, read_to, hub.clone());
+    let (incoming, offered) = watch::channel(Incoming::default());
+    let _prefetcher = Aborted(tokio::spawn(prefetch(engine.prefetch(), offered)));
+    let listening = listen(api.clone(), driver, read_to, hub.clone(), incoming);
     let _listener = Aborted(tokio::spawn(listening));
     let (mut looked, mut tried) = (Instant::now(), Instant::now());
     let (mut again, mut answered, mut retried, mut is_offline) = (0, 0, 0, false);
@@ -425,8 +428,20 @@ async fn gone_back(cursor: &mut watch::Receiver<Option<u64>>, known: u64) {
 }
 
 /// Waits for a change after `cursor`. Returns the end of the journal, and whether the folder is read-only.
-async fn next_change(api: &Api, space: &str, cursor: u64, read_only: bool) -> Result<(u64, bool)> {
-    if let Some(notice) = api.watch(space, cursor, Some(read_only)).await? {
+async fn next_change(
+    api: &Api,
+    space: &str,
+    cursor: u64,
+    read_only: bool,
+    incoming: &watch::Sender<Incoming>,
+) -> Result<(u64, bool)> {
+    let known = incoming.borrow().mark;
+    if let Some(notice) = api.watch(space, cursor, Some(read_only), Some(known)).await? {
+        incoming.send_replace(Incoming {
+            space: space.to_owned(),
+            files: notice.incoming,
+            mark: notice.incoming_mark,
+        });
         return Ok((notice.head, notice.read_only));
     }
     let page = api.changes_within(space, (cursor, 0), LISTEN).await?;
@@ -442,7 +457,13 @@ async fn nudge_while_role_is(is_read_only: bool, driver: &Attending) {
 }
 
 /// Says when the space has changed. It is a hint: what has changed is read by whoever hears it.
-async fn listen(api: Api, driver: Arc<Attending>, mut cursor: watch::Receiver<Option<u64>>, hub: Arc<Hub>) {
+async fn listen(
+    api: Api,
+    driver: Arc<Attending>,
+    mut cursor: watch::Receiver<Option<u64>>,
+    hub: Arc<Hub>,
+    incoming: watch::Sender<Incoming>,
+) {
     loop {
         let Some(known) = *cursor.borrow_and_update() else {
             if cursor.changed().await.is_err() {
@@ -454,7 +475,7 @@ async fn listen(api: Api, driver: Arc<Attending>, mut cursor: watch::Receiver<Op
         let role = driver.is_read_only.load(Ordering::Relaxed);
         // Where the journal has moved, the server says so at once, whoever moved it: the call is never given up for that.
         let heard = tokio::select! {
-            heard = next_change(&api, &space, known, role) => heard,
+            heard = next_change(&api, &space, known, role, &incoming) => heard,
             () = gone_back(&mut cursor, known) => continue,
             () = nudge_while_role_is(role, &driver) => continue,
         };

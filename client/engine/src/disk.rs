@@ -17,10 +17,12 @@ use time::{Date, OffsetDateTime};
 
 mod aside;
 mod marks;
+mod prefetched;
 mod read_only;
 mod spelling;
 
 pub use aside::{Room, Temporary};
+pub(crate) use prefetched::PrefetchFile;
 use spelling::{Spelling, may_be_one};
 
 /// What `hf` keeps in a synced directory for itself: no client syncs it.
@@ -34,6 +36,9 @@ const TRASH: &[u8] = b"trash";
 /// How temporary files are called that others may go on from, and how long they may.
 pub const PARTIAL: &[u8] = b"partial-";
 const PARTIAL_NS: u64 = 7 * 24 * 3600 * 1_000_000_000;
+
+/// The prefix of temporary files that hold the start of an incoming file.
+pub(crate) const INCOMING: &[u8] = b"incoming-";
 
 /// Where the system cannot tell, a file that was modified within this time counts as open.
 const IN_USE_NS: u64 = 7 * 24 * 3600 * 1_000_000_000;

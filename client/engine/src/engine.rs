@@ -8,6 +8,7 @@ use crate::{
     driver::Driver,
     error::{Error, Result, at, plain},
     ignored::IGNORE_FILE,
+    prefetch::Prefetch,
     question::{Question, QuestionKind},
     scan::RecentlyDeleted,
     server::Server,
@@ -67,6 +68,7 @@ pub enum Passed {
 struct Means {
     api: Arc<dyn Server>,
     disk: Arc<Disk>,
+    prefetch: Arc<Prefetch>,
     space: String,
 }
 
@@ -154,7 +156,9 @@ impl Engine {
         bring_back(&disk, &store)?;
         plan::selection::reconcile(&disk, &store)?;
         store.retry()?;
-        let means = Means { api, disk: Arc::new(disk), space: root.space.clone() };
+        let disk = Arc::new(disk);
+        let prefetch = Arc::new(Prefetch::new(api.clone(), disk.clone()));
+        let means = Means { api, disk, prefetch, space: root.space.clone() };
         Ok(Self {
             root,
             in_force: scan::ignoring::InForce::of(&store)?,
@@ -183,6 +187,11 @@ impl Engine {
 
     pub fn path(&self) -> &Path {
         self.means.disk.path()
+    }
+
+    /// For the driver, which passes incoming files to it beside the passes.
+    pub fn prefetch(&self) -> Arc<Prefetch> {
+        self.means.prefetch.clone()
     }
 
     fn set_left(&mut self, left: Left) {
@@ -357,6 +366,7 @@ impl Engine {
             }
             return Err(error);
         }
+        self.means.prefetch.tidy(self.store.unselected()?.into_keys().collect());
         self.driver.heard(self.store.life()?.cursor);
         self.find_answers().await?;
         self.store.forget_unheard()?;

@@ -16,6 +16,7 @@ pub mod ignored;
 mod look;
 pub mod names;
 mod partial;
+pub mod prefetch;
 pub mod question;
 mod runs;
 mod scan;

@@ -5,8 +5,8 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use holdfast_core::ids::ChunkId;
 use holdfast_proto::sync::{
-    self, Changes, ChunkRef, FoundVersion, KeepSegments, NameChange, NamedVersion, Names, Outcome, Piece,
-    Range, SoughtFile, Version, VersionOf,
+    self, Changes, ChunkRef, FilePart, FoundVersion, IncomingFile, KeepSegments, NameChange, NamedVersion,
+    Names, Outcome, Piece, Range, SoughtFile, Version, VersionOf,
 };
 use std::{sync::Arc, time::Duration};
 
@@ -37,7 +37,7 @@ pub trait Server: Send + Sync {
     async fn keep_segments(&self, asked: KeepSegments) -> Result<Vec<bool>>;
 
     /// Makes a segment of chunks that were sent, or need not be.
-    async fn stage(&self, space: &str, chunks: &[(ChunkId, u32)]) -> Result<()>;
+    async fn stage(&self, space: &str, chunks: &[(ChunkId, u32)], part: Option<FilePart>) -> Result<()>;
 
     async fn commit(&self, space: &str, changes: Vec<NameChange>) -> Result<Vec<Outcome>>;
 
@@ -58,6 +58,16 @@ pub trait Server: Send + Sync {
         of: VersionOf,
         ranges: Vec<Range>,
     ) -> Result<Box<dyn Receiving + '_>>;
+
+    /// The staged bytes of an incoming file from `start` on. `None` if the server offers no such files.
+    fn fetch_incoming(
+        &self,
+        _space: &str,
+        _file: &IncomingFile,
+        _start: u64,
+    ) -> Option<Box<dyn Receiving + '_>> {
+        None
+    }
 
     /// Whole small versions in order, each as one piece. They may end early. `None` if files must be fetched one by one.
     async fn fetch_files(

@@ -7,7 +7,7 @@ use holdfast_core::{
     limits::{SEGMENT_CHUNKS_MAX, SEGMENTS_ASKED_MAX},
     manifest::content_of,
 };
-use holdfast_proto::sync::{KeepSegments, NamedVersion, Range, Segment};
+use holdfast_proto::sync::{FilePart, KeepSegments, NamedVersion, Range, Segment};
 use std::collections::{BTreeSet, VecDeque};
 
 type Chunk = (ChunkId, u32);
@@ -68,6 +68,8 @@ pub struct Lacking<'a> {
     pub range: Range,
     /// Bytes of all that the server lacks behind it.
     pub behind: u64,
+    /// Offers it to the user's other devices.
+    pub part: Option<FilePart>,
 }
 
 impl Lacking<'_> {
@@ -85,12 +87,23 @@ pub struct Staging<'a> {
     bytes_before: u64,
     lacking: VecDeque<(&'a [Chunk], Range)>,
     asked_ns: Option<i64>,
+    offered: Option<FilePart>,
 }
 
 impl<'a> Staging<'a> {
     /// Of a file that builds on a version of `bytes_before`.
     pub fn new(chunks: &'a [Chunk], bytes_before: u64) -> Self {
-        Self { chunks, bytes_before, lacking: VecDeque::new(), asked_ns: None }
+        Self { chunks, bytes_before, lacking: VecDeque::new(), asked_ns: None, offered: None }
+    }
+
+    /// Lets the user's other devices fetch the file at `path` during its upload, unless they can build it from `alike` versions.
+    #[must_use]
+    pub fn offered_at(self, path: &[u8], alike: &[NamedVersion]) -> Self {
+        let offered = alike.is_empty().then(|| {
+            let Segment { content, bytes } = segment_of(self.chunks);
+            FilePart { path: path.to_vec(), content, bytes, offset: 0 }
+        });
+        Self { offered, ..self }
     }
 
     /// The next segment to be sent, when it is `now_ns`.
@@ -103,7 +116,9 @@ impl<'a> Staging<'a> {
             self.asked_ns = Some(now_ns);
         }
         let behind = self.lacking.iter().skip(1).map(|(_, range)| range.end - range.start).sum();
-        Ok(self.lacking.pop_front().map(|(chunks, range)| Lacking { chunks, range, behind }))
+        let Some((chunks, range)) = self.lacking.pop_front() else { return Ok(None) };
+        let part = self.offered.clone().map(|file| FilePart { offset: range.start, ..file });
+        Ok(Some(Lacking { chunks, range, behind, part }))
     }
 
     /// Finds out which segments the server lacks, each once, and has it keep the others.

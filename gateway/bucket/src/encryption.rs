@@ -333,7 +333,7 @@ impl Encryption {
     ///
     /// # Errors
     /// Where it cannot be written down.
-    pub(crate) fn keep(&self, extra: &mut Extra) -> Result<()> {
+    pub fn keep(&self, extra: &mut Extra) -> Result<()> {
         let text = serde_json::to_string(&self.told.kept)
             .map_err(|error| GatewayError::new(ErrorKind::Internal, error.to_string()))?;
         extra.documents.insert(ENCRYPTION.to_owned(), text);

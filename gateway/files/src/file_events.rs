@@ -167,4 +167,9 @@ impl Space {
         self.recorder().read(FileAction::Read, &self.to_key(path), found.0.id);
         Ok(found)
     }
+
+    /// Logs a read of a file that is still being uploaded, and so has no version.
+    pub fn log_early_read(&self, path: &[u8]) {
+        self.recorder().read(FileAction::Read, &self.to_key(path), VersionId(0));
+    }
 }

@@ -293,6 +293,18 @@ impl Space {
         }
     }
 
+    /// The path of a key that has no version yet, if it is in the space and the caller could read it as `object`.
+    pub fn path_if_readable(&self, key: &[u8], object: &Extra) -> Option<Vec<u8>> {
+        let may_read = |object| self.is_allowed_on_object(Operation::Read, Some(key), object);
+        Some(self.to_path(key.to_vec()))
+            .filter(|path| !path.is_empty() && may_read(None) && may_read(Some(object)))
+    }
+
+    /// Whether the caller may write `key`. A refusal is not logged.
+    pub fn may_write_key(&self, key: &[u8]) -> bool {
+        self.is_allowed(Operation::Write, Some(key))
+    }
+
     pub(crate) fn is_allowed(&self, operation: Operation, key: Option<&[u8]>) -> bool {
         self.is_allowed_on_object(operation, key, None)
     }

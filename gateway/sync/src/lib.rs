@@ -8,6 +8,7 @@ mod arriving;
 mod commit;
 mod delta;
 mod history;
+mod incoming;
 mod limit;
 mod listing;
 mod matching;
@@ -134,6 +135,7 @@ pub struct SyncDoor {
     rechecking: Arc<Semaphore>,
     large: Arc<Semaphore>,
     sent: Arc<Sent>,
+    incoming: Arc<incoming::Incoming>,
     receipts: Receipts,
     /// Tells this process from other gateways, which do not know what was sent to it.
     id: u64,
@@ -293,6 +295,7 @@ impl SyncDoor {
             rechecking: Arc::new(Semaphore::new(subscription::RECHECKS_MAX)),
             large: Arc::new(Semaphore::new(LARGE_CALLS)),
             sent: Arc::default(),
+            incoming: Arc::default(),
             receipts: Receipts::new(&identity),
             id: rand::random(),
             files,

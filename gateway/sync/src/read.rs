@@ -68,7 +68,15 @@ impl Session {
     pub(super) async fn fetch(&self, stream: &mut Stream, asked: Fetch) -> Answer {
         let _one = self.one_of_few()?;
         let at = self.at(&asked.space).await?;
-        let (version, extra) = at.version_to_read(&asked.path, asked.of.map(version_ref)).await?;
+        let (version, extra) = match &asked.incoming {
+            Some(content) => {
+                let staged =
+                    self.door.incoming.version(&at, &asked.path, content).ok_or_else(no_such_file)?;
+                at.log_early_read(&asked.path);
+                staged
+            }
+            None => at.version_to_read(&asked.path, asked.of.map(version_ref)).await?,
+        };
         let seal = at.cipher_of(&extra).await?;
         if asked.ranges.len() > RANGES_MAX {
             refuse(Code::Malformed, "the request has too many byte ranges")?;

@@ -11,7 +11,7 @@ use holdfast_gateway_pipeline::upload::NewSegment;
 use holdfast_meta_raft_machine::{
     ask::{SegmentOf, VersionsOf},
     command::{NewContent, NewObject},
-    records::{Attributes, ChunkRef, Content, ENCRYPTION, Extra, Version},
+    records::{Attributes, ChunkRef, Content, ENCRYPTION, Etag, Extra, SegmentRef, Version},
 };
 use holdfast_proto::sync::{Failure, VersionOf, failure::Code};
 use std::collections::BTreeMap;
@@ -96,6 +96,22 @@ impl Writing {
     }
 }
 
+/// Lets the pipeline read segments that no file has yet.
+pub(super) fn unnamed_version(segments: Vec<SegmentRef>) -> Version {
+    Version {
+        id: VersionId(0),
+        node: NodeId(0),
+        modified_ms: 0,
+        bytes: segments.iter().map(|segment| segment.bytes).sum(),
+        etag: Etag::Md5([0; 16]),
+        content: Content::Segments(segments),
+        attributes: Attributes::default(),
+        checksum: None,
+        parts: Vec::new(),
+        upload: None,
+    }
+}
+
 impl Session {
     /// # Errors
     /// Where the caller may not use the key that the space encrypts with, or the cluster does not know yet what to keep of it.
@@ -151,18 +167,7 @@ impl Session {
         let NewContent::Segments(segments) = &object.content else { return Ok(()) };
         let engine = &at.engine();
         engine.register_segments(sent, engine.domain(PoolId::FIRST)).await?;
-        let unsealed = Version {
-            id: VersionId(0),
-            node: NodeId(0),
-            modified_ms: 0,
-            bytes: object.bytes,
-            etag: object.etag,
-            content: Content::Segments(segments.clone()),
-            attributes: Attributes::default(),
-            checksum: None,
-            parts: Vec::new(),
-            upload: None,
-        };
+        let unsealed = unnamed_version(segments.clone());
         let bucket = at.bucket().bucket.id;
         let seal = Some(&encryption.seal);
         let sealed = engine.rewritten(bucket, &unsealed, None, seal, PoolId::FIRST, DEVICE_CHUNKER).await?;

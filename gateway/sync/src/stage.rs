@@ -6,7 +6,7 @@ use super::{
     commit::{check_cuts, file_of, not_sent, puts_of},
     parked::keep_for,
     refuse, say, say_done,
-    shelf::Shelf,
+    shelf::{Shelf, Writing},
 };
 use futures::{StreamExt, TryStreamExt, stream};
 use holdfast_client_link::Stream;
@@ -143,7 +143,7 @@ fn keep(segments: &[SegmentRef]) -> Command {
 
 impl Session {
     /// The caller at a space in which it may stage more, and where that goes.
-    async fn staging(&self, space: &str) -> Result<(At, Shelf), Refused> {
+    async fn staging(&self, space: &str) -> Result<(At, Writing), Refused> {
         let at = self.at(space).await?;
         at.require_write_access()?;
         if self.door.gateway().is_before(Command::KEEP_SEGMENTS_SINCE).await? {
@@ -165,8 +165,8 @@ impl Session {
             )?;
         }
         self.check_room(&at, &sent, 0).await?;
-        let shelf = self.writing(&at).await?.shelf;
-        Ok((at, shelf))
+        let writing = self.writing(&at).await?;
+        Ok((at, writing))
     }
 
     /// What the metadata calls a segment of the caller's.
@@ -176,7 +176,8 @@ impl Session {
     }
 
     pub(super) async fn stage(&self, stream: &mut Stream, asked: Stage) -> Answer {
-        let (at, shelf) = self.staging(&asked.space).await?;
+        let (at, writing) = self.staging(&asked.space).await?;
+        let shelf = writing.shelf;
         if !(1..=SEGMENT_CHUNKS_MAX).contains(&asked.chunks.len()) {
             refuse(Code::Malformed, format!("a segment must have 1 to {SEGMENT_CHUNKS_MAX} chunks"))?;
         }
@@ -188,11 +189,14 @@ impl Session {
         let (sent, owner) = (self.door.sent.by(&at.who, at.bucket()), &at.bucket().config.owner);
         sent.staged.add(&[segment], &kept, owner);
         sent.staged.goes_on(owner, Instant::now());
+        if let Some(part) = &asked.part {
+            self.door.incoming.add(&at, &writing, part, segment);
+        }
         say_done(stream).await
     }
 
     pub(super) async fn keep_segments(&self, stream: &mut Stream, asked: KeepSegments) -> Answer {
-        let (at, shelf) = self.staging(&asked.space).await?;
+        let (at, Writing { shelf, .. }) = self.staging(&asked.space).await?;
         if asked.segments.len() > SEGMENTS_ASKED_MAX {
             refuse(Code::Malformed, "the request lists too many items")?;
         }
@@ -280,6 +284,7 @@ impl Session {
         }
         check_cuts(count, put.bytes())?;
         let content = hasher.finish();
+        self.door.incoming.remove(at, content);
         Ok(StagedFile {
             place: (at.bucket().bucket.id, shelf),
             content,

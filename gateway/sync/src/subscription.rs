@@ -1,6 +1,6 @@
 //! One call that waits for changes of many spaces. See "Subscriptions" in docs/formats/sync-protocol.md.
 
-use crate::{Answer, Ended, LIMIT_PATIENCE, Refused, Session, refuse, say, say_done};
+use crate::{Answer, Ended, LIMIT_PATIENCE, Refused, Session, incoming::mark_of, refuse, say, say_done};
 use holdfast_client_link::{PATIENCE, Stream, failure};
 use holdfast_gateway_bucket::rates::Payer;
 use holdfast_gateway_common::meter::Meter;
@@ -83,17 +83,20 @@ impl Session {
 
     /// The steps are boxed, so that a waiting task is small.
     async fn wait_for_notice(&self, call: &Watch) -> Result<Notice, Refused> {
-        let turn = self.first_checks.acquire().await;
+        let (signed, _) = self.caller()?;
+        let mut turn = self.first_checks.acquire().await;
         let mut watch = Box::pin(self.begin_watch(call)).await?;
-        let mut notice = Box::pin(self.check_watch(call, &mut watch)).await?;
-        drop(turn);
         loop {
-            if let Some(notice) = notice {
+            let uploads_changed = self.door.incoming.changed(&signed.user);
+            if let Some(notice) = Box::pin(self.check_watch(call, &mut watch)).await? {
                 return Ok(notice);
             }
-            watch.changed(call.cursor).await;
-            let _turn = self.door.rechecking.acquire().await;
-            notice = Box::pin(self.check_watch(call, &mut watch)).await?;
+            drop(turn);
+            tokio::select! {
+                () = watch.changed(call.cursor) => {}
+                () = uploads_changed, if call.incoming_mark.is_some() => {}
+            }
+            turn = self.door.rechecking.acquire().await;
         }
     }
 
@@ -117,8 +120,19 @@ impl Session {
             }
             let head = at.changes_without_totals(call.cursor, 1).await?.head;
             let read_only = at.is_read_only();
-            let is_news = head != call.cursor || call.read_only.is_some_and(|known| known != read_only);
-            return Ok(is_news.then_some(Notice { id: call.id, head, read_only, failure: None }));
+            let incoming = call.incoming_mark.map(|_| self.door.incoming.list(&at)).unwrap_or_default();
+            let incoming_mark = mark_of(&incoming);
+            let is_news = head != call.cursor
+                || call.read_only.is_some_and(|known| known != read_only)
+                || call.incoming_mark.is_some_and(|known| known != incoming_mark);
+            return Ok(is_news.then_some(Notice {
+                id: call.id,
+                head,
+                read_only,
+                failure: None,
+                incoming,
+                incoming_mark,
+            }));
         }
     }
 }

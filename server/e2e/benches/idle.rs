@@ -1,5 +1,5 @@
 //! What idle devices cost the server, and how soon all of them learn of a change. Each does what the daemon does for one folder:
-//! it holds a subscription, probes its connection, and reads the changes every ten minutes.
+//! it holds a subscription, answers probes, and reads the changes every ten minutes.
 //!
 //! `HOLDFAST_BENCH_DEVICES` sets their number (10,000), and `HOLDFAST_BENCH_TRANSPORT` the transport (`quic` or `tcp`).
 
@@ -23,7 +23,7 @@ const OF_DEVICE: usize = 200;
 /// Connections that are made at the same time: who has not said who it is has a place among few.
 const AT_ONCE: usize = 64;
 
-/// The pause between a quiet connection's probes. Subscriptions are spread over it, because probes in bursts would be cheaper.
+/// The pause between a quiet connection's probes. Subscriptions are spread over it, as those of real devices are.
 const PROBE_PERIOD: Duration = Duration::from_secs(25);
 
 /// The pause between the daemon's full scans, each of which reads the changes.
@@ -57,7 +57,14 @@ async fn follow(connection: Connection, cursor: u64, phase: f64) -> Instant {
     let scan_at = Instant::now() + PROBE_PERIOD + SCAN_PERIOD.mul_f64(phase);
     sleep(PROBE_PERIOD.mul_f64(phase)).await;
     let mut stream = subscribe(&connection).await;
-    let watch = Watch { id: 1, space: SPACE.into(), cursor, read_only: Some(false), cancel: Vec::new() };
+    let watch = Watch {
+        id: 1,
+        space: SPACE.into(),
+        cursor,
+        read_only: Some(false),
+        cancel: Vec::new(),
+        incoming_mark: Some(0),
+    };
     stream.send(&watch).await.expect("it is sent");
     tokio::select! {
         readable = stream.readable() => readable.expect("the connection lasts"),

@@ -33,7 +33,7 @@ use holdfast_meta_raft_machine::{
     records::{Attributes, BucketConfig, Content, Etag, FILE, Versioning},
 };
 use holdfast_proto::sync::{
-    self, Change, Changes, File, FoundVersion, KeepSegments, Name, NameChange, NamedVersion, Names,
+    self, Change, Changes, File, FilePart, FoundVersion, KeepSegments, Name, NameChange, NamedVersion, Names,
     Outcome as Told, Piece, Properties, Range, SoughtFile, Version, VersionOf, change, failure::Code,
     name_change,
 };
@@ -559,7 +559,7 @@ impl Server for Door {
         self.call(|cluster| Ok(names.map(|name| cluster.staged.contains_key(&name)).collect())).await
     }
 
-    async fn stage(&self, _space: &str, chunks: &[(ChunkId, u32)]) -> Result<()> {
+    async fn stage(&self, _space: &str, chunks: &[(ChunkId, u32)], _: Option<FilePart>) -> Result<()> {
         self.call(|cluster| {
             let bytes = cluster.sent(&self.device, chunks.iter().map(|(id, _)| *id))?;
             cluster.staged.insert((self.device.clone(), segment_of(chunks).content), bytes);

@@ -1,6 +1,6 @@
 //! What is written before it is anywhere to be seen, in `.holdfast/tmp`.
 
-use super::{COPIED, Disk, PARTIAL, PARTIAL_NS, TMP};
+use super::{COPIED, Disk, INCOMING, PARTIAL, PARTIAL_NS, TMP};
 use crate::system::{Class, Directory, File, Reading, Stat};
 use std::{
     io::{self, Read},
@@ -176,7 +176,8 @@ impl Disk {
         let Ok(tmp) = self.internal(TMP) else { return };
         let is_old = |stat: Stat| self.now_ns().abs_diff(stat.ctime_ns) > PARTIAL_NS;
         for name in tmp.list().unwrap_or_default() {
-            if !name.starts_with(PARTIAL) || tmp.stat(&name).is_ok_and(is_old) {
+            if !(name.starts_with(PARTIAL) || name.starts_with(INCOMING)) || tmp.stat(&name).is_ok_and(is_old)
+            {
                 let _left = tmp.remove_file(&name);
             }
         }

@@ -13,7 +13,7 @@ use holdfast_client_link::failure;
 use holdfast_core::ids::ChunkId;
 use holdfast_proto::{
     LinkError,
-    sync::{self, Range, VersionOf, failure::Code},
+    sync::{self, FilePart, Range, VersionOf, failure::Code},
 };
 use rand::{Rng, RngCore, SeedableRng, rngs::StdRng};
 use std::{
@@ -126,7 +126,7 @@ impl Server for MemoryServer {
     async fn keep_segments(&self, _: sync::KeepSegments) -> Result<Vec<bool>> {
         plain("unused")
     }
-    async fn stage(&self, _: &str, _: &[(ChunkId, u32)]) -> Result<()> {
+    async fn stage(&self, _: &str, _: &[(ChunkId, u32)], _: Option<FilePart>) -> Result<()> {
         plain("unused")
     }
     async fn commit(&self, _: &str, _: Vec<sync::NameChange>) -> Result<Vec<sync::Outcome>> {

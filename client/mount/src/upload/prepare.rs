@@ -150,7 +150,9 @@ impl Reader<'_> {
         }
         let (space, bytes_before) =
             (&remote_name(self.tree, self.space)?, entry.server.map_or(0, |server| server.bytes));
-        Outgoing { api: &self.tree.api, space, source: self, bytes_before }.send(chunks, &versions).await
+        Outgoing { api: &self.tree.api, space, path: None, source: self, bytes_before }
+            .send(chunks, &versions)
+            .await
     }
 }
 

@@ -4,6 +4,7 @@ mod command_line;
 mod connection_limit;
 mod desktop;
 mod ignore_files;
+mod incoming;
 mod links;
 mod mount;
 mod ordinary_programs;

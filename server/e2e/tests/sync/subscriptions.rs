@@ -9,24 +9,24 @@ use holdfast_proto::sync::{
 use std::time::Duration;
 use tokio::time::timeout;
 
-async fn make_space(owner: &Connection, name: &str) {
+pub async fn make_space(owner: &Connection, name: &str) {
     let make = MakeSpace { name: name.into(), versions: 3, ..MakeSpace::default() };
     call(owner, Asked::MakeSpace(make)).await.expect("the space is made");
 }
 
-async fn make_directory(owner: &Connection, space: &str, name: &str) {
+pub async fn make_directory(owner: &Connection, space: &str, name: &str) {
     let change = Change::MakeDirectory(MakeDirectory { path: format!("{name}/").into_bytes() });
     call(owner, commit(space, change)).await.expect("the directory is made");
 }
 
 /// A watch from the present end of the journal, for an editor.
-async fn from_now(connection: &Connection, id: u64, space: &str) -> Watch {
+pub async fn from_now(connection: &Connection, id: u64, space: &str) -> Watch {
     let list = Asked::ListNames(ListNames { space: space.into(), after: Vec::new(), limit: 1 });
     let Ok(Some(Reply::Names(names))) = call(connection, list).await else { panic!("{space} is not listed") };
-    Watch { id, space: space.into(), cursor: names.cursor, read_only: Some(false), cancel: Vec::new() }
+    Watch { id, space: space.into(), cursor: names.cursor, read_only: Some(false), ..Watch::default() }
 }
 
-async fn notice(stream: &mut Stream) -> Notice {
+pub async fn notice(stream: &mut Stream) -> Notice {
     match stream.reply(PATIENCE).await {
         Ok(Some(Reply::Notice(notice))) => notice,
         other => panic!("no notice: {other:?}"),
@@ -39,7 +39,7 @@ async fn refusal(stream: &mut Stream) -> (u64, u64, Option<Code>) {
 }
 
 /// Also gives the gateway time to start waiting.
-async fn assert_silent(stream: &mut Stream) {
+pub async fn assert_silent(stream: &mut Stream) {
     assert!(timeout(Duration::from_millis(300), stream.readable()).await.is_err(), "a notice came early");
 }
 

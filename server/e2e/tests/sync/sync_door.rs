@@ -29,7 +29,7 @@ fn all_calls(space: &str) -> Vec<Asked> {
             ..ReadChanges::default()
         }),
         Asked::Have(Have { space: space.clone(), ..Have::default() }),
-        Asked::Stage(Stage { space: space.clone(), chunks: Vec::new() }),
+        Asked::Stage(Stage { space: space.clone(), chunks: Vec::new(), part: None }),
         Asked::KeepSegments(KeepSegments { space: space.clone(), ..KeepSegments::default() }),
         Asked::Upload(Upload { space: space.clone(), ..Upload::default() }),
         Asked::Commit(Commit {
@@ -39,7 +39,13 @@ fn all_calls(space: &str) -> Vec<Asked> {
         }),
         Asked::CommitStaged(Commit { space: space.clone(), ..Commit::default() }),
         Asked::ReadManifest(ReadManifest { space: space.clone(), path: path.clone(), of: None }),
-        Asked::Fetch(Fetch { space: space.clone(), path: path.clone(), of: Some(of), ranges: Vec::new() }),
+        Asked::Fetch(Fetch {
+            space: space.clone(),
+            path: path.clone(),
+            of: Some(of),
+            ranges: Vec::new(),
+            incoming: None,
+        }),
         Asked::FetchFiles(holdfast_proto::sync::FetchFiles { space: space.clone(), files: Vec::new() }),
         Asked::ListVersions(ListVersions { space: space.clone(), path: path.clone() }),
         Asked::Restore(Restore { space: space.clone(), path, version: None }),

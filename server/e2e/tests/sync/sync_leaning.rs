@@ -254,8 +254,13 @@ impl Run {
                 let (user, wanted) =
                     (&self.users[file.owner], chunks.iter().flat_map(|chunk| bytes_of(*chunk)));
                 let ranges = vec![Range { start: 0, end: (chunks.len() * CHUNK_BYTES) as u64 }];
-                let fetch =
-                    Fetch { space: user.space.clone(), path: file.path.clone(), of: Some(*of), ranges };
+                let fetch = Fetch {
+                    space: user.space.clone(),
+                    path: file.path.clone(),
+                    of: Some(*of),
+                    ranges,
+                    incoming: None,
+                };
                 let (mut stream, mut read) = (begin(&user.connection, Asked::Fetch(fetch)).await, Vec::new());
                 while let Some(Reply::Chunk(piece)) = stream.reply(PATIENCE).await.expect("it is read") {
                     read.extend_from_slice(&piece.data);

@@ -133,7 +133,7 @@ fn staging(data: &[u8]) -> (Asked, Segment) {
     let (id, bytes) = (ChunkId::of(data), data.len() as u32);
     let chunks = vec![ChunkRef { id: id.as_bytes().to_vec(), bytes }; 1024];
     let content = content_of(repeat_n((id, bytes), 1024)).to_vec();
-    (Asked::Stage(Stage { space: "docs".into(), chunks }), Segment { content, bytes: SEGMENT })
+    (Asked::Stage(Stage { space: "docs".into(), chunks, part: None }), Segment { content, bytes: SEGMENT })
 }
 
 async fn stage(device: &Connection, data: &[u8]) -> Segment {

@@ -228,7 +228,7 @@ impl Means {
             .map(|wanted| NamedVersion { path: wanted.key.clone(), of: Some(wanted.of), near: None })
             .collect();
         let bytes = batch.iter().map(|wanted| wanted.file.bytes).sum();
-        let mut room = self.disk.reserve(bytes).map_err(at(self.disk.path()))?;
+        let mut room = self.prefetch.make_room(bytes).map_err(at(self.disk.path()))?;
         let Some(mut receiving) = self.api.fetch_files(&self.space, files).await? else { return Ok(()) };
         for wanted in batch {
             let next = receiving.next().await?;
@@ -286,7 +286,7 @@ impl Means {
         if let Some(copy) = wanted.local().filter_map(copy).find(|data| wanted.is(data)) {
             return Ok(Some(copy));
         }
-        let _room = self.disk.reserve(bytes).map_err(at(path))?;
+        let _room = self.prefetch.make_room(bytes).map_err(at(path))?;
         let mut data = Vec::with_capacity(bytes as usize);
         if bytes > 0 {
             let take = |piece: &[u8]| {
@@ -318,14 +318,19 @@ impl Means {
         if wanted.file.link {
             return plain(format!("{path}: the target of this symbolic link is too long"));
         }
-        let (out, there, start) = partial::open(&self.disk, wanted.of, &listed.chunks).map_err(at(path))?;
+        let name = partial::name(wanted.of);
+        let (out, there, start) = match self.prefetch.take(wanted.content, &listed.chunks, &name) {
+            Some(prefetched) => prefetched,
+            None => partial::open(&self.disk, wanted.of, &listed.chunks).map_err(at(path))?,
+        };
         let chunks = &listed.chunks[there..];
         let here = if chunks.is_empty() { Found::default() } else { self.found_here(wanted) };
         // What is here already is written once more; a hole is not.
         let full = chunks.iter().filter(|chunk| **chunk != *ZEROS);
-        let mut room = self.disk.reserve(full.map(|(_, bytes)| u64::from(*bytes)).sum()).map_err(at(path))?;
+        let needed = full.map(|(_, bytes)| u64::from(*bytes)).sum();
+        let mut room = self.prefetch.make_room(needed).map_err(at(path))?;
         self.download(wanted).append(&*out, (start, chunks), &here, &mut |bytes| room.fill(bytes)).await?;
-        let (name, file, alone) = (partial::name(wanted.of), wanted.file, wanted.goes_beside);
+        let (file, alone) = (wanted.file, wanted.goes_beside);
         let mut temporary =
             self.disk.finish(&name, &*out, file.mtime_ns, file.executable, alone).map_err(at(path))?;
         temporary.cuts = chunks::odd_lengths(&listed.chunks);

@@ -226,7 +226,8 @@ impl Engine {
         let chunks = self.cut(id, kind).map_err(|_| Error::Changed(shown(&source.names)))?;
         let before = put.on.and(self.state.file(id)).map_or(0, |file| file.bytes);
         let what = kind.content().filter(|_| beside).map(|content| (content, chunks.clone()));
-        let work = async move { means.stage(source, &chunks, &alike, before).await }.boxed();
+        let path = put.path.clone();
+        let work = async move { means.stage(source, &path, &chunks, &alike, before).await }.boxed();
         let Some(what) = what else { return work.await.map(|()| true) };
         self.transfers.ways().there.add(id, what, work);
         self.pass.late.insert(id);
@@ -325,16 +326,17 @@ impl Means {
     async fn stage(
         &self,
         file: Arc<Source>,
+        path: &[u8],
         chunks: &[(ChunkId, u32)],
         alike: &[NamedVersion],
         before: u64,
     ) -> Result<()> {
-        let mut staging = Staging::new(chunks, before);
+        let mut staging = Staging::new(chunks, before).offered_at(path, alike);
         // A segment is staged while the next one is sent.
-        let mut unstaged: Option<&[(ChunkId, u32)]> = None;
+        let mut unstaged = None;
         while let Some(segment) = staging.next(&*self.api, &self.space, self.disk.now_ns()).await? {
-            let previous = match unstaged.replace(segment.chunks) {
-                Some(chunks) => self.api.stage(&self.space, chunks),
+            let previous = match unstaged.replace((segment.chunks, segment.part.clone())) {
+                Some((chunks, part)) => self.api.stage(&self.space, chunks, part),
                 None => ready(Ok(())).boxed(),
             };
             let (staged, sent) =
@@ -342,7 +344,7 @@ impl Means {
             staged.and(sent)?;
         }
         match unstaged {
-            Some(chunks) => self.api.stage(&self.space, chunks).await,
+            Some((chunks, part)) => self.api.stage(&self.space, chunks, part).await,
             None => Ok(()),
         }
     }
