@@ -17,10 +17,13 @@ use std::{
 };
 use tokio::sync::watch;
 
-/// Uploads of one user that are listed. A further one replaces the one that has been idle longest.
+/// Uploads of one user that are kept. A further one replaces the one that has been idle longest.
 const OF_USER_MAX: usize = 8;
 
-/// An upload that stages nothing for this long is no longer listed.
+/// An upload is listed for this long after each segment. It may have been cancelled since, so no new download should start.
+const LISTED_FOR: Duration = Duration::from_secs(30);
+
+/// An upload that stages nothing for this long is forgotten.
 const IDLE_MAX: Duration = Duration::from_secs(3600);
 
 /// A staged segment wakes the watches of one shard of users.
@@ -141,7 +144,7 @@ impl Incoming {
         self.change(&at.who.user, |uploads| uploads.retain(|upload| upload.content != content));
     }
 
-    /// The files that the caller may fetch.
+    /// The files that the caller should fetch.
     pub fn list(&self, at: &At) -> Vec<IncomingFile> {
         let show = |upload: &Upload| {
             Some(IncomingFile {
@@ -151,10 +154,12 @@ impl Incoming {
                 staged_bytes: upload.staged_bytes,
             })
         };
-        self.shard(&at.who.user).borrow().get(&at.who.user).into_iter().flatten().filter_map(show).collect()
+        let users = self.shard(&at.who.user).borrow();
+        let uploads = users.get(&at.who.user).into_iter().flatten();
+        uploads.filter(|upload| upload.updated.elapsed() < LISTED_FOR).filter_map(show).collect()
     }
 
-    /// The staged part of one of those files.
+    /// The staged part of a file that the caller may fetch.
     pub fn version(&self, at: &At, path: &[u8], content: &[u8]) -> Option<(Version, Extra)> {
         let users = self.shard(&at.who.user).borrow();
         let is_it = |upload: &&Upload| {

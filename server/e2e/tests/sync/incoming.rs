@@ -166,6 +166,20 @@ async fn only_the_uploaders_other_devices_get_an_uncommitted_file_and_only_if_th
     assert_eq!(file.refusal(&desktop, "docs", file.path, 1).await, Some(Code::NotFound));
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_stalled_upload_is_not_offered_until_it_continues() {
+    let door = Door::open(&["alice"]);
+    let (laptop, desktop) = (door.signed_in("alice").await, door.signed_in("alice").await);
+    make_space(&laptop, "docs").await;
+    let file = NewFile::new("film", 1);
+    file.stage(&laptop, 0..1).await;
+    tokio::time::sleep(std::time::Duration::from_secs(30)).await;
+    let mut stream = watching(&desktop, "docs", 0).await;
+    assert_silent(&mut stream).await;
+    file.stage(&laptop, 1..2).await;
+    assert_eq!(notice(&mut stream).await.incoming[0].staged_bytes, file.start(2).len() as u64);
+}
+
 fn prefetched(device: &Device) -> Vec<fs::Metadata> {
     let entries = fs::read_dir(device.root.join(".holdfast/tmp")).expect("it is listed").flatten();
     entries
