@@ -339,7 +339,13 @@ impl Means {
         let mut staging = Staging::new(chunks, before).offered_at(path, alike);
         // A segment is acknowledged and staged while the next one is sent, so the connection never drains.
         let mut previous = ready(Ok(())).boxed();
-        while let Some(segment) = staging.next(&*self.api, &self.space, self.disk.now_ns()).await? {
+        loop {
+            let now_ns = self.disk.now_ns();
+            if staging.must_ask(now_ns) {
+                // Left unpolled, it could hold a lock of the connection that the question needs.
+                std::mem::replace(&mut previous, ready(Ok(())).boxed()).await?;
+            }
+            let Some(segment) = staging.next(&*self.api, &self.space, now_ns).await? else { break };
             let (chunks, part) = (segment.chunks, segment.part.clone());
             let (writing, written) = oneshot::channel();
             let mut sending = maybe_done(self.send_segment(&file, segment, alike, before, writing).boxed());
