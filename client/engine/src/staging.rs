@@ -106,17 +106,12 @@ impl<'a> Staging<'a> {
         Self { offered, ..self }
     }
 
-    /// Whether [`next`](Self::next) calls the server at this time.
-    pub(crate) fn must_ask(&self, now_ns: i64) -> bool {
-        self.asked_ns.is_none_or(|asked_ns| now_ns.abs_diff(asked_ns) > RENEWED_NS)
-    }
-
     /// The next segment to be sent, when it is `now_ns`.
     ///
     /// # Errors
     /// The network's and the server's.
     pub async fn next(&mut self, api: &dyn Server, space: &str, now_ns: i64) -> Result<Option<Lacking<'a>>> {
-        if self.must_ask(now_ns) {
+        if self.asked_ns.is_none_or(|asked_ns| now_ns.abs_diff(asked_ns) > RENEWED_NS) {
             self.ask(api, space).await?;
             self.asked_ns = Some(now_ns);
         }

@@ -14,8 +14,7 @@ use bytes::Bytes;
 use fast_rsync::{Signature, diff};
 use futures::{
     FutureExt, StreamExt, TryStreamExt,
-    channel::oneshot,
-    future::{Either, MaybeDone, maybe_done, ready, select, try_join},
+    future::{join, ready},
     stream,
 };
 use holdfast_client_sync::{Content, Id, Kind, Node, Side, Step};
@@ -25,7 +24,6 @@ use holdfast_proto::sync::{
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
-    pin::pin,
     sync::Arc,
 };
 
@@ -87,9 +85,6 @@ enum Rehash {
     IfChanged,
     Always,
 }
-
-/// Is dropped when an upload has handed its last chunk to the connection.
-type Writing = oneshot::Sender<()>;
 
 type Deltas = BTreeMap<ChunkId, (Bytes, Piece)>;
 
@@ -217,7 +212,7 @@ impl Engine {
             self.send_beside(brought, &changes[0], (missing, places, deltas));
             return Ok(false);
         }
-        self.means.send(&missing, &places, deltas, 0, None).await.map(|()| true)
+        self.means.send(&missing, &places, deltas, 0).await.map(|()| true)
     }
 
     /// Stages a file's segments, `beside` what comes after it or now. Whether the server has them by then.
@@ -259,7 +254,7 @@ impl Engine {
             .filter_map(|chunk| Some((ChunkId::from_slice(&chunk.id)?, chunk.bytes)))
             .collect();
         let means = self.means.clone();
-        let work = async move { means.send(&missing, &places, deltas, 0, None).await }.boxed();
+        let work = async move { means.send(&missing, &places, deltas, 0).await }.boxed();
         self.transfers.ways().there.add(id, (content, Chunks::new(chunks)), work);
         self.pass.late.insert(id);
     }
@@ -337,46 +332,29 @@ impl Means {
         before: u64,
     ) -> Result<()> {
         let mut staging = Staging::new(chunks, before).offered_at(path, alike);
-        // A segment is acknowledged and staged while the next one is sent, so the connection never drains.
-        let mut previous = ready(Ok(())).boxed();
-        loop {
-            let now_ns = self.disk.now_ns();
-            if staging.must_ask(now_ns) {
-                // Left unpolled, it could hold a lock of the connection that the question needs.
-                std::mem::replace(&mut previous, ready(Ok(())).boxed()).await?;
-            }
-            let Some(segment) = staging.next(&*self.api, &self.space, now_ns).await? else { break };
-            let (chunks, part) = (segment.chunks, segment.part.clone());
-            let (writing, written) = oneshot::channel();
-            let mut sending = maybe_done(self.send_segment(&file, segment, alike, before, writing).boxed());
-            let mut turn = pin!(try_join(previous, written.map(Ok)));
-            match select(turn.as_mut(), &mut sending).await {
-                Either::Left((turn, _)) => turn,
-                Either::Right(((), turn)) => turn.await,
-            }
-            .map(drop)?;
-            if let MaybeDone::Done(Err(error)) = sending {
-                return Err(error);
-            }
-            previous = async move {
-                (&mut sending).await;
-                if let MaybeDone::Done(sent) = sending {
-                    sent?;
-                }
-                self.api.stage(&self.space, chunks, part).await
-            }
-            .boxed();
+        // A segment is staged while the next one is sent.
+        let mut unstaged = None;
+        while let Some(segment) = staging.next(&*self.api, &self.space, self.disk.now_ns()).await? {
+            let previous = match unstaged.replace((segment.chunks, segment.part.clone())) {
+                Some((chunks, part)) => self.api.stage(&self.space, chunks, part),
+                None => ready(Ok(())).boxed(),
+            };
+            let (staged, sent) =
+                join(previous, self.send_segment(&file, &segment, alike, before).boxed()).await;
+            staged.and(sent)?;
         }
-        previous.await
+        match unstaged {
+            Some((chunks, part)) => self.api.stage(&self.space, chunks, part).await,
+            None => Ok(()),
+        }
     }
 
     async fn send_segment(
         &self,
         file: &Arc<Source>,
-        segment: Lacking<'_>,
+        segment: &Lacking<'_>,
         alike: &[NamedVersion],
         before: u64,
-        writing: Writing,
     ) -> Result<()> {
         let (mut wanted, mut places, mut like) = (Vec::new(), BTreeMap::new(), BTreeMap::new());
         let mut offset = segment.range.start;
@@ -392,7 +370,7 @@ impl Means {
         let missing = self.missing(wanted, &segment.near(alike)).await?;
         let base = alike.first().and_then(|old| Some(Base { path: old.path.clone(), of: old.of?, like }));
         let deltas = self.deltas(base.as_ref().as_slice(), &missing, &places).await?;
-        self.send(&missing, &places, deltas, segment.behind, Some(writing)).await
+        self.send(&missing, &places, deltas, segment.behind).await
     }
 
     /// What chunks differ in from those that they are made of, where that is less.
@@ -453,7 +431,7 @@ impl Means {
     /// Sends those of the `wanted` chunks that the server does not have.
     async fn send_missing(&self, wanted: Vec<ChunkId>, places: &BTreeMap<ChunkId, Place>) -> Result<()> {
         let missing = self.missing(wanted, &[]).await?;
-        if missing.is_empty() { Ok(()) } else { self.send(&missing, places, Deltas::new(), 0, None).await }
+        if missing.is_empty() { Ok(()) } else { self.send(&missing, places, Deltas::new(), 0).await }
     }
 
     /// Sends chunks; when this returns, the server has them. It refuses at once where it has no room for them and `coming` further bytes.
@@ -463,14 +441,13 @@ impl Means {
         places: &BTreeMap<ChunkId, Place>,
         deltas: Deltas,
         coming: u64,
-        writing: Option<Writing>,
     ) -> Result<()> {
         let with_deltas = !deltas.is_empty();
-        let mut sent = self.upload(missing, places, deltas.clone(), coming, Rehash::IfChanged, writing).await;
+        let mut sent = self.upload(missing, places, deltas.clone(), coming, Rehash::IfChanged).await;
         // What broke over TCP goes on over QUIC: a pass that fails gives up all other transfers, too.
         if sent.as_ref().is_err_and(Error::is_broken_link) {
             let left = self.missing(missing.to_vec(), &[]).await?;
-            sent = self.upload(&left, places, deltas, coming, Rehash::Always, None).await;
+            sent = self.upload(&left, places, deltas, coming, Rehash::Always).await;
         }
         match sent {
             // What came out of a delta was something else: that can be, and is seen. Or what it builds on was moved.
@@ -480,7 +457,7 @@ impl Means {
                     || with_deltas && error.code() == Some(Code::NotFound) =>
             {
                 let left = self.missing(missing.to_vec(), &[]).await?;
-                self.upload(&left, places, Deltas::new(), coming, Rehash::Always, None).await
+                self.upload(&left, places, Deltas::new(), coming, Rehash::Always).await
             }
             other => other,
         }
@@ -493,7 +470,6 @@ impl Means {
         mut deltas: Deltas,
         coming: u64,
         rehash: Rehash,
-        writing: Option<Writing>,
     ) -> Result<()> {
         let mut sending = self.api.upload(&self.space, bytes_of(missing, places, &deltas) + coming).await?;
         for id in missing {
@@ -509,7 +485,6 @@ impl Means {
             }
             yield_now().await;
         }
-        drop(writing);
         sending.finish().await
     }
 
