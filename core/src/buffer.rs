@@ -178,7 +178,7 @@ impl AsRef<[u8]> for Buffer {
 
 impl Drop for Buffer {
     fn drop(&mut self) {
-        // A buffer from a burst would otherwise take the place of a mapping for good.
+        // This buffer is on the heap because all huge-page buffers were in use. Pooling it would displace one of them.
         let is_overflow =
             matches!((self.pool.huge_pages, &self.storage), (HugePages::ForShards, Storage::Heap(_)))
                 && self.as_ref().len() >= *HUGE_SHARDS.start();

@@ -23,7 +23,7 @@ pub trait ChunkSource {
 pub struct Outgoing<'a, S> {
     pub api: &'a Api,
     pub space: &'a str,
-    /// Where it will be, if that is certain.
+    /// The file's path on the server, if it is known before the commit.
     pub path: Option<&'a [u8]>,
     pub source: &'a S,
     /// The size of the version that it replaces.

@@ -35,6 +35,14 @@ pub fn size(chunks: &[(ChunkId, u32)]) -> u64 {
     chunks.iter().map(|(_, bytes)| u64::from(*bytes)).sum()
 }
 
+/// The complete chunks at the start of `bytes`. `is_last` says that the file ends there.
+pub(crate) fn split(mut bytes: &[u8], is_last: bool) -> impl Iterator<Item = &[u8]> {
+    std::iter::from_fn(move || {
+        let length = ChunkerProfile::V1.cut_early(bytes, is_last).filter(|length| *length > 0)?;
+        bytes.split_off(..length)
+    })
+}
+
 /// A file, as it is cut.
 pub struct Cutter<F> {
     file: F,
@@ -62,9 +70,9 @@ impl<'a, F: Deref<Target = dyn File + 'a>> Cutter<F> {
         let room = BUFFER - self.buffer.len();
         let rest = Reading::from(&*self.file, self.bytes + self.buffer.len() as u64);
         let last = rest.take(room as u64).read_to_end(&mut self.buffer)? < room;
-        let (profile, mut start) = (ChunkerProfile::V1, 0);
-        while let Some(length) = profile.cut(&self.buffer[start..], last).filter(|length| *length > 0) {
-            let id = ChunkId::of(&self.buffer[start..start + length]);
+        let mut start = 0;
+        for chunk in split(&self.buffer, last) {
+            let (id, length) = (ChunkId::of(chunk), chunk.len());
             self.hasher.update(id, length as u32);
             self.chunks.push((id, length as u32));
             start += length;

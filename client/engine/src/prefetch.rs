@@ -52,11 +52,10 @@ impl Start {
             return Ok(());
         }
         let mut done = 0;
-        while let Some(length) = ChunkerProfile::V1.cut_early(&self.rest[done..], false) {
-            let chunk = &self.rest[done..done + length];
+        for chunk in chunks::split(&self.rest, false) {
             write(&*self.out.file, chunk)?;
-            self.written.push((ChunkId::of(chunk), length as u32));
-            done += length;
+            self.written.push((ChunkId::of(chunk), chunk.len() as u32));
+            done += chunk.len();
         }
         self.rest.drain(..done);
         Ok(())

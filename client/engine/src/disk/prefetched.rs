@@ -4,7 +4,7 @@ use super::{Disk, INCOMING, TMP};
 use crate::system::{Directory, File, Rename};
 use std::{io, sync::Arc};
 
-/// Is deleted when dropped.
+/// A temporary file for prefetched bytes. Dropping it deletes the file.
 pub(crate) struct PrefetchFile {
     pub file: Box<dyn File>,
     name: TemporaryName,

@@ -275,7 +275,7 @@ async fn a_subscribed_connection_is_almost_silent_and_still_notices_an_outage() 
     sleep(Duration::from_secs(18)).await;
     let before = carried();
     sleep(Duration::from_secs(9)).await;
-    assert!((2..=3).contains(&(carried() - before)), "{} datagrams in 9 s", carried() - before);
+    assert_eq!(carried() - before, 2, "one probe and its acknowledgement");
     assert!(matches!(stream.has_news().await, Ok(false)), "the subscription has ended");
 
     network.habits.dark.store(true, Ordering::Relaxed);
