@@ -5,11 +5,11 @@
 use holdfast_core::kv::{KvError, View, Visit};
 use std::{cell::RefCell, collections::BTreeMap};
 
-/// These two bound the memory. Shared records are read early, so later ones are simply not kept.
+/// These two bound the memory. A full cache is emptied, because a large entry reads its shared records after many others.
 const RECORDS_MAX: usize = 512;
 const VALUE_BYTES_MAX: usize = 8 << 10;
 
-/// A view that reads each key from its base once. The base must not change meanwhile.
+/// A view that reads a recently used key from its base only once. The base must not change meanwhile.
 pub struct CachedView<'a, V: ?Sized> {
     base: &'a V,
     records: RefCell<BTreeMap<Vec<u8>, Option<Vec<u8>>>>,
@@ -28,7 +28,10 @@ impl<V: View + ?Sized> View for CachedView<'_, V> {
             return Ok(value.clone());
         }
         let value = self.base.get(key)?;
-        if records.len() < RECORDS_MAX && value.as_ref().is_none_or(|value| value.len() <= VALUE_BYTES_MAX) {
+        if value.as_ref().is_none_or(|value| value.len() <= VALUE_BYTES_MAX) {
+            if records.len() == RECORDS_MAX {
+                records.clear();
+            }
             records.insert(key.to_vec(), value.clone());
         }
         Ok(value)
@@ -79,6 +82,7 @@ mod tests {
         for number in 0..RECORDS_MAX as u16 {
             reads_of(&number.to_be_bytes());
         }
-        assert_eq!([reads_of(b"a"), reads_of(b"late")], [0, 3]);
+        assert_eq!([reads_of(b"a"), reads_of(b"late")], [1, 1]);
+        assert!(view.records.borrow().len() <= RECORDS_MAX);
     }
 }
