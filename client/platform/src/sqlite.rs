@@ -4,7 +4,7 @@ use holdfast_client_engine::{
     error::{Error, Result},
     sql::{Columns, Database, Params, Row, Value},
 };
-use rusqlite::{Connection, ErrorCode, params_from_iter, types::ValueRef};
+use rusqlite::{Connection, ErrorCode, config::DbConfig, params_from_iter, types::ValueRef};
 use std::{
     fs, io,
     ops::ControlFlow,
@@ -21,11 +21,17 @@ struct Sqlite(Connection);
 /// # Errors
 /// Where it cannot be opened.
 pub fn open(path: &Path) -> Result<Box<dyn Database>> {
+    Ok(Box::new(Sqlite(connect(path)?)))
+}
+
+fn connect(path: &Path) -> Result<Connection> {
     let connection = Connection::open(path).map_err(failed)?;
     // On macOS a plain fsync leaves the data in the disk's cache. Other systems ignore this.
     connection.execute_batch("PRAGMA fullfsync = ON").map_err(failed)?;
     connection.set_prepared_statement_cache_capacity(STATEMENTS);
-    Ok(Box::new(Sqlite(connection)))
+    // Otherwise query plans depend on the bound values, and SQLite compiles many cached statements again for every call.
+    connection.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_QPSG, true).map_err(failed)?;
+    Ok(connection)
 }
 
 /// Takes a database that nobody has open out of the way, to `NAME.damaged`.
@@ -100,5 +106,23 @@ impl Columns for Found<'_> {
             ValueRef::Blob(bytes) => Some(Value::Blob(bytes)),
             ValueRef::Real(_) => None,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use rusqlite::StatementStatus;
+
+    #[test]
+    fn a_cached_statement_is_not_compiled_again_for_other_values() {
+        let connection = connect(Path::new(":memory:")).expect("it opens");
+        connection.execute_batch("CREATE TABLE files (parent INTEGER)").expect("it is created");
+        let mut statement =
+            connection.prepare_cached("SELECT 1 FROM files WHERE parent = ? LIMIT ?").expect("valid SQL");
+        for value in 1..4 {
+            assert_eq!(statement.exists([value, value]), Ok(false));
+        }
+        assert_eq!(statement.get_status(StatementStatus::RePrepare), 0);
     }
 }
