@@ -7,7 +7,7 @@ use bytes::Bytes;
 use quinn::{Connection, VarInt};
 use std::{
     sync::{
-        Arc, LazyLock,
+        Arc,
         atomic::{AtomicBool, Ordering},
     },
     time::Duration,
@@ -32,8 +32,7 @@ const QUIET_PAUSE_MAX: Duration = Duration::from_secs(28);
 const GATEWAY_PAUSE: Duration = Duration::from_secs(25);
 
 /// A gateway sends its probes in batches this far apart. Waking up costs it several times as much as a probe.
-const BATCH_MS: u128 = 250;
-static FIRST_BATCH: LazyLock<Instant> = LazyLock::new(Instant::now);
+const BATCH_PERIOD: Duration = Duration::from_millis(500);
 
 /// Datagrams of a call or two, such as a daemon's periodic check for changes.
 const BRIEF_USE: u64 = 8;
@@ -50,10 +49,7 @@ impl Side {
     fn due(self, wanted: Instant) -> Instant {
         match self {
             Self::Client => wanted,
-            Self::Gateway => {
-                let since = wanted.duration_since(*FIRST_BATCH).as_millis();
-                *FIRST_BATCH + Duration::from_millis(since.next_multiple_of(BATCH_MS) as u64)
-            }
+            Self::Gateway => holdfast_net_timers::round_up(wanted, BATCH_PERIOD),
         }
     }
 }

@@ -3,7 +3,7 @@
 use crate::paths;
 use holdfast_client_engine::{disk::INTERNAL, engine::ITSELF, system::Names};
 use notify::{
-    ErrorKind, Event, EventKind, RecommendedWatcher, RecursiveMode, Watcher,
+    Config, ErrorKind, Event, EventKind, EventKindMask, RecommendedWatcher, RecursiveMode, Watcher,
     event::{AccessKind, AccessMode, CreateKind, ModifyKind, RenameMode},
 };
 use std::{
@@ -19,6 +19,9 @@ use std::{
 
 /// FSEvents and `ReadDirectoryChangesW` watch a whole tree. inotify watches one directory.
 const IS_RECURSIVE: bool = !cfg!(target_os = "linux");
+
+/// Changes, and the closing of a file that was open for writing. By default, every `open` would wake the watcher too.
+const EVENT_KINDS: EventKindMask = EventKindMask::CORE.union(EventKindMask::ACCESS_CLOSE);
 
 /// The file in `.holdfast` that an [`Echo`] writes where the whole tree is watched.
 const ECHO_FILE: &str = "echo";
@@ -128,8 +131,7 @@ impl Watching {
         self.is_whole && !self.is_shared
     }
 
-    /// Whether the watch can end without notice, which only an [`Echo`] shows. Windows drops events when many come at once, and
-    /// notify then stops watching and reports nothing.
+    /// Whether the watch is checked with an [`Echo`] and with more frequent scans. Windows drops events when many come at once.
     pub const IS_FRAGILE: bool = cfg!(windows);
 
     /// Whether events may have been dropped since the last look at everything.
@@ -167,7 +169,7 @@ impl Watching {
         };
         // Each takes one of the few that a user may have.
         self.watcher = None;
-        let watcher = notify::recommended_watcher(handler);
+        let watcher = RecommendedWatcher::new(handler, Config::default().with_event_kinds(EVENT_KINDS));
         self.watcher =
             watcher.inspect_err(|error| tracing::info!(%error, "cannot watch the folder for changes")).ok();
         let was_whole = std::mem::replace(&mut self.is_whole, self.watcher.is_some());
@@ -277,6 +279,28 @@ fn hear(root: &Path, event: &Event, unwatched: &Unwatched, tell: &dyn Fn(Heard))
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[cfg(target_os = "linux")]
+    #[test]
+    fn reading_files_does_not_overflow_the_event_queue() {
+        let root = tempfile::tempdir().expect("a directory");
+        let write = |name: &str| fs::write(root.path().join(name), "text").expect("it is written");
+        write("a");
+        write("b");
+        // The watcher blocks on its first event, so all later ones wait in the kernel's queue.
+        let (tell, heard) = std::sync::mpsc::sync_channel(0);
+        let _watching = Watching::new(root.path(), move |what| drop(tell.send(what)));
+        write("first");
+        let limit = fs::read_to_string("/proc/sys/fs/inotify/max_queued_events").expect("it is read");
+        // The kernel merges equal events in a row, so two files take turns.
+        for name in ["a", "b"].iter().cycle().take(limit.trim().parse::<usize>().expect("a number") + 1000) {
+            File::open(root.path().join(name)).expect("it opens");
+        }
+        write("last");
+        let end =
+            heard.into_iter().find(|what| !matches!(what, Heard::Changed(names) if *names == [b"first"]));
+        assert!(matches!(end, Some(Heard::Changed(names)) if names == [b"last"]));
+    }
 
     #[test]
     fn after_an_echo_all_is_heard_that_happened_before() {

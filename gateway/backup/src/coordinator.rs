@@ -22,6 +22,7 @@ use holdfast_meta_raft_machine::{
     records::{Backup, BackupPhase, BackupTarget, Checkpoint, Generation, RemoteAccess},
 };
 use holdfast_meta_raft_server::MetaHandle;
+use holdfast_net_timers::next_tick;
 use std::{
     collections::BTreeSet,
     time::{Duration, Instant},
@@ -168,7 +169,7 @@ impl Coordinator {
                 tracing::debug!(%error, "cannot update the backup's settings; will retry");
                 false
             });
-            sleep(if has_changed { QUICK_PACE } else { PACE }).await;
+            next_tick(if has_changed { QUICK_PACE } else { PACE }).await;
         }
     }
 

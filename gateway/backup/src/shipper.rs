@@ -15,6 +15,7 @@ use holdfast_meta_raft_machine::{
     command::{BackupChange, Request, Shipment},
     records::QueuedPack,
 };
+use holdfast_net_timers::next_tick;
 use std::{collections::BTreeSet, time::Duration};
 use tokio::{
     sync::Semaphore,
@@ -69,7 +70,7 @@ impl Shipper {
             let known = std::mem::replace(&mut run, access.as_ref().map(|access| access.run));
             pause = if known == run { (pause * 2).min(PACE * 2) } else { QUICK_PACE };
             let Some(access) = access.filter(|access| access.ships) else {
-                sleep(pause).await;
+                next_tick(pause).await;
                 continue;
             };
             let groups = self.engine.shared.placement.my_groups();
@@ -90,7 +91,7 @@ impl Shipper {
     /// Waits until the settings or this host's groups are different.
     async fn changed(&self, access: &PackAccess, groups: &BTreeSet<PgId>) {
         loop {
-            sleep(PACE).await;
+            next_tick(PACE).await;
             if self.access().await.is_ok_and(|now| now.as_ref() != Some(access))
                 || self.engine.shared.placement.my_groups() != *groups
             {

@@ -9,18 +9,25 @@ use holdfast_meta_raft_machine::{
     changes::ChangeCursor,
 };
 use holdfast_meta_raft_server::{Meta, MetaError};
+use holdfast_net_timers::next_tick;
 use std::{
     collections::HashMap,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
 use tokio::{
-    sync::watch,
-    time::{Instant, MissedTickBehavior, interval},
+    sync::{Notify, watch},
+    time::{Instant, sleep},
 };
 
-/// How often it is looked whether anything has changed.
-const LOOK_EVERY: Duration = Duration::from_millis(40);
+/// The shortest average time between two checks for changes. A gateway without a metadata member always polls at this rate.
+const CHECK_PERIOD_MIN: Duration = Duration::from_millis(40);
+
+/// The longest time between them, while the member in this process applies nothing.
+const CHECK_PERIOD_MAX: Duration = Duration::from_millis(500);
+
+/// Checks that can follow at once after a quiet time. Saving one file takes several entries, and only the last is news.
+const CHECK_BURST: u32 = 4;
 
 /// How often spaces are forgotten for which nobody waits any more.
 const FORGET_EVERY: Duration = Duration::from_secs(5);
@@ -31,6 +38,8 @@ const AT_ONCE: usize = 1000;
 pub struct Heads {
     meta: Meta,
     followed: [Mutex<Followed>; PartitionId::COUNT],
+    /// Wakes a partition's task when a space is newly followed.
+    added: [Notify; PartitionId::COUNT],
     /// Kept current while any space is followed.
     pub identities: IdentitySignals,
 }
@@ -47,7 +56,12 @@ struct Followed {
 
 impl Heads {
     pub fn new(meta: Meta) -> Self {
-        Self { meta, followed: Default::default(), identities: IdentitySignals::default() }
+        Self {
+            meta,
+            followed: Default::default(),
+            added: Default::default(),
+            identities: IdentitySignals::default(),
+        }
     }
 
     /// The number of the next record of a space's journal, and of the one after it when there is one. That of a space that is
@@ -62,6 +76,7 @@ impl Heads {
         followed.heads.insert(bucket, head);
         followed.new.push(bucket);
         drop(followed);
+        self.added[partition.number() as usize].notify_one();
         // The root's task also follows the identities.
         for id in [partition, PartitionId::ROOT] {
             if !std::mem::replace(&mut self.followed(id).looks, true) {
@@ -77,12 +92,10 @@ impl Heads {
 
     /// Looks for as long as anybody waits.
     async fn look(self: Arc<Self>, partition: PartitionId) {
-        let mut ticks = interval(LOOK_EVERY);
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let (mut seen, mut forgot) = (ChangeCursor::default(), Instant::now());
         // The cursor at which the identities were last checked, and the number of their last change.
         let (mut checked, mut identity_number) = (seen, None);
-        let mut is_failing = false;
+        let (mut is_failing, mut booked_until) = (false, Instant::now());
         loop {
             if forgot.elapsed() >= FORGET_EVERY {
                 forgot = Instant::now();
@@ -90,6 +103,7 @@ impl Heads {
                     return;
                 }
             }
+            booked_until = booked_until.max(Instant::now()) + CHECK_PERIOD_MIN;
             let looked = self.look_once(partition, &mut seen).await;
             if let Err(error) = &looked {
                 tracing::debug!(%error, "cannot check spaces for changes, will retry");
@@ -108,7 +122,19 @@ impl Heads {
                     Err(error) => tracing::debug!(%error, "cannot check users for changes, will retry"),
                 }
             }
-            ticks.tick().await;
+            if !is_failing {
+                self.wait_for_news(partition, seen).await;
+            }
+            sleep(booked_until.duration_since(Instant::now() + CHECK_PERIOD_MIN * CHECK_BURST)).await;
+        }
+    }
+
+    async fn wait_for_news(&self, partition: PartitionId, seen: ChangeCursor) {
+        let meta = self.meta.partition(partition);
+        tokio::select! {
+            () = meta.until_changed(seen) => {}
+            () = self.added[partition.number() as usize].notified() => {}
+            () = next_tick(CHECK_PERIOD_MAX) => {}
         }
     }
 

@@ -18,6 +18,7 @@ use holdfast_gateway_identity::IdentityError;
 use holdfast_gateway_index::{Engine, IndexError, Query};
 use holdfast_meta_raft_machine::{ask::NodesIndexed, cluster_version::SEARCH_INDEX};
 use holdfast_meta_raft_server::{Meta, MetaError};
+use holdfast_net_timers::next_tick;
 use lease::Lease;
 use session::Session;
 use std::{
@@ -110,7 +111,7 @@ async fn publish(search: Search, status: watch::Receiver<IndexStatus>) {
                 Err(error) => tracing::debug!(%error, "cannot publish the search status: will retry"),
             }
         }
-        sleep(PUBLISH_EVERY).await;
+        next_tick(PUBLISH_EVERY).await;
     }
 }
 

@@ -25,6 +25,7 @@ use holdfast_meta_raft_server::{
     BucketChange, Meta, MetaError, MetaHandle,
     delivery::{DeliveryKind, DeliveryReport},
 };
+use holdfast_net_timers::Ticker;
 use prometheus::IntGaugeVec;
 use std::{
     collections::{BTreeMap, BTreeSet, hash_map::DefaultHasher},
@@ -34,7 +35,7 @@ use std::{
 use tokio::{
     sync::watch,
     task::JoinHandle,
-    time::{Instant, MissedTickBehavior, interval, timeout_at},
+    time::{Instant, timeout_at},
 };
 
 /// How often it is asked which journals have new lines, and which buckets are to be followed.
@@ -228,14 +229,12 @@ impl Journals {
     /// Where the member stops.
     #[boxed]
     pub async fn run(self) -> Result<(), MetaError> {
-        let (mut ticks, mut lines) = (interval(PACE_OF_BUCKETS), interval(PACE));
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        lines.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let (mut ticks, mut lines) = (Ticker::new(PACE_OF_BUCKETS), Ticker::new(PACE));
         let (mut state, mut reporter) = (LeaderState::default(), None);
         loop {
             let step = tokio::select! {
-                _ = ticks.tick() => Step::Buckets,
-                _ = lines.tick() => Step::Lines,
+                () = ticks.tick() => Step::Buckets,
+                () = lines.tick(), if !state.running.is_empty() => Step::Lines,
             };
             if !self.meta.leads() {
                 (state, reporter) = (LeaderState::default(), None);
@@ -281,9 +280,6 @@ impl Journals {
 
     /// Wakes the followers of journals that have new lines.
     async fn hear(&self, LeaderState { running, heard, .. }: &mut LeaderState) -> Result<(), MetaError> {
-        if running.is_empty() {
-            return Ok(());
-        }
         let changes = self.meta.changed_buckets(BucketChange::Any, *heard).await?;
         let mut buckets = changes.buckets.unwrap_or_else(|| running.keys().copied().collect());
         buckets.retain(|id| running.contains_key(id));

@@ -13,6 +13,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
+use tokio::sync::Notify;
 
 /// Buckets whose last change is remembered: some tens of megabytes. A reader that is behind the oldest reads everything.
 const BUCKETS_MAX: usize = 500_000;
@@ -75,17 +76,20 @@ struct Record {
 }
 
 /// The metadata thread writes it after each entry is in the state, and before the entry is acknowledged.
-pub struct Changes(Mutex<Record>);
+pub struct Changes {
+    record: Mutex<Record>,
+    advanced: Notify,
+}
 
 impl Changes {
     pub fn new(applied: u64) -> Self {
-        let changes = Self(Mutex::default());
+        let changes = Self { record: Mutex::default(), advanced: Notify::new() };
         changes.restart(applied);
         changes
     }
 
     fn record(&self) -> MutexGuard<'_, Record> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.record.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The whole state was replaced by that of entry `index`.
@@ -93,6 +97,8 @@ impl Changes {
         let mut record = self.record();
         let cursor = ChangeCursor { run: rand::random::<u64>().max(1), index };
         *record = Record { cursor, topology_changes: record.topology_changes + 1, ..Record::default() };
+        drop(record);
+        self.advanced.notify_waiters();
     }
 
     pub fn applied(&self, index: u64, batch: &Batch) {
@@ -104,6 +110,19 @@ impl Changes {
         if topology {
             record.topology_changes += 1;
             record.topology = None;
+        }
+        drop(record);
+        self.advanced.notify_waiters();
+    }
+
+    /// Waits until an entry after `index` is applied.
+    pub async fn applied_after(&self, index: u64) {
+        loop {
+            let advanced = self.advanced.notified();
+            if self.record().cursor.index > index {
+                return;
+            }
+            advanced.await;
         }
     }
 
@@ -142,6 +161,19 @@ impl Changes {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use futures::FutureExt;
+
+    #[test]
+    fn a_waiter_wakes_for_a_later_entry_or_snapshot() {
+        let changes = Changes::new(5);
+        assert!(changes.applied_after(4).now_or_never().is_some());
+        let (mut near, mut far) = (changes.applied_after(5).boxed(), changes.applied_after(6).boxed());
+        assert!((&mut near).now_or_never().is_none() && (&mut far).now_or_never().is_none());
+        changes.applied(6, &Batch::default());
+        assert!(near.now_or_never().is_some() && (&mut far).now_or_never().is_none());
+        changes.restart(9);
+        assert!(far.now_or_never().is_some());
+    }
 
     #[test]
     fn a_reader_learns_each_changed_bucket_once_or_that_it_must_read_all() {

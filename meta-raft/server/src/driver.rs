@@ -40,6 +40,9 @@ use tokio::{runtime::Handle, sync::oneshot};
 /// How long a tick of raft is.
 pub const TICK: Duration = Duration::from_millis(50);
 
+/// The longest sleep of a group's only member. It needs no heartbeats or elections, and wakes only to check its disk's free space.
+const SOLE_MEMBER_SLEEP: Duration = Duration::from_millis(250);
+
 /// Inputs that are looked at for one turn of the thread.
 const TURN: usize = 4096;
 
@@ -84,6 +87,8 @@ pub enum Input {
     TransferLeader(MemberId),
     /// The snapshot that a message brought was gathered, or could not be.
     Gathered(Vec<u8>, Result<u64, MetaError>),
+    /// Makes the thread check whether it should stop.
+    Wake,
 }
 
 /// What a member knows of its group.
@@ -141,7 +146,9 @@ impl Driver {
     pub fn run(mut self) {
         let mut next_tick = Instant::now() + TICK;
         while !self.stop.load(Ordering::Acquire) {
-            match self.inputs.recv_timeout(next_tick.saturating_duration_since(Instant::now())) {
+            let wake_at =
+                if self.is_sole_member() { next_tick - TICK + SOLE_MEMBER_SLEEP } else { next_tick };
+            match self.inputs.recv_deadline(wake_at) {
                 Ok(first) => self.take(first),
                 Err(RecvTimeoutError::Timeout) => {}
                 Err(RecvTimeoutError::Disconnected) => return,
@@ -157,6 +164,10 @@ impl Driver {
             }
             self.publish();
         }
+    }
+
+    fn is_sole_member(&self) -> bool {
+        self.pump.leads_alone() && self.pump.log().learners().is_empty()
     }
 
     fn look_at_room(&self) {
@@ -185,6 +196,7 @@ impl Driver {
                 }
                 Input::TransferLeader(to) => self.pump.transfer_leader(to),
                 Input::Gathered(message, result) => self.gathered(message, result),
+                Input::Wake => {}
             }
         }
         if submissions.is_empty() {
@@ -319,7 +331,7 @@ impl Driver {
         let needs = Needs {
             compacted: log.compacted(),
             applied: self.applied,
-            is_alone: self.pump.leads_alone() && log.learners().is_empty(),
+            is_alone: self.is_sole_member(),
             members: self.pump.replicated_to_all().unwrap_or_else(unknown),
             snapshots: self.snapshots.needed().unwrap_or(u64::MAX),
             archive: self

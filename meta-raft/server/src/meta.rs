@@ -94,6 +94,19 @@ impl Meta {
         }
     }
 
+    /// Waits until [`Self::changed_buckets`] may have news. Without a member in this process, that is at once. Use a timeout,
+    /// because the member can lag or be cut off.
+    pub async fn until_changed(&self, after: ChangeCursor) {
+        match self {
+            Self::Local(handle) => handle.applied_after(after.index).await,
+            Self::Remote(remote) => {
+                if let Some(member) = remote.local_member() {
+                    member.applied_after(after.index).await;
+                }
+            }
+        }
+    }
+
     /// All buckets with their configurations, by name, or those of one `owner`.
     ///
     /// # Errors

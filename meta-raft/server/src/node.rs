@@ -263,6 +263,7 @@ impl Drop for MetaNode {
     /// Stops the thread, whoever still holds a handle: what they submit is refused from then on.
     fn drop(&mut self) {
         self.stop.store(true, Ordering::Release);
+        let _is_awake_already = self.handle.send(Input::Wake).is_err();
         if let Some(thread) = self.thread.take() {
             // It does not panic: see above.
             let _ended = thread.join();
@@ -419,6 +420,11 @@ impl MetaHandle {
     ) -> Result<BucketChanges, MetaError> {
         self.catch_up().await?;
         Ok(self.known.changes.buckets(kind, after))
+    }
+
+    /// Waits until this member has applied an entry after `index`.
+    pub(crate) async fn applied_after(&self, index: u64) {
+        self.known.changes.applied_after(index).await;
     }
 
     /// Tells the log whether to keep entries for a member that is away.

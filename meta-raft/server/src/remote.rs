@@ -189,7 +189,11 @@ impl GroupClient {
     }
 
     fn only_voter(&self) -> Option<Arc<MetaHandle>> {
-        self.local.get(self.inner.partition).filter(|member| member.leads_alone())
+        self.local_member().filter(|member| member.leads_alone())
+    }
+
+    pub(crate) fn local_member(&self) -> Option<Arc<MetaHandle>> {
+        self.local.get(self.inner.partition)
     }
 
     /// See [`crate::MetaHandle::submit`].

@@ -20,6 +20,7 @@ use holdfast_meta_raft_machine::{
 };
 use holdfast_meta_raft_planner::{Plan, plan, schedule::changes_to_start};
 use holdfast_meta_raft_pump::{MemberChange, MemberId};
+use holdfast_net_timers::Ticker;
 use std::{
     collections::BTreeSet,
     sync::{
@@ -28,7 +29,6 @@ use std::{
     },
     time::{Duration, Instant, UNIX_EPOCH},
 };
-use tokio::time::{MissedTickBehavior, interval};
 
 /// How often the leader looks.
 const PACE: Duration = Duration::from_millis(500);
@@ -69,8 +69,7 @@ impl Steward {
     /// Where the metadata store is damaged or the member stops.
     #[boxed]
     pub async fn run(self) -> Result<(), MetaError> {
-        let mut ticks = interval(PACE);
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut ticks = Ticker::new(PACE);
         let (mut leading_since, mut planned, mut all_heard_since) = (None, None, Instant::now());
         loop {
             ticks.tick().await;

@@ -17,6 +17,7 @@ use holdfast_kv::durable;
 use holdfast_meta_raft_planner::plan;
 use holdfast_meta_raft_server::{Meta, MetaError, MetaHandle};
 use holdfast_net::{Tls, authority};
+use holdfast_net_timers::next_tick;
 use holdfast_proto::{CertificateLife, HealthNow, HostFacts, PartitionMember};
 use holdfast_server_admin::http::HealthSource;
 use holdfast_server_config::{
@@ -254,7 +255,7 @@ impl Monitor {
             let pace = if snapshot.facts.is_some() { PACE.max(PACE_PER_HOST * hosts) } else { RETRY_PACE };
             self.snapshot.store(Some(snapshot));
             tokio::select! {
-                () = sleep(pace) => {}
+                () = next_tick(pace) => {}
                 () = self.phase_changed.notified() => {}
             }
         }
@@ -292,7 +293,7 @@ impl Monitor {
             if with_size {
                 next_size = Instant::now() + METADATA_SIZE_PACE;
             }
-            sleep(PACE).await;
+            next_tick(PACE).await;
         }
     }
 }

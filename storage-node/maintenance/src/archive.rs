@@ -21,15 +21,13 @@ use holdfast_meta_raft_machine::{
     records::{Archive, ArchivedState, Duty, Keyring, LogStream},
 };
 use holdfast_meta_raft_server::MetaHandle;
+use holdfast_net_timers::Ticker;
 use std::{
     collections::BTreeSet,
     sync::atomic::{AtomicU64, Ordering},
     time::{Duration, Instant},
 };
-use tokio::{
-    task::JoinHandle,
-    time::{MissedTickBehavior, interval},
-};
+use tokio::task::JoinHandle;
 use writer::Writer;
 
 /// How often the log is looked at: what was committed is in the archive so much later, and a pack's writing.
@@ -134,14 +132,15 @@ impl Archivist {
     /// Where the metadata store is damaged or the member stops.
     #[boxed]
     pub async fn run(self) -> Result<(), EngineError> {
-        let mut ticks = interval(PACE);
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut ticks = Ticker::new(PACE);
         let mut run: Option<Run> = None;
         let mut complained: Option<Instant> = None;
         let mut pause = Duration::ZERO;
         loop {
             ticks.tick().await;
-            tokio::time::sleep(pause).await;
+            if !pause.is_zero() {
+                tokio::time::sleep(pause).await;
+            }
             let status = self.meta.status();
             let Some(keyring) = self.meta.glance(&KeyringNow {})? else { continue };
             if !status.leads {

@@ -33,6 +33,7 @@ use holdfast_gateway_pipeline::{
 };
 use holdfast_meta_raft_machine::ask::SettingsNow;
 use holdfast_meta_raft_server::MetaError;
+use holdfast_net_timers::{Ticker, next_tick};
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{Arc, Mutex},
@@ -41,7 +42,7 @@ use std::{
 use tokio::{
     sync::Semaphore,
     task::JoinSet,
-    time::{MissedTickBehavior, interval, timeout},
+    time::{timeout, timeout_at},
 };
 
 /// How maintenance behaves.
@@ -130,7 +131,7 @@ impl Maintenance {
             for slot in this.engine.devices().ids().into_iter().filter(|slot| known.insert(*slot)) {
                 duties.spawn(this.clone().reconcile_for_ever(slot));
             }
-            if let Ok(Some(ended)) = timeout(PACE, duties.join_next()).await {
+            if let Ok(Some(ended)) = timeout_at(next_tick(PACE).deadline(), duties.join_next()).await {
                 return ended.unwrap_or(Err(EngineError::ShuttingDown));
             }
         }
@@ -165,7 +166,7 @@ impl Maintenance {
             }
             tokio::select! {
                 Some(ended) = duties.join_next() => return ended.unwrap_or(Err(EngineError::ShuttingDown)),
-                () = tokio::time::sleep(PACE) => {}
+                () = next_tick(PACE) => {}
             }
         }
     }
@@ -179,8 +180,7 @@ impl Maintenance {
     where
         F: Future<Output = Result<(), EngineError>> + Send,
     {
-        let mut ticks = interval(pace);
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut ticks = Ticker::new(pace);
         loop {
             ticks.tick().await;
             match step(self.clone()).await {

@@ -17,13 +17,14 @@ use holdfast_meta_raft_planner::{
     budget::Work,
     schedule::{Moving, groups_to_run},
 };
+use holdfast_net_timers::next_tick;
 use holdfast_storage_node_server::DeviceAccess;
 use holdfast_storage_node_store::{ShardError, ShardId};
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::{Duration, Instant},
 };
-use tokio::{sync::watch, task::JoinSet, time::sleep};
+use tokio::{sync::watch, task::JoinSet};
 
 /// Packs that are looked at together.
 const PAGE: u32 = 500;
@@ -74,7 +75,7 @@ impl Maintenance {
                         passed.insert(id, (Instant::now(), (took * REST_FACTOR).max(PACE / 2)));
                     }
                 }
-                () = sleep(PACE) => {}
+                () = next_tick(PACE) => {}
             }
         }
     }

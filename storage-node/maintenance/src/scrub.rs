@@ -7,6 +7,7 @@ use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_pipeline::engine::EngineError;
 use holdfast_meta_raft_machine::{ask::PackOf, records::Job};
 use holdfast_meta_raft_planner::budget::Work;
+use holdfast_net_timers::Ticker;
 use holdfast_storage_node_server::{Device, ScrubProgress};
 use holdfast_storage_node_store::{ScrubEntry, ScrubWindow, ShardError, ShardId};
 use std::{
@@ -14,7 +15,7 @@ use std::{
     sync::{Arc, Weak},
     time::Duration,
 };
-use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
+use tokio::time::{Instant, sleep};
 
 /// How often some shards are read, at most.
 const TICK: Duration = Duration::from_secs(10);
@@ -113,8 +114,7 @@ impl Round {
 impl Maintenance {
     pub(super) async fn scrub_for_ever(self, slot: DeviceId) -> Result<(), EngineError> {
         let period = self.config.scrub_period;
-        let mut ticks = interval(ASKED_TICK.min(period));
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut ticks = Ticker::new(ASKED_TICK.min(period));
         let (mut known, mut last_step): (Option<Round>, Option<Instant>) = (None, None);
         loop {
             ticks.tick().await;

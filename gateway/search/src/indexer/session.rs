@@ -212,7 +212,8 @@ impl Session {
             let is_tick = now >= tick_at;
             if is_tick {
                 self.pace.sample(now, Traffic::of(self.search.files().gateway()));
-                tick_at = now + if self.pace.is_busy() { BUSY_TICK } else { TICK };
+                tick_at =
+                    holdfast_net_timers::deadline(now, if self.pace.is_busy() { BUSY_TICK } else { TICK });
                 self.has_changed |= self.queue.review(now);
                 self.notice_changes().await?;
             }

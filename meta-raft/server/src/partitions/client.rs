@@ -117,6 +117,11 @@ impl RemoteMeta {
         self.all.existing(self.chosen).await?.changed_buckets(after).await
     }
 
+    /// The member of the chosen partition that runs in this process.
+    pub(crate) fn local_member(&self) -> Option<Arc<MetaHandle>> {
+        self.all.known(self.chosen)?.local_member()
+    }
+
     /// The linearizable answer to a query.
     pub async fn ask<Q: Question>(&self, query: Q) -> Result<Q::Answer, MetaError> {
         let client = match query.scope() {

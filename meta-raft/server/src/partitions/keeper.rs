@@ -14,12 +14,12 @@ use holdfast_meta_raft_machine::{
 };
 use holdfast_meta_raft_planner::partitions::{Candidates, FULL_BYTES, weight};
 use holdfast_meta_raft_router::{Groups, Router};
+use holdfast_net_timers::next_tick;
 use holdfast_proto::PartitionMember;
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
 };
-use tokio::time::sleep;
 
 const PACE: Duration = Duration::from_millis(500);
 
@@ -47,7 +47,7 @@ impl DirectoryKeeper {
 
     async fn every<F: Future<Output = Result<(), MetaError>>>(&self, pace: Duration, work: impl Fn() -> F) {
         loop {
-            sleep(pace).await;
+            next_tick(pace).await;
             if self.root.leads()
                 && !self.remote.known_partitions().is_empty()
                 && let Err(error) = work().await

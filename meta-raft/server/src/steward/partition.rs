@@ -10,8 +10,9 @@ use holdfast_meta_raft_machine::{
     records::Partition,
 };
 use holdfast_meta_raft_planner::partitions::{follow_backup, follow_pools, preferred_leaders};
+use holdfast_net_timers::next_tick;
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, timeout};
 
 /// A read of the root never ends while the root has no quorum, so a round is given up after this time.
 const ROUND_TIMEOUT: Duration = Duration::from_secs(60);
@@ -42,7 +43,7 @@ impl PartitionSteward {
     pub async fn run(mut self) {
         let (meta, partition) = (self.steward.meta.clone(), self.steward.meta.partition());
         loop {
-            sleep(PACE).await;
+            next_tick(PACE).await;
             let status = meta.status();
             if status
                 .voters

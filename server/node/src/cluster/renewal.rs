@@ -5,6 +5,7 @@ use crate::system::SystemError;
 use bytes::Bytes;
 use holdfast_meta_raft_server::RemoteMeta;
 use holdfast_net::{Tls, authority};
+use holdfast_net_timers::Ticker;
 use holdfast_proto as proto;
 use holdfast_proto::{call::Method, reply};
 use holdfast_server_config::{
@@ -12,7 +13,6 @@ use holdfast_server_config::{
     host_identity::{HostIdentity, members_of, now},
 };
 use std::{sync::Arc, time::Duration};
-use tokio::time::{MissedTickBehavior, interval};
 
 /// How often a host looks at the age of its certificate, and at the members.
 const RENEW_PACE: Duration = Duration::from_secs(2);
@@ -25,8 +25,7 @@ pub async fn renew_for_ever(
     remote: RemoteMeta,
     seen: Seen,
 ) -> Result<(), SystemError> {
-    let mut ticks = interval(RENEW_PACE);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut ticks = Ticker::new(RENEW_PACE);
     loop {
         ticks.tick().await;
         let members = members_of(&seen.load());

@@ -40,6 +40,7 @@ use holdfast_meta_raft_machine::{
 };
 use holdfast_meta_raft_server::{Beats, Meta, MetaError, MetaNode, MetaService, NetPeers, RemoteMeta};
 use holdfast_net::Listener;
+use holdfast_net_timers::Ticker;
 use holdfast_server_admin::{Admin, apply, http as admin, http::local};
 use holdfast_server_config::{host::HostConfig, host_identity::HostIdentity, resources::Budgets};
 use holdfast_storage_node_maintenance::{Maintenance, OpenDevice};
@@ -51,12 +52,7 @@ use std::{
     sync::{Arc, Mutex, OnceLock, atomic::AtomicBool},
     time::Duration,
 };
-use tokio::{
-    net::TcpListener,
-    sync::watch,
-    task::JoinSet,
-    time::{Instant, interval},
-};
+use tokio::{net::TcpListener, sync::watch, task::JoinSet, time::Instant};
 
 /// Buffers for payloads that are kept for the next ones.
 const IDLE_BUFFERS: usize = 64;
@@ -513,7 +509,7 @@ impl Host {
 
     /// Waits until there is a pool.
     async fn until_there_is_a_pool(&self) {
-        let mut ticks = interval(Duration::from_millis(250));
+        let mut ticks = Ticker::new(Duration::from_millis(250));
         // With a cluster secret, the leader creates the pool.
         let mut said = self.config.formation.is_some();
         loop {

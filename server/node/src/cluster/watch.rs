@@ -11,6 +11,7 @@ use holdfast_gateway_pipeline::Engine;
 use holdfast_meta_raft_machine::{CLUSTER_VERSION, ask::Topology, records::Job};
 use holdfast_meta_raft_server::{MetaHandle, RemoteMeta};
 use holdfast_net::{Remote, Target, Tls};
+use holdfast_net_timers::Ticker;
 use holdfast_proto::{self as proto, Beat, DeviceBeat, DevicePath, HostFacts, JobBytes, call::Method};
 use holdfast_storage_node_maintenance::Upkeep;
 use holdfast_storage_node_server::{Device, RemoteDevice};
@@ -25,7 +26,7 @@ use std::{
 };
 use tokio::{
     task::JoinHandle,
-    time::{Instant, MissedTickBehavior, interval, interval_at, timeout},
+    time::{Instant, MissedTickBehavior, interval_at, timeout},
 };
 
 /// How often a host says that it is alive, and looks at the others.
@@ -74,8 +75,7 @@ impl Watch {
 
     /// Watches until the future is dropped. What cannot be read now is read later.
     pub async fn run(&self) {
-        let mut ticks = interval(PACE);
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut ticks = Ticker::new(PACE);
         let look = async {
             let mut taken: Option<Arc<Topology>> = None;
             loop {
@@ -96,8 +96,7 @@ impl Watch {
     }
 
     async fn beat(&self) {
-        let mut ticks = interval(PACE);
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut ticks = Ticker::new(PACE);
         // A disk that hangs says nothing; the others, and the host, are alive. It is not asked again before it has answered.
         let mut hanging: BTreeMap<Incarnation, JoinHandle<DeviceBeat>> = BTreeMap::new();
         loop {

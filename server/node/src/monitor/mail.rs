@@ -10,6 +10,7 @@ use holdfast_gateway_identity::{
 };
 use holdfast_gateway_inbox::mail::{self, Letter, Settings};
 use holdfast_meta_raft_server::Meta;
+use holdfast_net_timers::next_tick;
 use holdfast_proto::{HostFacts, MailQueue};
 use holdfast_server_health::{
     Health,
@@ -55,7 +56,7 @@ impl Monitor {
     pub async fn watch_mail(self: Arc<Self>, meta: Meta) -> Result<(), SystemError> {
         let mut watcher = Watcher::default();
         loop {
-            tokio::time::sleep(PACE).await;
+            next_tick(PACE).await;
             if let Err(error) = Box::pin(watcher.step(&self, &meta)).await {
                 tracing::debug!(%error, "cannot check for health mail");
             }

@@ -9,6 +9,7 @@ use holdfast_gateway_bucket::Gateway;
 use holdfast_gateway_pipeline::Engine;
 use holdfast_meta_raft_machine::records::Partition;
 use holdfast_meta_raft_server::{Collector, CollectorConfig, MetaHandle};
+use holdfast_net_timers::next_tick;
 use holdfast_storage_node_maintenance::Maintenance;
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use tokio::{task::JoinSet, time::sleep};
@@ -56,7 +57,7 @@ pub(super) async fn run(host: Host, engine: Engine, gateway: Option<Gateway>, sh
                 (roles, tasks)
             });
         }
-        sleep(PACE).await;
+        next_tick(PACE).await;
     }
 }
 
@@ -65,7 +66,7 @@ async fn follow_placement(engine: Engine) {
         if let Err(error) = engine.refresh_placement().await {
             tracing::warn!(partition = %engine.partition(), %error, "cannot read the placement groups of a partition");
         }
-        sleep(PACE).await;
+        next_tick(PACE).await;
     }
 }
 

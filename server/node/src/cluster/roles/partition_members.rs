@@ -14,6 +14,7 @@ use holdfast_meta_raft_server::{
     DirectoryKeeper, GroupStatus, MemberId, MetaConfig, MetaHandle, MetaNode, MetaService, NetPeers,
     PartitionSteward, Steward, StewardConfig, found_partition, partition_dir,
 };
+use holdfast_net_timers::next_tick;
 use holdfast_proto::PartitionMember;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -22,7 +23,7 @@ use std::{
     sync::{Arc, Mutex, PoisonError},
     time::{Duration, Instant},
 };
-use tokio::{task::JoinSet, time::sleep};
+use tokio::task::JoinSet;
 
 const PACE: Duration = Duration::from_millis(500);
 
@@ -87,7 +88,7 @@ impl Members {
 
     async fn follow(mut self) -> Result<(), SystemError> {
         loop {
-            sleep(PACE).await;
+            next_tick(PACE).await;
             if self.root.glance(&PartitionsNow {})?.is_empty() {
                 continue;
             }
@@ -234,6 +235,6 @@ async fn report(host: Host, lost: Lost) {
         };
         reports.extend(lost.lock().unwrap_or_else(PoisonError::into_inner).iter().map(missing));
         host.watch.monitor.report_partitions(&reports);
-        sleep(PACE).await;
+        next_tick(PACE).await;
     }
 }

@@ -3,9 +3,9 @@
 use super::Host;
 use crate::{cluster::storage::Disks, system::SystemError};
 use holdfast_gateway_pipeline::Engine;
+use holdfast_net_timers::Ticker;
 use holdfast_storage_node_maintenance::{Maintenance, MaintenanceConfig, OpenDevice};
 use std::{sync::Arc, time::Duration};
-use tokio::time::interval;
 
 /// A host whose disks are not open this long after its start sends heartbeats without them. Until then the others could take
 /// its disks' last heartbeats for recent ones.
@@ -40,7 +40,7 @@ impl Host {
         };
         let maintenance = Maintenance::new(engine, config);
         let _set_before = self.watch.upkeep.set(maintenance.upkeep().clone());
-        let mut ticks = interval(Duration::from_secs(1));
+        let mut ticks = Ticker::new(Duration::from_secs(1));
         while let Err(error) = maintenance.admit_all().await {
             tracing::warn!(%error, "cannot put the devices into service yet; will retry");
             ticks.tick().await;
