@@ -42,8 +42,10 @@ const FULL_BYTES: usize = PACK_BYTES - MIB - (4 << 10);
 /// With fewer concurrent jobs than this, a partial pack does not wait for more.
 const LINGER_FROM: usize = 4;
 
-/// A partial pack waits for more jobs as long as the previous write took, and at most this long.
-const LINGER_MAX: Duration = Duration::from_millis(10);
+/// A partial pack waits for more jobs this many times as long as the previous write took, up to `LINGER_MAX`. That pack's
+/// clients need a commit and two lookups before they are back.
+const LINGER_WRITES: u32 = 2;
+const LINGER_MAX: Duration = Duration::from_millis(20);
 
 /// Packs of a domain that are durable and not registered yet, whose bytes are kept until they are.
 const UNREGISTERED_MAX: usize = 16;
@@ -144,7 +146,7 @@ async fn run(shared: Arc<Shared>, domain: DomainId, mut jobs: mpsc::Receiver<Job
             Some(written) = partial.join_next() => {
                 if let Ok((count, began)) = written {
                     expected = Some(count + waiting.len()).filter(|jobs| *jobs >= LINGER_FROM).unwrap_or(0);
-                    linger_until = Instant::now() + began.elapsed().min(LINGER_MAX);
+                    linger_until = Instant::now() + (began.elapsed() * LINGER_WRITES).min(LINGER_MAX);
                 }
             }
             () = sleep_until(linger_until), if lingers => {}

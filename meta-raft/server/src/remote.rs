@@ -4,6 +4,7 @@
 //! time. So a request goes on until it is answered or its patience ends, whoever leads meanwhile.
 
 mod batching;
+mod gather;
 mod siblings;
 
 use crate::{
@@ -550,6 +551,7 @@ async fn run(inner: Arc<Inner>, mut jobs: mpsc::Receiver<Job>) {
     let permits = Arc::new(Semaphore::new(SUBMITS));
     while let Some(first) = jobs.recv().await {
         let Ok(permit) = permits.clone().acquire_owned().await else { return };
+        gather::gather(&jobs).await;
         let mut bytes = first.bytes;
         let mut batch = vec![first];
         while batch.len() < BATCH

@@ -1,10 +1,10 @@
 //! Concurrent lookups share one call to the metadata service.
 //!
-//! A lookup never waits for others to arrive: a batch is what has queued while earlier calls were in flight. It is sent
+//! A batch is what has queued while earlier calls were in flight, and what runnable tasks add at once. It is sent
 //! after each of its lookups began, so the answers are linearizable. A batch is tried once. A lookup that gets no answer
 //! from it is then sent alone, with the usual retries.
 
-use super::{Inner, TRY};
+use super::{Inner, TRY, gather::gather};
 use crate::partitions::wire;
 use bytes::Bytes;
 use futures::{StreamExt, stream};
@@ -39,8 +39,8 @@ pub(super) struct Batcher(mpsc::Sender<Job>);
 
 impl Batcher {
     pub(super) fn start(inner: Arc<Inner>) -> Self {
-        let (queue, mut jobs) = mpsc::channel::<Job>(QUEUE);
-        let batches = stream::poll_fn(move |context| jobs.poll_recv(context)).ready_chunks(BATCH_MAX);
+        let (queue, jobs) = mpsc::channel(QUEUE);
+        let batches = stream::unfold(jobs, next_batch);
         tokio::spawn(batches.for_each_concurrent(IN_FLIGHT, move |batch| send(inner.clone(), batch)));
         Self(queue)
     }
@@ -52,6 +52,13 @@ impl Batcher {
         // Long enough for a call ahead of this one to find that a member hangs.
         timeout(2 * TRY, answered).await.ok()?.ok()
     }
+}
+
+async fn next_batch(mut jobs: mpsc::Receiver<Job>) -> Option<(Vec<Job>, mpsc::Receiver<Job>)> {
+    let mut batch = vec![jobs.recv().await?];
+    gather(&jobs).await;
+    batch.extend(std::iter::from_fn(|| jobs.try_recv().ok()).take(BATCH_MAX - 1));
+    Some((batch, jobs))
 }
 
 async fn send(inner: Arc<Inner>, mut batch: Vec<Job>) {
