@@ -28,7 +28,8 @@ impl Engine {
         let Some(by_id) = address_by_id(&space, known) else { return by_name };
         let pin = format!("@{}", known & !FOLDER);
         let is_it = |page: &Changes| page.space == known && !page.name.is_empty();
-        if space.ends_with(&pin) {
+        // If its own share has ended, the share of a parent folder may still give access by id.
+        if space.ends_with(&pin) && by_name.is_ok() {
             // The server follows a shared folder itself, and the name is only shown.
             if let Some(page) = by_name.as_ref().ok().filter(|page| is_it(page)) {
                 self.rename_space(format!("{}{pin}", page.name));
