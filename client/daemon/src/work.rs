@@ -54,6 +54,9 @@ const AGAIN_MAX: u32 = 8;
 /// How often a directory is looked at in whole, whatever was heard of it.
 const WHOLE: Duration = Duration::from_secs(10 * 60);
 
+/// How often an idle folder reads the server's changes although the listener has reported none.
+const JOURNAL_CHECK_PERIOD: Duration = Duration::from_secs(60 * 60);
+
 /// Works until it is aborted, and begins anew after what failed.
 pub async fn work(
     root: Root,
@@ -237,8 +240,13 @@ async fn keep_in_sync(
     let (mut looked, mut tried) = (Instant::now(), Instant::now());
     let (mut again, mut answered, mut retried, mut is_offline) = (0, 0, 0, false);
     let mut done = false;
+    let (mut journal_read, mut woke_for_scan) = (Instant::now(), false);
     loop {
         let (dirty, asked) = hub.take();
+        let is_periodic_scan = std::mem::take(&mut woke_for_scan)
+            && asked == answered
+            && tasks.is_empty()
+            && journal_read.elapsed() < JOURNAL_CHECK_PERIOD;
         if dirty != Dirty::Nothing {
             watching.catch_up();
         }
@@ -295,7 +303,12 @@ async fn keep_in_sync(
             });
         }
         let began = Instant::now();
-        let passed = engine.pass().await;
+        let passed = if is_periodic_scan {
+            engine.rescan().await
+        } else {
+            journal_read = began;
+            engine.pass().await
+        };
         activity.write();
         let passed = match passed {
             Ok(passed) => passed,
@@ -381,6 +394,7 @@ async fn keep_in_sync(
                 || watching.may_have_missed()
                 || !probe.wait()
             {
+                woke_for_scan = is_settled;
                 break;
             }
         }
@@ -427,14 +441,23 @@ async fn gone_back(cursor: &mut watch::Receiver<Option<u64>>, known: u64) {
     }
 }
 
-/// Waits for a change after `cursor`. Returns the end of the journal, and whether the folder is read-only.
+/// What the server says when a wait for changes ends.
+struct News {
+    /// The end of the journal.
+    head: u64,
+    read_only: bool,
+    /// A notice had no other cause, so the shares that give access have changed.
+    has_other_grants: bool,
+}
+
+/// Waits for a change after `cursor`.
 async fn next_change(
     api: &Api,
     space: &str,
     cursor: u64,
     read_only: bool,
     incoming: &watch::Sender<Incoming>,
-) -> Result<(u64, bool)> {
+) -> Result<News> {
     let known = incoming.borrow().mark;
     if let Some(notice) = api.watch(space, cursor, Some(read_only), Some(known)).await? {
         incoming.send_replace(Incoming {
@@ -442,10 +465,12 @@ async fn next_change(
             files: notice.incoming,
             mark: notice.incoming_mark,
         });
-        return Ok((notice.head, notice.read_only));
+        let has_other_grants =
+            (notice.head, notice.read_only, notice.incoming_mark) == (cursor, read_only, known);
+        return Ok(News { head: notice.head, read_only: notice.read_only, has_other_grants });
     }
     let page = api.changes_within(space, (cursor, 0), LISTEN).await?;
-    Ok((page.head, page.read_only))
+    Ok(News { head: page.head, read_only: page.read_only, has_other_grants: false })
 }
 
 /// Makes a pass that only waits for large files look for other work now and then. Returns if the engine has learned another role.
@@ -482,9 +507,11 @@ async fn listen(
         // A change of role is not in the journal.
         let is_same = |read_only: bool| read_only == driver.is_read_only.load(Ordering::Relaxed);
         match heard {
-            Ok((head, read_only))
+            Ok(News { head, read_only, has_other_grants: false })
                 if is_same(read_only) && cursor.borrow().is_some_and(|now| now > known && now >= head) => {}
-            Ok((head, read_only)) if is_same(read_only) && head == known => hub.call(Called::ForSome),
+            Ok(News { head, read_only, has_other_grants: false }) if is_same(read_only) && head == known => {
+                hub.call(Called::ForSome)
+            }
             Ok(_) => {
                 hub.hear();
                 // The next question is from where that was read to.

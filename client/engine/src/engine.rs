@@ -35,6 +35,7 @@ mod invariants;
 mod memory;
 mod pace;
 mod plan;
+pub(crate) mod progress;
 mod pull;
 mod push;
 mod scan;
@@ -49,6 +50,7 @@ use groups::{DeleteGuard, Pass, RetryState};
 pub use memory::LEAST_MIB;
 pub use pace::Pace;
 pub use plan::conflicts::{HELD, Keep};
+use progress::FileProgress;
 pub use pull::renamed::address_by_id;
 use scan::age::recognize;
 pub use scan::dirty::{Called, Dirty, ITSELF};
@@ -63,6 +65,13 @@ pub enum Passed {
     Again,
 }
 
+/// What is known of the space's journal before a pass.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Journal {
+    Unchanged,
+    Unknown,
+}
+
 /// What steps are carried out with, by several at once.
 #[derive(Clone)]
 struct Means {
@@ -70,6 +79,16 @@ struct Means {
     disk: Arc<Disk>,
     prefetch: Arc<Prefetch>,
     space: String,
+    /// Of the large file that this clone transfers.
+    progress: FileProgress,
+}
+
+impl Means {
+    /// A clone for the transfer of one large file, and the progress that it will make.
+    fn for_file(&self, size: u64) -> (Self, FileProgress) {
+        let progress = FileProgress::new(size);
+        (Self { progress: progress.clone(), ..self.clone() }, progress)
+    }
 }
 
 /// A directory that is synced with a space.
@@ -158,7 +177,8 @@ impl Engine {
         store.retry()?;
         let disk = Arc::new(disk);
         let prefetch = Arc::new(Prefetch::new(api.clone(), disk.clone()));
-        let means = Means { api, disk, prefetch, space: root.space.clone() };
+        let means =
+            Means { api, disk, prefetch, space: root.space.clone(), progress: FileProgress::default() };
         Ok(Self {
             root,
             in_force: scan::ignoring::InForce::of(&store)?,
@@ -196,7 +216,7 @@ impl Engine {
 
     fn set_left(&mut self, left: Left) {
         self.left = left;
-        self.driver.left(left);
+        self.driver.left(self.transfers.ways().recount(left));
     }
 
     /// How many files, directories and links there are.
@@ -297,14 +317,27 @@ impl Engine {
     /// What keeps anything from being synced. Problems with single files are in the store. What [`Error::is_waited_for`] leaves
     /// the engine as it was: another pass goes on from there.
     pub async fn pass(&mut self) -> Result<Passed> {
+        self.run_pass(Journal::Unknown).await
+    }
+
+    /// A [`pass`](Self::pass) that calls the server only if the scan finds a change. The last pass must have been done, and the
+    /// caller must learn of the server's changes in another way.
+    ///
+    /// # Errors
+    /// Those of a pass.
+    pub async fn rescan(&mut self) -> Result<Passed> {
+        self.run_pass(Journal::Unchanged).await
+    }
+
+    async fn run_pass(&mut self, journal: Journal) -> Result<Passed> {
         if !self.means.disk.is_marked(&self.root.mark) {
             return plain(
                 "the folder is missing or was replaced. Nothing was deleted. Check that its disk is mounted",
             );
         }
         self.pass.is_under_way = false;
-        let transfers = self.transfers.clone();
-        let passed = transfers.beside(self.agree()).await;
+        let (transfers, driver) = (self.transfers.clone(), self.driver.clone());
+        let passed = transfers.beside(&*driver, self.agree(journal)).await;
         if passed.is_err() {
             // Whatever they hold or wait for is free again. What has come of files is on the disk.
             let (here, there) = transfers.ways().give_up();
@@ -346,7 +379,18 @@ impl Engine {
         self.store.keep()
     }
 
-    async fn agree(&mut self) -> Result<Passed> {
+    fn scan_finds_nothing(&mut self) -> Result<bool> {
+        Ok(self.look(true)?
+            && self.dirty == Dirty::Nothing
+            && !self.store.is_open()?
+            && self.store.directory_times_due(Id::Root, 1)?.is_empty())
+    }
+
+    fn tidy_prefetched(&self) -> Result<()> {
+        self.store.unselected().map(|folders| self.means.prefetch.tidy(folders.into_keys().collect()))
+    }
+
+    async fn agree(&mut self, journal: Journal) -> Result<Passed> {
         let awoke_ns = self.means.disk.now_ns();
         self.transfers.ways().grow_old();
         self.pass.late.clear();
@@ -354,6 +398,8 @@ impl Engine {
         if recognize(&self.means.disk, &self.store)? {
             self.dirty = Dirty::All;
             bring_back(&self.means.disk, &self.store)?;
+        } else if journal == Journal::Unchanged && self.scan_finds_nothing()? {
+            return self.tidy_prefetched().map(|()| Passed::Done);
         }
         if let Err(error) = self.hear().await {
             self.note_lost_access(&error)?;
@@ -366,7 +412,7 @@ impl Engine {
             }
             return Err(error);
         }
-        self.means.prefetch.tidy(self.store.unselected()?.into_keys().collect());
+        self.tidy_prefetched()?;
         self.driver.heard(self.store.life()?.cursor);
         self.find_answers().await?;
         self.store.forget_unheard()?;

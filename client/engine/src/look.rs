@@ -4,7 +4,7 @@ use crate::{
     chunks::{Cut, Cutter, begun, called, cut},
     databases::check_closed,
     disk::{ALONE, Disk},
-    engine::Transfers,
+    engine::{Transfers, progress::FileProgress},
     error::{Error, Result, at},
     state::{Chunks, Info, Local, shown},
     store::Store,
@@ -171,7 +171,9 @@ impl<'a> Looked<'a> {
         ways.read.keep(id, |info| *info == local.info);
         if let Some(read) = ways.read.take(id) {
             // It may be in another directory by now.
-            let found = |Slow { before, cut }| Found::of(self.disk, names, local.executable, before, cut);
+            let found = |Slow { before, cut }| {
+                Found::of(self.disk, self.disk.stat(names)?, local.executable, before, cut)
+            };
             return Some(read.and_then(found).map(Some));
         }
         if ways.read.get(id).is_none() && !ways.read.is_full() {
@@ -179,7 +181,12 @@ impl<'a> Looked<'a> {
                 Ok(Some(file)) => file,
                 other => return Some(other.map(|_| None)),
             };
-            ways.read.add(id, local.info, read_slowly(self.disk.clone(), file).boxed());
+            ways.read.add(
+                id,
+                local.info,
+                FileProgress::default(),
+                read_slowly(self.disk.clone(), file).boxed(),
+            );
         }
         None
     }
@@ -321,12 +328,12 @@ impl Found {
     /// What a file holds that was `before` when it began to be read: it must be the same by now.
     fn of(
         disk: &Disk,
-        names: &Names,
+        after: Option<Stat>,
         executable: bool,
         (began_ns, before): (i64, Stat),
         cut: Cut,
     ) -> io::Result<Self> {
-        let after = unchanged(&before, disk.stat(names)?)?;
+        let after = unchanged(&before, after)?;
         if cut.bytes != after.size {
             return Err(io::Error::other("a program is writing the file"));
         }
@@ -362,8 +369,9 @@ fn read(
     let before = begin(disk, &*file, syncs)?;
     let cut = cut(&*file, before.1.size)?;
     let has_grown = |after: Stat| after.inode == before.1.inode && after.size > before.1.size;
-    if !disk.stat(names)?.is_some_and(has_grown) {
-        return Found::of(disk, names, local.executable, before, cut).map(Some);
+    let after = disk.stat(names)?;
+    if !after.is_some_and(has_grown) {
+        return Found::of(disk, after, local.executable, before, cut).map(Some);
     }
     if !is_overdue() {
         return Ok(None);

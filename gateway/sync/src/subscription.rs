@@ -85,10 +85,10 @@ impl Session {
     async fn wait_for_notice(&self, call: &Watch) -> Result<Notice, Refused> {
         let (signed, _) = self.caller()?;
         let mut turn = self.first_checks.acquire().await;
-        let mut watch = Box::pin(self.begin_watch(call)).await?;
+        let (mut watch, grants) = Box::pin(self.begin_watch(call)).await?;
         loop {
             let uploads_changed = self.door.incoming.changed(&signed.user);
-            if let Some(notice) = Box::pin(self.check_watch(call, &mut watch)).await? {
+            if let Some(notice) = Box::pin(self.check_watch(call, &mut watch, &grants)).await? {
                 return Ok(notice);
             }
             drop(turn);
@@ -100,15 +100,21 @@ impl Session {
         }
     }
 
-    async fn begin_watch(&self, call: &Watch) -> Result<SpaceWatch, Refused> {
+    /// Also returns the shares that give the caller access now.
+    async fn begin_watch(&self, call: &Watch) -> Result<(SpaceWatch, Vec<u64>), Refused> {
         let (signed, _) = self.caller()?;
         self.door.gateway().charge_within(Payer::User(&signed.user), LIMIT_PATIENCE).await?;
         let at = self.at(&call.space).await?;
-        Ok(at.watch().await)
+        Ok((at.watch().await, at.grants()))
     }
 
     /// Authorizes the caller again, so that no notice follows a revocation.
-    async fn check_watch(&self, call: &Watch, watch: &mut SpaceWatch) -> Result<Option<Notice>, Refused> {
+    async fn check_watch(
+        &self,
+        call: &Watch,
+        watch: &mut SpaceWatch,
+        grants: &[u64],
+    ) -> Result<Option<Notice>, Refused> {
         loop {
             let at = self.at(&call.space).await?;
             if !watch.is_of(&at) {
@@ -123,6 +129,7 @@ impl Session {
             let incoming = call.incoming_mark.map(|_| self.door.incoming.list(&at)).unwrap_or_default();
             let incoming_mark = mark_of(&incoming);
             let is_news = head != call.cursor
+                || at.grants() != grants
                 || call.read_only.is_some_and(|known| known != read_only)
                 || call.incoming_mark.is_some_and(|known| known != incoming_mark);
             return Ok(is_news.then_some(Notice {

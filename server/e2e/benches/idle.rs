@@ -1,5 +1,5 @@
 //! What idle devices cost the server, and how soon all of them learn of a change. Each does what the daemon does for one folder:
-//! it holds a subscription, answers probes, and reads the changes every ten minutes.
+//! it holds a subscription, answers probes, and reads the changes once an hour.
 //!
 //! `HOLDFAST_BENCH_DEVICES` sets their number (10,000), and `HOLDFAST_BENCH_TRANSPORT` the transport (`quic` or `tcp`).
 
@@ -26,8 +26,8 @@ const AT_ONCE: usize = 64;
 /// The pause between a quiet connection's probes. Subscriptions are spread over it, as those of real devices are.
 const PROBE_PERIOD: Duration = Duration::from_secs(25);
 
-/// The pause between the daemon's full scans, each of which reads the changes.
-const SCAN_PERIOD: Duration = Duration::from_secs(600);
+/// The pause between an idle daemon's reads of the changes.
+const JOURNAL_CHECK_PERIOD: Duration = Duration::from_secs(3600);
 
 /// Until all have subscribed, and their probes have slowed down.
 const SETTLING: Duration = Duration::from_secs(65);
@@ -54,7 +54,7 @@ async fn read_head(connection: &Connection, cursor: u64) -> u64 {
 
 /// Returns when the device has learned of a change. `phase`, from 0 to 1, is its place in the periods.
 async fn follow(connection: Connection, cursor: u64, phase: f64) -> Instant {
-    let scan_at = Instant::now() + PROBE_PERIOD + SCAN_PERIOD.mul_f64(phase);
+    let check_at = Instant::now() + PROBE_PERIOD + JOURNAL_CHECK_PERIOD.mul_f64(phase);
     sleep(PROBE_PERIOD.mul_f64(phase)).await;
     let mut stream = subscribe(&connection).await;
     let watch = Watch {
@@ -68,7 +68,7 @@ async fn follow(connection: Connection, cursor: u64, phase: f64) -> Instant {
     stream.send(&watch).await.expect("it is sent");
     tokio::select! {
         readable = stream.readable() => readable.expect("the connection lasts"),
-        () = sleep_until(scan_at) => {
+        () = sleep_until(check_at) => {
             read_head(&connection, cursor).await;
         }
     }

@@ -1,13 +1,18 @@
 //! Large files on their way, in both directions. They go on beside all that their engine does, and nothing waits for them.
 
-use super::Engine;
+use super::{
+    Engine,
+    progress::{FileProgress, Progress},
+};
 use crate::{
     chunks,
     databases::database_of,
     disk::Temporary,
+    driver::Driver,
     error::{Error, Result},
     look::Slow,
     state::{Chunks, Info, RemoteFile},
+    store::Left,
 };
 use futures::future::BoxFuture;
 use holdfast_client_sync::{Content, Id, Place, Side};
@@ -61,6 +66,7 @@ pub(crate) type Sent = (Content, Chunks);
 struct Transfer<What, T, E> {
     what: What,
     work: Work<T, E>,
+    progress: FileProgress,
 }
 
 enum Work<T, E> {
@@ -121,8 +127,14 @@ impl<What, T, E> OneWay<What, T, E> {
         self.0.remove(&id)?.work.ended()
     }
 
-    pub fn add(&mut self, id: Id, what: What, work: BoxFuture<'static, Result<T, E>>) {
-        self.0.insert(id, Transfer { what, work: Work::Goes { begun: false, work } });
+    pub fn add(
+        &mut self,
+        id: Id,
+        what: What,
+        progress: FileProgress,
+        work: BoxFuture<'static, Result<T, E>>,
+    ) {
+        self.0.insert(id, Transfer { what, progress, work: Work::Goes { begun: false, work } });
     }
 
     /// Says that a pass is over: nobody waits any more for what had ended in it.
@@ -132,6 +144,10 @@ impl<What, T, E> OneWay<What, T, E> {
                 *is_old = true;
             }
         }
+    }
+
+    fn transferred(&self) -> u64 {
+        self.0.values().map(|transfer| transfer.progress.done()).sum()
     }
 
     pub fn ids(&self) -> Vec<Id> {
@@ -174,9 +190,19 @@ pub(crate) struct Ways {
     pub read: OneWay<Info, Slow, io::Error>,
     /// The chunks of files that took long to read and that the server does not have yet.
     pub cut: BTreeMap<Id, Sent>,
+    progress: Progress,
 }
 
 impl Ways {
+    fn transferred(&self) -> u64 {
+        self.here.transferred() + self.there.transferred()
+    }
+
+    /// What is left of `whole_files` after the transfers so far.
+    pub fn recount(&mut self, whole_files: Left) -> Left {
+        self.progress.recount(whole_files, self.transferred())
+    }
+
     /// Another pass begins.
     pub fn grow_old(&mut self) {
         self.here.grow_old();
@@ -213,7 +239,7 @@ impl Transfers {
     }
 
     /// Works, and has them go on meanwhile.
-    pub async fn beside<T>(&self, work: impl Future<Output = T>) -> T {
+    pub async fn beside<T>(&self, driver: &dyn Driver, work: impl Future<Output = T>) -> T {
         let mut work = pin!(work);
         poll_fn(|context| {
             loop {
@@ -223,6 +249,10 @@ impl Transfers {
                 // What has just been added begins now: nobody would wake it.
                 let mut ways = self.ways();
                 let has_ended = ways.here.poll(context, AT_ONCE) | ways.there.poll(context, AT_ONCE);
+                let transferred = ways.transferred();
+                if let Some(left) = ways.progress.advance(transferred) {
+                    driver.left(left);
+                }
                 // A disk reads one file faster than several.
                 if !(has_ended | ways.read.poll(context, 1)) {
                     return Poll::Pending;

@@ -28,6 +28,7 @@ impl Left {
 
 /// What of a node has to come from the server, where that has something new, or else to go there.
 const TO_MOVE: &str = "SELECT CASE
+        WHEN local.unread AND remote.content IS synced.content THEN local.size
         WHEN local.content IS remote.content THEN 0
         WHEN remote.content IS NOT synced.content THEN remote.bytes
         ELSE local.size

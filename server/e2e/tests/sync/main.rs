@@ -8,6 +8,8 @@ mod incoming;
 mod links;
 mod mount;
 mod ordinary_programs;
+mod periodic_scan;
+mod progress;
 mod restricted_networks;
 mod self_repair;
 mod small_files;

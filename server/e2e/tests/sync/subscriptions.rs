@@ -1,13 +1,17 @@
 //! Subscriptions: one call that waits for changes of many spaces.
 
-use crate::common::door::{Door, PATIENCE, call, code, commit, pair, sign_in, subscribe};
+use crate::common::{
+    devices::World,
+    door::{Door, PATIENCE, call, code, commit, pair, sign_in, subscribe},
+    eventually,
+};
 use holdfast_client_link::{Connection, Stream, Transport};
 use holdfast_proto::sync::{
     Failure, ListNames, MakeDirectory, MakeSpace, Notice, RevokeDevice, ShareFolder, Subscribe, Watch,
     call::Call as Asked, failure::Code, name_change::Change, reply::Reply,
 };
 use std::time::Duration;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 pub async fn make_space(owner: &Connection, name: &str) {
     let make = MakeSpace { name: name.into(), versions: 3, ..MakeSpace::default() };
@@ -104,4 +108,34 @@ async fn a_subscriber_is_told_when_its_role_changes_or_its_access_ends() {
     assert_silent(&mut stream).await;
     call(&alice, Asked::RevokeDevice(RevokeDevice { id: device.device })).await.expect("it is revoked");
     assert_eq!(refusal(&mut stream).await, (1, 0, Some(Code::NotSignedIn)));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_idle_daemon_notices_that_one_share_replaces_another_without_a_gap() {
+    let world = World::new();
+    world.operate(&["user", "create", "bob", "--password-stdin"]);
+    let alice = Connection::open(&world.sync, None, None).await.expect("it answers");
+    sign_in(&alice, pair(&alice, "alice").await).await;
+    make_space(&alice, "docs").await;
+    make_directory(&alice, "docs", "team").await;
+    let share = async |path: &str, role: &str| {
+        let share =
+            ShareFolder { space: "docs".into(), path: path.into(), user: "bob".into(), role: role.into() };
+        call(&alice, Asked::ShareFolder(share)).await.expect("the share changes");
+    };
+    share("team", "editor").await;
+    let mut bob = world.device_of("bob", "laptop");
+    bob.run(&["sync", "add", "docs/team", &bob.root.display().to_string()]);
+    bob.start();
+    bob.wait();
+    sleep(Duration::from_secs(1)).await;
+
+    let sent = bob.traffic().0;
+    share("", "editor").await;
+    eventually("the daemon reads the new share", || bob.traffic().0 > sent);
+    sleep(Duration::from_secs(2)).await;
+    share("team", "").await;
+    bob.write("note", "no confirmation is needed");
+    bob.wait();
+    assert_eq!(world.client().request("GET", "/docs/team/note", &[], b"").status, 200);
 }

@@ -138,8 +138,13 @@ impl Engine {
         }
         self.pass.late.insert(wanted.id);
         if !ways.here.goes(wanted.id) && !ways.here.is_full() {
-            let means = self.means.clone();
-            ways.here.add(wanted.id, wanted.file, async move { means.fetch(&wanted).await }.boxed());
+            let (means, progress) = self.means.for_file(wanted.file.bytes);
+            ways.here.add(
+                wanted.id,
+                wanted.file,
+                progress,
+                async move { means.fetch(&wanted).await }.boxed(),
+            );
         }
         None
     }
@@ -329,7 +334,12 @@ impl Means {
         let full = chunks.iter().filter(|chunk| **chunk != *ZEROS);
         let needed = full.map(|(_, bytes)| u64::from(*bytes)).sum();
         let mut room = self.prefetch.make_room(needed).map_err(at(path))?;
-        self.download(wanted).append(&*out, (start, chunks), &here, &mut |bytes| room.fill(bytes)).await?;
+        self.progress.set_remaining(needed);
+        let mut wrote = |bytes| {
+            room.fill(bytes);
+            self.progress.advance(bytes);
+        };
+        self.download(wanted).append(&*out, (start, chunks), &here, &mut wrote).await?;
         let (file, alone) = (wanted.file, wanted.goes_beside);
         let mut temporary =
             self.disk.finish(&name, &*out, file.mtime_ns, file.executable, alone).map_err(at(path))?;

@@ -220,16 +220,17 @@ impl Engine {
         let (Step::Create { node: Node { kind, .. }, .. } | Step::Edit { kind, .. }) = step else {
             return Ok(true);
         };
-        let (id, means) = (id_of(step), self.means.clone());
+        let id = id_of(step);
         let (source, alike) = (self.source(id), self.alike(id, put)?);
         // It could be read when the commit was planned.
         let chunks = self.cut(id, kind).map_err(|_| Error::Changed(shown(&source.names)))?;
         let before = put.on.and(self.state.file(id)).map_or(0, |file| file.bytes);
         let what = kind.content().filter(|_| beside).map(|content| (content, chunks.clone()));
         let path = put.path.clone();
+        let (means, progress) = self.means.for_file(chunks::size(&chunks));
         let work = async move { means.stage(source, &path, &chunks, &alike, before).await }.boxed();
         let Some(what) = what else { return work.await.map(|()| true) };
-        self.transfers.ways().there.add(id, what, work);
+        self.transfers.ways().there.add(id, what, progress, work);
         self.pass.late.insert(id);
         Ok(false)
     }
@@ -248,14 +249,14 @@ impl Engine {
         (missing, places, deltas): (Vec<ChunkId>, BTreeMap<ChunkId, Place>, Deltas),
     ) {
         let Some(Change::Put(put)) = &change.change else { return };
-        let chunks = put
+        let chunks: Vec<_> = put
             .chunks
             .iter()
             .filter_map(|chunk| Some((ChunkId::from_slice(&chunk.id)?, chunk.bytes)))
             .collect();
-        let means = self.means.clone();
+        let (means, progress) = self.means.for_file(chunks::size(&chunks));
         let work = async move { means.send(&missing, &places, deltas, 0).await }.boxed();
-        self.transfers.ways().there.add(id, (content, Chunks::new(chunks)), work);
+        self.transfers.ways().there.add(id, (content, Chunks::new(chunks)), progress, work);
         self.pass.late.insert(id);
     }
 
@@ -471,15 +472,21 @@ impl Means {
         coming: u64,
         rehash: Rehash,
     ) -> Result<()> {
-        let mut sending = self.api.upload(&self.space, bytes_of(missing, places, &deltas) + coming).await?;
+        let remaining = bytes_of(missing, places, &deltas) + coming;
+        self.progress.set_remaining(remaining);
+        let mut sending = self.api.upload(&self.space, remaining).await?;
         for id in missing {
             match (deltas.remove(id), places.get(id)) {
-                (Some((delta, base)), _) => sending.delta(*id, delta, base).await?,
+                (Some((delta, base)), _) => {
+                    self.progress.advance(delta.len() as u64);
+                    sending.delta(*id, delta, base).await?;
+                }
                 (None, Some(place)) => {
                     let unchanged =
                         if rehash == Rehash::IfChanged { self.read_unchanged(place) } else { None };
                     let data = unchanged.map_or_else(|| self.read_chunk(*id, place), Ok)?;
                     sending.chunk(*id, data).await?;
+                    self.progress.advance(place.bytes.into());
                 }
                 (None, None) => {}
             }
