@@ -441,7 +441,7 @@ async fn gone_back(cursor: &mut watch::Receiver<Option<u64>>, known: u64) {
     }
 }
 
-/// What the server says when a wait for changes ends.
+/// The server's answer to a wait for changes.
 struct News {
     /// The end of the journal.
     head: u64,

@@ -65,7 +65,7 @@ pub enum Passed {
     Again,
 }
 
-/// What is known of the space's journal before a pass.
+/// The state of the space's journal, as far as the caller of a pass knows it.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Journal {
     Unchanged,
@@ -79,7 +79,7 @@ struct Means {
     disk: Arc<Disk>,
     prefetch: Arc<Prefetch>,
     space: String,
-    /// Of the large file that this clone transfers.
+    /// The progress of the large file that this clone transfers.
     progress: FileProgress,
 }
 
@@ -324,7 +324,7 @@ impl Engine {
     /// caller must learn of the server's changes in another way.
     ///
     /// # Errors
-    /// Those of a pass.
+    /// The same errors as a pass.
     pub async fn rescan(&mut self) -> Result<Passed> {
         self.run_pass(Journal::Unchanged).await
     }

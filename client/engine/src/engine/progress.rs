@@ -1,4 +1,4 @@
-//! What is left to sync, counting the parts of large files that are already transferred.
+//! The files and bytes left to sync, without the parts of large files that are already transferred.
 
 use crate::store::Left;
 use std::sync::{

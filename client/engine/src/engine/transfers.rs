@@ -198,7 +198,7 @@ impl Ways {
         self.here.transferred() + self.there.transferred()
     }
 
-    /// What is left of `whole_files` after the transfers so far.
+    /// Returns `whole_files` minus the bytes transferred so far.
     pub fn recount(&mut self, whole_files: Left) -> Left {
         self.progress.recount(whole_files, self.transferred())
     }
