@@ -1,6 +1,6 @@
 //! People's devices: `hf` and its daemon, each with a directory of its own, against a real server.
 
-use super::{Client, Server, eventually};
+use super::{Client, Server, eventually, succeeds};
 use std::{
     fs,
     io::Write,
@@ -187,6 +187,17 @@ impl Device {
         let daemon = self.at_home(daemon).env("HF_LOG", level).stdout(Stdio::null()).stderr(log).spawn();
         self.daemon = Some(daemon.expect("it starts"));
         eventually("the daemon answers", || self.home.join("daemon.sock").exists());
+    }
+
+    /// Restarts the daemon with a preloaded library, which is compiled from the C source `code`.
+    pub fn restart_with_preload(&mut self, code: &str, variables: &[(&str, &Path)]) {
+        let [source, library] =
+            ["preload.c", "preload.so"].map(|name| self.home.join(name).display().to_string());
+        fs::write(&source, code).expect("it is written");
+        assert!(succeeds("clang", &["-shared", "-fPIC", "-o", &library, &source]));
+        self.kill();
+        let mut daemon = self.command(&["daemon"]);
+        self.start_as(daemon.env("LD_PRELOAD", library).envs(variables.iter().copied()));
     }
 
     pub fn kill(&mut self) {

@@ -2,20 +2,14 @@
 
 use crate::common::{
     devices::{Device, World},
-    eventually, succeeds,
+    eventually,
 };
-use std::{fs, thread::park_timeout, time::Duration};
+use std::{thread::park_timeout, time::Duration};
 
 const NO_INOTIFY: &str = "#include <errno.h>\nint inotify_init1(int flags) { errno = EMFILE; return -1; }";
 
 fn restart_unwatched(device: &mut Device) {
-    let [source, library] =
-        ["unwatched.c", "unwatched.so"].map(|name| device.home.join(name).display().to_string());
-    fs::write(&source, NO_INOTIFY).expect("it is written");
-    assert!(succeeds("clang", &["-shared", "-fPIC", "-o", &library, &source]));
-    device.kill();
-    let mut daemon = device.command(&["daemon"]);
-    device.start_as(daemon.env("LD_PRELOAD", library));
+    device.restart_with_preload(NO_INOTIFY, &[]);
     device.wait();
     assert!(device.run(&["sync", "status"]).contains("a scan every 30 s"));
 }

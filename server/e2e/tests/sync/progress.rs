@@ -9,9 +9,7 @@ use std::fs;
 const BYTES: u64 = 24 << 20;
 
 fn bytes_left(device: &Device) -> u64 {
-    let status: serde_json::Value =
-        serde_json::from_str(&device.run(&["sync", "status", "--json"])).expect("JSON");
-    status[0]["bytes_left"].as_u64().expect("a number")
+    device.json(&["sync", "status"])[0]["bytes_left"].as_u64().expect("a number")
 }
 
 #[test]

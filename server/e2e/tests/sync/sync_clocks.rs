@@ -1,31 +1,10 @@
 //! Daemons whose clocks are wrong, and are set while they work.
 
 use crate::common;
-use common::{
-    devices::{Device, World, agree},
-    succeeds,
-};
+use common::devices::{Device, World, agree};
 use std::{fs, path::PathBuf, time::UNIX_EPOCH};
 
-/// A library that adds the seconds in the file `CLOCK_OFFSET` to the wall clock. libfaketime deadlocks with jemalloc.
-const SHIFTED: &str = r#"
-#include <fcntl.h>
-#include <stdlib.h>
-#include <sys/syscall.h>
-#include <time.h>
-#include <unistd.h>
-
-int clock_gettime(clockid_t clock, struct timespec *now) {
-    int result = syscall(SYS_clock_gettime, clock, now);
-    if (result == 0 && clock == CLOCK_REALTIME) {
-        char text[32] = {0};
-        int file = open(getenv("CLOCK_OFFSET"), O_RDONLY | O_CLOEXEC);
-        if (read(file, text, sizeof text - 1) > 0) now->tv_sec += atoll(text);
-        close(file);
-    }
-    return result;
-}
-"#;
+const SHIFTED: &str = include_str!("../../fixtures/shifted_clock.c");
 
 const HOUR: i64 = 3600;
 const YEAR: i64 = 365 * 24 * HOUR;
@@ -36,15 +15,9 @@ struct Clock(PathBuf);
 impl Clock {
     /// Starts a device's daemon again, with a clock that is so many seconds ahead.
     fn of(device: &mut Device, ahead: i64) -> Self {
-        let [source, library] =
-            ["clock.c", "clock.so"].map(|name| device.home.join(name).display().to_string());
-        fs::write(&source, SHIFTED).expect("it is written");
-        assert!(succeeds("clang", &["-shared", "-fPIC", "-o", &library, &source]));
         let clock = Self(device.home.join("clock"));
         clock.set(ahead);
-        device.kill();
-        let mut daemon = device.command(&["daemon"]);
-        device.start_as(daemon.env("LD_PRELOAD", library).env("CLOCK_OFFSET", &clock.0));
+        device.restart_with_preload(SHIFTED, &[("CLOCK_OFFSET", &clock.0)]);
         clock
     }
 
