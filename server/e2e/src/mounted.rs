@@ -1,10 +1,17 @@
 //! Other file systems in directories of tests.
 
-use super::succeeds;
+use super::{can, succeeds};
 use std::{
+    fs::File,
     path::{Path, PathBuf},
     time::Duration,
 };
+
+pub fn has_fuse() -> bool {
+    can("mounting with FUSE", || {
+        File::options().read(true).write(true).open("/dev/fuse").is_ok() && succeeds("fusermount3", &["-V"])
+    })
+}
 
 /// Another file system in a directory, until this is dropped.
 pub struct Mounted(PathBuf);
@@ -70,7 +77,7 @@ impl Image {
     fn make(path: PathBuf, mib: u64, (maker, kind): (&str, &'static str)) -> Option<Self> {
         let file = path.with_extension("image");
         std::fs::create_dir_all(&path).ok()?;
-        std::fs::File::create(&file).and_then(|file| file.set_len(mib << 20)).ok()?;
+        File::create(&file).and_then(|file| file.set_len(mib << 20)).ok()?;
         succeeds(maker, &[file.to_str()?]).then_some(Self { file, kind, path })
     }
 

@@ -2,6 +2,7 @@
 //!
 //! `fixtures/generate.py` makes the archives and describes their layout. Each has a manifest of what must be readable.
 
+mod partitioned;
 mod teams;
 
 use crate::common::{
@@ -38,6 +39,8 @@ struct Manifest {
     folder: BTreeSet<String>,
     /// Absent before cluster version 22.
     teams: Option<teams::Teams>,
+    /// Absent before cluster version 28.
+    partitioned: Option<partitioned::Partitioned>,
 }
 
 #[derive(Deserialize)]
@@ -109,7 +112,7 @@ macro_rules! release {
         mod $module {
             #[test]
             fn a_single_process_serves_released_data() {
-                super::check_single($version);
+                super::check_single(&super::Fixture::unpack($version, "single"));
             }
 
             #[test]
@@ -127,9 +130,9 @@ macro_rules! release {
 
 release!(version_20, 20);
 release!(version_22, 22);
+release!(version_28, 28);
 
-fn check_single(version: u32) {
-    let fixture = Fixture::unpack(version, "single");
+fn check_single(fixture: &Fixture) {
     let sync = common::free_address();
     let server = fixture.start_single(&sync);
     fixture.check_listings(&server.s3);
@@ -137,6 +140,8 @@ fn check_single(version: u32) {
     fixture.check_access(&server.s3);
     fixture.check_links(&server.s3);
     fixture.check_teams(&server.s3, || server.web.clone().expect("a web port"));
+    fixture
+        .check_partitions_and_comments(|args| server.order(args), || server.web.clone().expect("a web port"));
     fixture.check_logins_and_shares(&sync);
     fixture.write_new_objects(&server.s3);
     assert_eq!(server.stop(), Some(0));
@@ -169,6 +174,7 @@ fn check_cluster(version: u32) {
     }
     fixture.check_client_resumes(&cluster.gateways[0], &cluster.sync("gateway-1"));
     fixture.check_teams(&cluster.gateways[0], || cluster.web("gateway-3"));
+    fixture.check_partitions_and_comments(|args| cluster.order(args), || cluster.web("gateway-2"));
     fixture.check_logins_and_shares(&cluster.sync("gateway-2"));
     fixture.write_new_objects(&cluster.gateways[2]);
 
@@ -200,6 +206,7 @@ impl Fixture {
         let text = fs::read_to_string(dir.path().join("manifest.json")).expect("a manifest");
         let manifest: Manifest = serde_json::from_str(&text).expect("a valid manifest");
         assert_eq!(manifest.teams.is_some(), version >= 22);
+        assert_eq!(manifest.partitioned.is_some(), version >= 28);
         Self { dir, manifest }
     }
 
@@ -382,11 +389,13 @@ fn relocate(device: &Device, sync: &str) {
     let database = rusqlite::Connection::open(device.home.join("sync.db")).expect("the client's database");
     let folder = device.root.as_os_str().as_encoded_bytes();
     assert_eq!(database.execute("UPDATE roots SET directory = ?", [folder]), Ok(1));
-    let file = device.home.join("account.json");
-    let text = fs::read_to_string(&file).expect("the client's account");
-    let mut account: Value = serde_json::from_str(&text).expect("the account is JSON");
-    account["server"] = Value::from(sync);
-    fs::write(&file, account.to_string()).expect("the account is written");
+    set_field(&device.home.join("account.json"), "server", sync);
+}
+
+fn set_field(file: &Path, name: &str, value: &str) {
+    let mut object: Value = serde_json::from_slice(&fs::read(file).expect("the file is read")).expect("JSON");
+    object[name] = Value::from(value);
+    fs::write(file, object.to_string()).expect("the file is written");
 }
 
 /// The lines of [`Device::tree`], with the SHA-256 of each file: `folder/`, `link>target`, `file=HASH`, `program=HASH*`.

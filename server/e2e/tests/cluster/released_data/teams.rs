@@ -21,9 +21,9 @@ pub struct Teams {
 }
 
 #[derive(Deserialize)]
-struct Login {
-    name: String,
-    password: String,
+pub struct Login {
+    pub name: String,
+    pub password: String,
 }
 
 #[derive(Deserialize)]
@@ -124,13 +124,13 @@ fn check_as_member(web: &str, user: &TwoStepUser, group: &Group) {
     assert_eq!(request(&format!("PUT {}", content("new.txt"))).status, 403);
 }
 
-fn sign_in(web: &str, login: &Login, code: Option<&str>) -> Response {
+pub fn sign_in(web: &str, login: &Login, code: Option<&str>) -> Response {
     let body = json!({ "user": login.name, "password": login.password, "code": code });
     browse(web, "POST /api/v1/session", CSRF, &body.to_string())
 }
 
 /// The header lines of a signed-in browser.
-fn cookie_of(response: &Response) -> String {
+pub fn cookie_of(response: &Response) -> String {
     assert_eq!(response.status, 200, "{}", response.text());
     format!("{CSRF}cookie: {}\r\n", response.headers["set-cookie"].split(';').next().expect("a cookie"))
 }
@@ -140,7 +140,7 @@ fn basic(user: &str, password: &str) -> String {
 }
 
 #[track_caller]
-fn json_of(response: &Response) -> Value {
+pub fn json_of(response: &Response) -> Value {
     assert_eq!(response.status, 200, "{}", response.text());
     serde_json::from_slice(&response.body).expect("JSON")
 }

@@ -2,7 +2,7 @@
 
 use super::proxy::Proxy;
 use crate::common::{
-    self, Client, can,
+    self, Client,
     devices::{Device, World},
     eventually, succeeds,
 };
@@ -17,16 +17,12 @@ use std::{
     process::{Child, ExitStatus, Stdio},
 };
 
+pub use crate::common::mounted::has_fuse;
+
 pub const MIB: usize = 1 << 20;
 
 /// The bytes of each file and the target of each link, by path. A folder has `None`.
 pub type Contents = BTreeMap<String, Option<Vec<u8>>>;
-
-pub fn has_fuse() -> bool {
-    can("mounting with FUSE", || {
-        File::options().read(true).write(true).open("/dev/fuse").is_ok() && succeeds("fusermount3", &["-V"])
-    })
-}
 
 /// A mount point, which is unmounted when this is dropped.
 pub struct Mount<'a> {
