@@ -446,7 +446,7 @@ struct News {
     /// The end of the journal.
     head: u64,
     read_only: bool,
-    /// A notice had no other cause, so the shares that give access have changed.
+    /// The shares that give access have changed.
     has_other_grants: bool,
 }
 
@@ -465,8 +465,10 @@ async fn next_change(
             files: notice.incoming,
             mark: notice.incoming_mark,
         });
-        let has_other_grants =
-            (notice.head, notice.read_only, notice.incoming_mark) == (cursor, read_only, known);
+        // Release 0.2.0 reports changed shares only by a notice with no other cause.
+        let has_other_grants = notice
+            .has_other_grants
+            .unwrap_or((notice.head, notice.read_only, notice.incoming_mark) == (cursor, read_only, known));
         return Ok(News { head: notice.head, read_only: notice.read_only, has_other_grants });
     }
     let page = api.changes_within(space, (cursor, 0), LISTEN).await?;

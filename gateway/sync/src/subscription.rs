@@ -128,8 +128,9 @@ impl Session {
             let read_only = at.is_read_only();
             let incoming = call.incoming_mark.map(|_| self.door.incoming.list(&at)).unwrap_or_default();
             let incoming_mark = mark_of(&incoming);
+            let has_other_grants = at.grants() != grants;
             let is_news = head != call.cursor
-                || at.grants() != grants
+                || has_other_grants
                 || call.read_only.is_some_and(|known| known != read_only)
                 || call.incoming_mark.is_some_and(|known| known != incoming_mark);
             return Ok(is_news.then_some(Notice {
@@ -139,6 +140,7 @@ impl Session {
                 failure: None,
                 incoming,
                 incoming_mark,
+                has_other_grants: Some(has_other_grants),
             }));
         }
     }

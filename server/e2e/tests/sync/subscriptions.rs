@@ -63,6 +63,7 @@ async fn a_subscription_reports_each_watched_space_once() {
         make_directory(&alice, two, "a").await;
         let told = notice(&mut stream).await;
         assert!(told.id == 2 && told.head > second.cursor && told.failure.is_none(), "{told:?}");
+        assert_eq!(told.has_other_grants, Some(false));
         stream.send(&Watch { id: 3, cancel: vec![1], ..second }).await.expect("it is sent");
         assert_eq!(notice(&mut stream).await.id, 3, "an old cursor is answered at once");
 
@@ -74,6 +75,25 @@ async fn a_subscription_reports_each_watched_space_once() {
         stream.finish().await.expect("it is sent");
         assert!(matches!(stream.reply(PATIENCE).await, Ok(None)));
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_notice_says_that_other_shares_give_access() {
+    let door = Door::open(&["alice", "bob"]);
+    let (alice, bob) = (door.signed_in("alice").await, door.signed_in("bob").await);
+    make_space(&alice, "docs").await;
+    make_directory(&alice, "docs", "team").await;
+    make_directory(&alice, "docs", "team/plans").await;
+    let share = |path: &str, role: &str| {
+        let (space, user) = ("docs".into(), "bob".into());
+        call(&alice, Asked::ShareFolder(ShareFolder { space, path: path.into(), user, role: role.into() }))
+    };
+    share("team/plans", "editor").await.expect("it is shared");
+    let mut stream = subscribe(&bob).await;
+    stream.send(&from_now(&bob, 1, "docs/team/plans").await).await.expect("it is sent");
+    assert_silent(&mut stream).await;
+    share("team", "editor").await.expect("the parent is shared");
+    assert_eq!(notice(&mut stream).await.has_other_grants, Some(true));
 }
 
 #[tokio::test(flavor = "multi_thread")]
