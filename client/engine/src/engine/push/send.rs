@@ -336,6 +336,10 @@ impl Means {
         // A segment is staged while the next one is sent.
         let mut unstaged = None;
         while let Some(segment) = staging.next(&*self.api, &self.space, self.disk.now_ns()).await? {
+            // The daily renewal lists the segment that is sent but not yet staged as missing.
+            if unstaged.as_ref().is_some_and(|(chunks, _)| *chunks == segment.chunks) {
+                continue;
+            }
             let previous = match unstaged.replace((segment.chunks, segment.part.clone())) {
                 Some((chunks, part)) => self.api.stage(&self.space, chunks, part),
                 None => ready(Ok(())).boxed(),
