@@ -114,8 +114,6 @@ pub struct Engine {
     pub dirty: Dirty,
     pub pace: Pace,
     driver: Arc<dyn Driver>,
-    /// What is still to be synced.
-    left: Left,
     transfers: Arc<Transfers>,
     /// The space keeps what others took the place of, as it said last.
     versioned: bool,
@@ -192,7 +190,6 @@ impl Engine {
             dirty: Dirty::All,
             pace: Pace::default(),
             driver,
-            left: Left::default(),
             transfers: Arc::default(),
             versioned: false,
             is_read_only: false,
@@ -214,8 +211,12 @@ impl Engine {
         self.means.prefetch.clone()
     }
 
-    fn set_left(&mut self, left: Left) {
-        self.left = left;
+    /// What is still to be synced, in whole files.
+    fn left(&self) -> Left {
+        self.transfers.ways().progress.whole_files
+    }
+
+    fn set_left(&self, left: Left) {
         self.driver.left(self.transfers.ways().recount(left));
     }
 
@@ -518,7 +519,7 @@ impl Engine {
         self.settle(due, pass, most).await?;
         // What is on its way is still to do.
         let done = done.without(self.store.to_do_of(due)?);
-        self.set_left(self.left.without(done));
+        self.set_left(self.left().without(done));
         Ok(())
     }
 

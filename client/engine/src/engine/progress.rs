@@ -38,7 +38,7 @@ impl FileProgress {
 /// The progress of a folder.
 #[derive(Default)]
 pub(crate) struct Progress {
-    whole_files: Left,
+    pub whole_files: Left,
     /// The transferred bytes at the last report.
     transferred: u64,
 }

@@ -190,7 +190,7 @@ pub(crate) struct Ways {
     pub read: OneWay<Info, Slow, io::Error>,
     /// The chunks of files that took long to read and that the server does not have yet.
     pub cut: BTreeMap<Id, Sent>,
-    progress: Progress,
+    pub progress: Progress,
 }
 
 impl Ways {

@@ -48,12 +48,12 @@ impl Engine {
 
     /// Whether what is left is to be merged in this pass.
     pub(in crate::engine) async fn sweep(&mut self, pass: i64) -> Result<bool> {
-        if self.left.nodes <= self.pace.deletions {
+        if self.left().nodes <= self.pace.deletions {
             return Ok(true);
         }
         if !self.clear_the_way(pass).await? {
             // What has no room in memory may be swept when the file has been read.
-            let is_too_much = self.left.nodes > self.merged_max as u64;
+            let is_too_much = self.left().nodes > self.merged_max as u64;
             return Ok(!(self.guard.confirmed && is_too_much && self.transfers.ways().reads()));
         }
         for side in [Side::Remote, Side::Local] {
@@ -66,7 +66,7 @@ impl Engine {
                 tracing::debug!(?side, count = due.len(), "applying deletions");
                 let done = self.store.to_do_of(&due)?;
                 self.remove(side, due, pass).await?;
-                self.set_left(self.left.without(done));
+                self.set_left(self.left().without(done));
                 if self.is_late() {
                     return Ok(false);
                 }
