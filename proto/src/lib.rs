@@ -65,8 +65,15 @@ mod tests {
     /// Kept: what version 1 put on the wire.
     #[test]
     fn kept_messages_of_version_1_are_read() {
-        let put =
-            PutShard { device: 7, pack: vec![1; 16], index: 2, epoch: 300, maintenance: true, now_ms: 5 };
+        let put = PutShard {
+            device: 7,
+            pack: vec![1; 16],
+            index: 2,
+            epoch: 300,
+            maintenance: true,
+            reclaim: false,
+            now_ms: 5,
+        };
         let call =
             Call { traceparent: String::new(), timeout_ms: 250, method: Some(call::Method::PutShard(put)) };
         let kept = [

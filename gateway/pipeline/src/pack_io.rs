@@ -182,6 +182,18 @@ impl Shared {
                 WriteOutcome::Failed { .. } if attempt.stale => {
                     (sealed, (group, unavailable)) = self.place_again(sealed, profile, class).await?;
                 }
+                // The shards that were written would use up the reserve of the other disks with each retry.
+                WriteOutcome::Failed { .. } if attempt.full && class != WriteClass::User => {
+                    for (index, slot) in
+                        (0u8..).zip(&group.devices).filter(|(i, _)| unavailable >> i & 1 == 0)
+                    {
+                        if let Some(device) = self.placement.devices.get(*slot) {
+                            let _left_to_reconciliation =
+                                device.delete(vec![ShardId { pack: sealed.id, index }]).await;
+                        }
+                    }
+                    return Err(EngineError::Full);
+                }
                 WriteOutcome::Failed { durable } => {
                     // Devices failed that seemed to be up. What is known of them now may show a group that is whole enough.
                     let choice = self.choose_group(id, class).await.ok();
@@ -281,6 +293,9 @@ impl Shared {
                 // is none, no more is written.
                 if !puts.is_empty() && matches!(outcome, WriteOutcome::Durable { .. }) {
                     tokio::spawn(puts.for_each(|_| std::future::ready(())));
+                } else if full && class != WriteClass::User {
+                    // The caller deletes these shards, so they must have arrived.
+                    let _timed_out = tokio::time::timeout(config.write_timeout, puts.count()).await;
                 }
                 return Attempt { outcome, stale, full };
             }

@@ -28,6 +28,7 @@ type Slot = Arc<ArcSwapOption<Device>>;
 pub struct DeviceSlots {
     slots: Arc<ArcSwap<BTreeMap<DeviceId, Slot>>>,
     remote: Arc<ArcSwap<BTreeMap<DeviceId, RemoteDevice>>>,
+    avoided: Arc<ArcSwap<BTreeSet<DeviceId>>>,
 }
 
 impl DeviceSlots {
@@ -36,7 +37,11 @@ impl DeviceSlots {
             (id, Arc::new(ArcSwapOption::from(device.map(Arc::new))))
         };
         let slots: BTreeMap<_, _> = slots.into_iter().map(slot).collect();
-        Self { slots: Arc::new(ArcSwap::from_pointee(slots)), remote: Arc::default() }
+        Self {
+            slots: Arc::new(ArcSwap::from_pointee(slots)),
+            remote: Arc::default(),
+            avoided: Arc::default(),
+        }
     }
 
     /// The device in a slot, if it is worth asking.
@@ -73,6 +78,11 @@ impl DeviceSlots {
     /// Reaches these devices of other processes from now on.
     pub fn set_remote(&self, devices: BTreeMap<DeviceId, RemoteDevice>) {
         self.remote.store(Arc::new(devices));
+    }
+
+    /// New packs prefer groups without these devices from now on.
+    pub fn set_avoided(&self, devices: BTreeSet<DeviceId>) {
+        self.avoided.store(Arc::new(devices));
     }
 
     /// The slots of this process.
@@ -321,23 +331,26 @@ impl Placement {
     }
 
     /// The group of a pool with the fewest devices that are out of service or full, by chance among equals; and the mask
-    /// of those.
+    /// of those. Sick devices only break ties and are not in the mask, so they cost no shard and no write quorum.
     pub fn choose(&self, pool: PoolId, for_user: bool) -> Option<(Group, u32)> {
         let all = self.table.load();
         let table = all.writable(pool);
         let start = rand::random::<u64>() as usize % table.len().max(1);
-        let mut best: Option<(usize, u32)> = None;
+        let avoided = self.devices.avoided.load();
+        let mut best = None;
         for step in 0..table.len() {
             let at = (start + step) % table.len();
-            let unavailable = self.unavailable(&table[at].1.devices, for_user);
-            if best.is_none_or(|(_, mask)| unavailable.count_ones() < mask.count_ones()) {
-                best = Some((at, unavailable));
+            let devices = &table[at].1.devices;
+            let unavailable = self.unavailable(devices, for_user);
+            let cost = (unavailable.count_ones(), devices.iter().filter(|id| avoided.contains(*id)).count());
+            if best.is_none_or(|(least, _, _)| cost < least) {
+                best = Some((cost, at, unavailable));
             }
-            if unavailable == 0 {
+            if cost == (0, 0) {
                 break;
             }
         }
-        let (at, unavailable) = best?;
+        let (_, at, unavailable) = best?;
         Some((all.group(table[at].0)?, unavailable))
     }
 

@@ -2,12 +2,13 @@
 
 use super::{Cluster, pools::write_warning};
 use crate::{
-    AdminError, Code,
+    Admin, AdminError, Code,
     error::fail,
     pools::{NewPool, groups_of},
 };
 use bytes::Bytes;
 use holdfast_core::{
+    buffer::BufferPool,
     ids::{DeviceId, HostId, PoolId},
     roles::{Role, Roles},
 };
@@ -17,6 +18,7 @@ use holdfast_meta_raft_machine::{
     records::{ClassPool, Device, Duty, Host, Job, Pool, PoolSpec, Settings},
 };
 use holdfast_meta_raft_planner::{default_groups, default_layout};
+use holdfast_net::{Remote, Target};
 use holdfast_proto as proto;
 use holdfast_proto::call::Method;
 use holdfast_server_health::{
@@ -26,6 +28,37 @@ use holdfast_server_health::{
 use std::time::Duration;
 
 type Said = Result<String, AdminError>;
+
+/// Longer than a host waits for its disk, so that its error arrives.
+const ACKNOWLEDGE_TIMEOUT: Duration = Duration::from_secs(35);
+
+impl Admin {
+    /// Asks a device's host to reset its count of read errors.
+    pub async fn acknowledge_device(&self, device: u32) -> Said {
+        let cluster = self.look().await?;
+        let (id, record) = cluster.device(device)?;
+        let health = cluster.health().await?;
+        let has_errors =
+            Liveness::new(&cluster.topology, &health).beat(id).is_some_and(|beat| beat.read_errors > 0);
+        let Some(host) = cluster.topology.host(record.host).filter(|_| has_errors) else {
+            return Ok(format!("device {id} has reported no read errors: nothing was changed"));
+        };
+        let remote = Remote::new(
+            self.tls.clone(),
+            Target::Host(record.host),
+            host.address.clone(),
+            BufferPool::new(0),
+        );
+        let call = Method::AcknowledgeReadErrors(proto::AcknowledgeReadErrors { device });
+        match remote.call(call, Bytes::new(), ACKNOWLEDGE_TIMEOUT).await {
+            Ok(_) => Ok(format!("the read errors of device {id} are acknowledged")),
+            Err(error) => fail(
+                Code::HostUnreachable,
+                format!("{} did not confirm: {error}. Try again when device {id} is up", host.name),
+            ),
+        }
+    }
+}
 
 impl Cluster {
     /// A token that lets one host join, once: its secret.

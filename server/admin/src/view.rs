@@ -13,6 +13,7 @@ use holdfast_proto::{DeviceBeat, HealthNow};
 use holdfast_server_health::{
     Liveness, assess, backup,
     capacity::Capacity,
+    disk_faults,
     load::{DeviceLoad, HostLoad, fill},
     model::{
         Device, Group, GroupDetail, GroupShard, JobStatus, Member, Node, Plan, PlannedChange, Pool, Status,
@@ -101,6 +102,11 @@ impl Cluster {
                 duty: duty_name(device.duty).to_owned(),
                 up: live.is_up(*id),
                 empty: device.duty != Duty::Serving && !self.uses(*id),
+                faults: disk_faults::of(live, *id, device)
+                    .into_iter()
+                    .map(|(code, _)| code.name().to_owned())
+                    .collect(),
+                read_errors: beat.map(|beat| beat.read_errors),
                 weight: device.weight,
                 groups,
                 leaving,

@@ -61,8 +61,9 @@ pub fn show_with_units(columns: &[&str], mut rows: Vec<Value>) {
     table(&columns, &rows);
 }
 
-pub const DEVICES: [&str; 12] = [
-    "device", "host", "place", "duty", "up", "empty", "groups", "leaving", "live", "free", "scrubbed", "path",
+pub const DEVICES: [&str; 13] = [
+    "device", "host", "place", "duty", "up", "empty", "groups", "leaving", "live", "free", "scrubbed",
+    "path", "faults",
 ];
 pub const JOBS: [&str; 6] = ["job", "state", "left", "left_bytes", "bytes_per_s", "estimate_s"];
 pub const GROUPS: [&str; 6] = ["group", "epoch", "devices", "from", "down", "state"];

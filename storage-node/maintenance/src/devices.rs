@@ -16,7 +16,14 @@ impl Maintenance {
         let slots = self.engine.devices();
         let is_in_place = match slots.local(slot) {
             Some(device) => {
-                let checked = tokio::task::spawn_blocking(move || device.is_in_place()).await;
+                let checked = tokio::task::spawn_blocking(move || {
+                    let is_in_place = device.is_in_place();
+                    if is_in_place && let Err(error) = device.follow_up_faults() {
+                        tracing::debug!(device = %slot, %error, "cannot write to a sick disk");
+                    }
+                    is_in_place
+                });
+                let checked = checked.await;
                 Some(checked.map_err(|_| EngineError::ShuttingDown)?)
             }
             None => None,

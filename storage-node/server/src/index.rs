@@ -55,13 +55,17 @@ fn recent_errors(now: Instant) -> MutexGuard<'static, Vec<(PathBuf, Instant)>> {
 
 /// Whether the medium failed a read. A rebuild cannot help with a failed write, a full disk, missing permissions or too
 /// many open files. RocksDB reports the operation and the cause only as text.
-fn is_read_error(error: &KvError) -> bool {
+pub fn is_read_error(error: &KvError) -> bool {
     const READS: [&str; 4] = ["While pread", "While reading", "for random read", "for sequentially reading"];
-    // EIO, ENODATA, EBADMSG and EUCLEAN.
+    let KvError::Storage(text) = error else { return false };
+    READS.iter().any(|read| text.contains(read)) && is_medium_error(text)
+}
+
+/// Whether a message names EIO, ENODATA, EBADMSG or EUCLEAN.
+pub fn is_medium_error(text: &str) -> bool {
     const CAUSES: [&str; 4] =
         ["Input/output error", "No data available", "Bad message", "Structure needs cleaning"];
-    let KvError::Storage(text) = error else { return false };
-    READS.iter().any(|read| text.contains(read)) && CAUSES.iter().any(|cause| text.contains(cause))
+    CAUSES.iter().any(|cause| text.contains(cause))
 }
 
 /// Counts an error of the index in `dir` towards a rebuild, if it is a read error.

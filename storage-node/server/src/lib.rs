@@ -5,6 +5,7 @@
 //! out, and the others serve.
 
 mod access;
+mod faults;
 mod foreground;
 mod index;
 mod load;
@@ -12,12 +13,14 @@ mod metrics;
 mod notes;
 mod remote;
 mod service;
+mod slowness;
 mod superblock;
 
 pub use access::DeviceAccess;
 pub use remote::RemoteDevice;
 pub use service::{DeviceSet, ShardService};
 
+pub use faults::{DiskMonitor, ask_disks};
 pub use foreground::Foreground;
 pub use index::IndexOptions;
 pub use metrics::{DeviceMetrics, DeviceSeries};
@@ -35,6 +38,7 @@ use holdfast_storage_node_store::{
     Checksums, FsDisk, Inventory, PutShard, Recovered, ScrubEntry, ShardError, ShardId, ShardStore, Space,
     Usage,
 };
+use slowness::Operation;
 use std::{
     io,
     os::unix::fs::MetadataExt,
@@ -43,7 +47,7 @@ use std::{
         Arc, Mutex, PoisonError,
         atomic::{AtomicBool, Ordering},
     },
-    thread::{self, JoinHandle},
+    thread,
     time::{Duration, Instant},
 };
 use thiserror::Error;
@@ -65,6 +69,9 @@ const WAITING_MAX: usize = 32;
 
 /// How long a disk is waited for.
 const PATIENCE: Duration = Duration::from_secs(30);
+
+/// How long dropping a device waits for its files to be closed. A stop has five seconds for all devices.
+const CLOSE_WAIT: Duration = Duration::from_secs(2);
 
 /// A device that cannot serve.
 #[derive(Debug, Error)]
@@ -112,9 +119,10 @@ pub struct Device {
     file_system: Option<u64>,
     store: Arc<FsStore>,
     metrics: DeviceMetrics,
+    /// Dropped after `store`, so that its thread has the last reference.
     writer: Arc<Writer>,
     health: Arc<Health>,
-    /// Held while the root is replaced.
+    /// Held while a root or the count of read errors is replaced.
     rooting: Arc<Mutex<()>>,
     scrub: Arc<Mutex<ScrubProgress>>,
     waiting: Arc<Semaphore>,
@@ -122,7 +130,6 @@ pub struct Device {
     hangs: Arc<AtomicBool>,
     /// Held while space is given back.
     maintaining: Arc<Mutex<()>>,
-    _lock: Arc<DirLock>,
 }
 
 /// Whether a device has failed, and what identifies it in the log.
@@ -130,6 +137,8 @@ struct Health {
     slot: DeviceId,
     dir: PathBuf,
     failed: AtomicBool,
+    /// Kept here, so that choosing a placement group never waits for a disk.
+    nearly_full: AtomicBool,
 }
 
 impl Health {
@@ -143,19 +152,19 @@ impl Health {
     }
 }
 
-/// The writing thread, joined when nobody can send to it any more.
+/// The writing thread. It also closes the store, which can hang.
 struct Writer {
     queue: Option<Sender<Put>>,
-    thread: Option<JoinHandle<()>>,
+    /// Passes the thread a sender, which it drops when the store is closed.
+    close: Sender<Sender<()>>,
 }
 
 impl Drop for Writer {
     fn drop(&mut self) {
         self.queue = None;
-        if let Some(thread) = self.thread.take()
-            && thread.join().is_err()
-        {
-            tracing::error!("a device's thread panicked");
+        let (closing, closed) = bounded(0);
+        if self.close.send(closing).is_ok() {
+            let _closed_or_hung = closed.recv_timeout(CLOSE_WAIT);
         }
     }
 }
@@ -188,21 +197,31 @@ impl Device {
         index: &IndexOptions,
     ) -> Result<(Self, Recovered), DeviceError> {
         let io = |source| DeviceError::Io { path: dir.to_owned(), source };
-        holdfast_kv::durable::create_dir(dir).map_err(io)?;
-        // A device that was taken out of service may still be in use by what began before.
-        let lock = DirLock::acquire(dir).map_err(io)?.ok_or_else(|| DeviceError::InUse(dir.to_owned()))?;
-        let superblock = Superblock::open_or_format(dir, cluster, slot, fresh)?;
-        let incarnation = superblock.incarnation;
+        let (lock, incarnation) = metrics.monitor.track(|| {
+            holdfast_kv::durable::create_dir(dir).map_err(io)?;
+            // A device that was taken out of service may still be in use by what began before.
+            let lock =
+                DirLock::acquire(dir).map_err(io)?.ok_or_else(|| DeviceError::InUse(dir.to_owned()))?;
+            Ok::<_, DeviceError>((lock, Superblock::open_or_format(dir, cluster, slot, fresh)?.incarnation))
+        })?;
+        metrics.monitor.attach(dir, incarnation);
         let (store, recovered) = index::open_store(dir, incarnation, index)?;
         let store = Arc::new(store);
         let (sender, receiver) = bounded(QUEUE);
-        let health = Arc::new(Health { slot, dir: dir.to_owned(), failed: AtomicBool::new(false) });
+        let health =
+            Arc::new(Health { slot, dir: dir.to_owned(), failed: false.into(), nearly_full: false.into() });
         let (writing, written, failing) = (store.clone(), metrics.clone(), health.clone());
-        let thread = thread::Builder::new()
+        let (close, told_to_close) = bounded(1);
+        thread::Builder::new()
             .name(format!("device-{slot}"))
-            .spawn(move || write_batches(&writing, &receiver, &written, &failing))
+            .spawn(move || {
+                write_batches(&writing, &receiver, &written, &failing);
+                drop(receiver);
+                let _closing = told_to_close.recv();
+                drop((writing, lock));
+            })
             .map_err(io)?;
-        let writer = Arc::new(Writer { queue: Some(sender), thread: Some(thread) });
+        let writer = Arc::new(Writer { queue: Some(sender), close });
         let device = Self {
             dir: dir.to_owned(),
             slot,
@@ -217,7 +236,6 @@ impl Device {
             waiting: Arc::new(Semaphore::new(WAITING_MAX)),
             hangs: Arc::default(),
             maintaining: Arc::default(),
-            _lock: Arc::new(lock),
         };
         device.show_usage();
         Ok((device, recovered))
@@ -250,7 +268,7 @@ impl Device {
 
     /// Whether the directory still is the device that was opened: it may have been emptied, or another disk mounted.
     pub fn is_in_place(&self) -> bool {
-        match Superblock::read(&self.dir) {
+        match self.metrics.monitor.track(|| Superblock::read(&self.dir)) {
             Ok(found) => found.is_some_and(|found| found.incarnation == self.incarnation),
             // Damaged or unreadable: the shards may be whole, and say themselves where they are not.
             Err(_) => true,
@@ -271,7 +289,7 @@ impl Device {
 
     /// Whether the disk does not answer: it may, later.
     pub fn hangs(&self) -> bool {
-        self.hangs.load(Ordering::Acquire)
+        self.hangs.load(Ordering::Acquire) || self.metrics.monitor.stalled_for() >= PATIENCE
     }
 
     /// Does what waits for the disk on a thread of its own, and not on many at once: a disk that hangs must not take all the
@@ -314,17 +332,30 @@ impl Device {
         checksums: Checksums,
     ) -> Result<Bytes, ShardError> {
         let start = Instant::now();
-        let result = self.noticed(self.store.read_with(id, offset, len, checksums));
+        let result = self.observe_read(len, || self.store.read_with(id, offset, len, checksums));
         self.metrics.load.reads.record(result.as_ref().map_or(0, Bytes::len), start.elapsed());
+        result.inspect(|bytes| self.metrics.read_bytes.inc_by(bytes.len() as u64))
+    }
+
+    /// Runs a read of `len` bytes, and records its time or its error.
+    fn observe_read<T>(
+        &self,
+        len: u32,
+        read: impl FnOnce() -> Result<T, ShardError>,
+    ) -> Result<T, ShardError> {
+        let start = Instant::now();
+        let result = self.noticed(self.metrics.monitor.track(read));
         match &result {
-            Ok(bytes) => self.metrics.read_bytes.inc_by(bytes.len() as u64),
+            Ok(_) => self.metrics.monitor.record(Operation::Read, len as usize, start.elapsed()),
+            Err(ShardError::NotFound) => {}
             Err(_) => self.metrics.read_errors.inc(),
         }
         result
     }
 
-    /// Takes the device out of service where its index fails. Reopening rebuilds a damaged index.
+    /// Counts read errors, and takes the device out of service where its index fails. Reopening rebuilds a damaged index.
     fn noticed<T>(&self, read: Result<T, ShardError>) -> Result<T, ShardError> {
+        let read = read.inspect_err(|error| self.metrics.monitor.count_read_error(&self.dir, error));
         if let Err(error @ ShardError::Index(_)) = &read {
             self.health.take_out_of_service(error);
         }
@@ -369,7 +400,8 @@ impl Device {
         if self.has_failed() {
             return Err(ShardError::Disk(io::Error::other("the device is out of service")));
         }
-        let written = notes::write(&self.dir, name, version, bytes).map_err(|error| {
+        let written = self.metrics.monitor.track(|| notes::write(&self.dir, name, version, bytes));
+        let written = written.map_err(|error| {
             ShardError::from(io::Error::new(error.kind(), format!("cannot write the file {name}: {error}")))
         });
         if let Err(error @ ShardError::Disk(_)) = &written {
@@ -419,7 +451,7 @@ impl Device {
     /// # Errors
     /// As [`ShardStore::read`].
     pub fn verify(&self, entry: &ScrubEntry) -> Result<(), ShardError> {
-        self.noticed(self.store.scrub(entry))
+        self.observe_read(entry.len, || self.store.scrub(entry))
     }
 
     /// As [`ShardStore::note`].
@@ -449,16 +481,19 @@ impl Device {
         if self.has_failed() {
             return Ok(());
         }
-        self.noticed(self.store.maintain())?;
+        self.noticed(self.metrics.monitor.track(|| self.store.maintain()))?;
         self.show_usage();
         self.metrics.free_bytes.set(self.store.space()?.free as i64);
         Ok(())
     }
 
     fn show_usage(&self) {
-        let usage = self.store.usage();
-        self.metrics.live_bytes.set(usage.live as i64);
-        self.metrics.shards.set(usage.shards as i64);
+        publish_usage(&self.store, &self.metrics, &self.health);
+    }
+
+    /// Bytes of shards, as last counted.
+    pub fn live_bytes(&self) -> u64 {
+        self.metrics.live_bytes.get() as u64
     }
 
     /// How many shards it has, as was last counted: unlike [`Device::usage`], this waits for nobody who writes.
@@ -473,7 +508,7 @@ impl Device {
 
     /// Whether new data would be refused for want of room.
     pub fn nearly_full(&self) -> bool {
-        self.store.nearly_full().unwrap_or(true)
+        self.health.nearly_full.load(Ordering::Relaxed)
     }
 
     pub fn usage(&self) -> Usage {
@@ -495,8 +530,16 @@ impl Device {
     /// # Errors
     /// Where the disk does not tell.
     pub fn space(&self) -> io::Result<Space> {
-        self.store.space()
+        self.metrics.monitor.track(|| self.store.space())
     }
+}
+
+/// Updates the figures that others read without waiting for the disk.
+fn publish_usage(store: &FsStore, metrics: &DeviceMetrics, health: &Health) {
+    let usage = store.usage();
+    metrics.live_bytes.set(usage.live as i64);
+    metrics.shards.set(usage.shards as i64);
+    health.nearly_full.store(store.nearly_full().unwrap_or(true), Ordering::Relaxed);
 }
 
 /// Marks a device as failed where the thread that writes to it panics.
@@ -525,12 +568,18 @@ fn write_batches(store: &FsStore, queue: &Receiver<Put>, metrics: &DeviceMetrics
             answers.push(next.answer);
         }
         let start = Instant::now();
-        match store.put(&shards) {
+        match metrics.monitor.track(|| store.put(&shards)) {
             Ok(results) => {
                 metrics.put_seconds.observe(start.elapsed().as_secs_f64());
                 metrics.put_bytes.inc_by(bytes as u64);
                 metrics.put_batches.inc();
                 metrics.load.writes.record(bytes, start.elapsed());
+                metrics.monitor.record(
+                    Operation::Write { shards: shards.len() as u32 },
+                    bytes,
+                    start.elapsed(),
+                );
+                publish_usage(store, metrics, health);
                 // Whoever opens it anew begins behind the place that cannot be written.
                 let broken = results.iter().find_map(|result| match result {
                     Err(error @ ShardError::Disk(_)) => Some(error),

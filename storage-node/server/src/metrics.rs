@@ -1,12 +1,15 @@
 //! What a device counts.
 
-use crate::load::LoadMeter;
+use crate::{DiskMonitor, load::LoadMeter};
 use holdfast_core::ids::DeviceId;
 use prometheus::{
     Histogram, HistogramOpts, HistogramVec, IntCounter, IntCounterVec, IntGauge, IntGaugeVec, Opts, Registry,
     exponential_buckets,
 };
-use std::sync::Arc;
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Mutex, PoisonError},
+};
 
 /// One device's series.
 #[derive(Debug, Clone)]
@@ -21,6 +24,7 @@ pub struct DeviceMetrics {
     pub free_bytes: IntGauge,
     pub shards: IntGauge,
     pub(crate) load: Arc<LoadMeter>,
+    pub(crate) monitor: Arc<DiskMonitor>,
 }
 
 /// The series of all devices of a process. Cheap to clone.
@@ -35,6 +39,7 @@ pub struct DeviceSeries {
     live_bytes: IntGaugeVec,
     free_bytes: IntGaugeVec,
     shards: IntGaugeVec,
+    monitors: Arc<Mutex<BTreeMap<DeviceId, Arc<DiskMonitor>>>>,
 }
 
 impl DeviceSeries {
@@ -75,7 +80,12 @@ impl DeviceSeries {
             live_bytes,
             free_bytes,
             shards,
+            monitors: Arc::default(),
         })
+    }
+
+    pub fn monitor(&self, device: DeviceId) -> Arc<DiskMonitor> {
+        self.monitors.lock().unwrap_or_else(PoisonError::into_inner).entry(device).or_default().clone()
     }
 
     /// One device's.
@@ -93,6 +103,7 @@ impl DeviceSeries {
             free_bytes: self.free_bytes.with_label_values(&label),
             shards: self.shards.with_label_values(&label),
             load: Arc::default(),
+            monitor: self.monitor(device),
         }
     }
 }

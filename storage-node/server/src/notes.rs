@@ -12,6 +12,8 @@ pub type Version = (u64, u64);
 
 const ROOT: &str = "root";
 pub const SCRUB: &str = "scrub";
+pub const READ_ERRORS: &str = "read-errors";
+pub const PROBE: &str = "probe";
 
 /// The name of the note with a partition's root record.
 pub fn root_of(partition: PartitionId) -> String {
@@ -19,7 +21,7 @@ pub fn root_of(partition: PartitionId) -> String {
 }
 
 pub fn all() -> impl Iterator<Item = String> {
-    PartitionId::all().map(root_of).chain([SCRUB.to_owned()])
+    PartitionId::all().map(root_of).chain([SCRUB, READ_ERRORS, PROBE].map(str::to_owned))
 }
 
 /// Where a device's scrub is.

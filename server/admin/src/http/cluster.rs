@@ -24,6 +24,7 @@ pub fn routes() -> OpenApiRouter<Admin> {
         .routes(routes!(status))
         .routes(routes!(devices))
         .routes(routes!(order_device))
+        .routes(routes!(acknowledge_device))
         .routes(routes!(nodes))
         .routes(routes!(drain_node))
         .routes(routes!(remove_node))
@@ -62,6 +63,13 @@ async fn order_device(
 ) -> Answer<Said> {
     let message = admin.look().await?.order_device(device, &order).await?;
     Ok(Json(Said { message }))
+}
+
+/// Clears the warning about a device's read errors, until the next error.
+#[utoipa::path(post, path = "/v1/devices/{device}/acknowledge", params(("device" = u32, Path)),
+    responses((status = 200, body = Said), (status = 404, body = Problem)))]
+async fn acknowledge_device(State(admin): State<Admin>, Path(device): Path<u32>) -> Answer<Said> {
+    Ok(Json(Said { message: admin.acknowledge_device(device).await? }))
 }
 
 /// Hosts.

@@ -11,7 +11,7 @@ use holdfast_meta_raft_machine::{
     records::{Device, Duty},
 };
 use holdfast_server_config::host::HostConfig;
-use holdfast_storage_node_server::Superblock;
+use holdfast_storage_node_server::{Superblock, ask_disks};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use std::{
     collections::BTreeMap,
@@ -131,8 +131,14 @@ pub fn assign(
     let mut assigned = BTreeMap::new();
     // Directories without a device of this cluster, and whether they are empty.
     let mut others = Vec::new();
-    for dir in dirs_of(config)? {
-        match Superblock::read(&dir) {
+    let dirs = dirs_of(config)?;
+    for (answer, dir) in ask_disks(&dirs, Superblock::read).into_iter().zip(dirs) {
+        let Some(superblock) = answer else {
+            tracing::error!(path = %dir.display(), "disk does not answer");
+            others.push((dir, false));
+            continue;
+        };
+        match superblock {
             Ok(Some(found)) if found.cluster == cluster => {
                 let known =
                     |(id, device): &(_, Device)| *id == found.slot && device.incarnation == found.incarnation;

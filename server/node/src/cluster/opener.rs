@@ -11,7 +11,9 @@ use futures::{
 };
 use holdfast_core::ids::{DeviceId, Incarnation};
 use holdfast_server_config::{host::HostConfig, resources::Budgets};
-use holdfast_storage_node_server::{Device, DeviceError, DeviceSeries, IndexOptions, Superblock};
+use holdfast_storage_node_server::{
+    Device, DeviceError, DeviceSeries, DiskMonitor, IndexOptions, Superblock,
+};
 use prometheus::Registry;
 use std::{
     collections::BTreeMap,
@@ -58,6 +60,10 @@ impl Opener {
 
     pub fn cluster(&self) -> &str {
         &self.cluster
+    }
+
+    pub fn monitor(&self, slot: DeviceId) -> Arc<DiskMonitor> {
+        self.series.monitor(slot)
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<PathBuf, Early>> {

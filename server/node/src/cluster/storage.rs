@@ -4,7 +4,7 @@ use super::{
     disk_map::{Added, DiskMap, absolute, assign, dirs_of, numbers_of, owned_by},
     opener::Opener,
 };
-use crate::system::{SystemError, io_at, refuse};
+use crate::system::{SystemError, io_at, panicked, refuse};
 use arc_swap::ArcSwap;
 use futures::future::join_all;
 use holdfast_core::ids::{DeviceId, HostId};
@@ -17,7 +17,7 @@ use holdfast_meta_raft_machine::{
 use holdfast_meta_raft_server::{Meta, RemoteMeta};
 use holdfast_server_admin::submit;
 use holdfast_server_config::host::HostConfig;
-use holdfast_storage_node_server::{Device, DeviceError, DeviceSet, Superblock};
+use holdfast_storage_node_server::{Device, DeviceError, DeviceSet, Superblock, ask_disks};
 use std::{
     collections::{BTreeMap, BTreeSet},
     path::{Path, PathBuf},
@@ -27,6 +27,9 @@ use std::{
 
 /// How long the start waits for a known device. A slower one, such as one that rebuilds its index, joins when it is open.
 const OPEN_WAIT: Duration = Duration::from_secs(45);
+
+/// How often the start checks whether the disk that it waits for is hung.
+const HUNG_POLL: Duration = Duration::from_millis(250);
 
 /// The topology as it was last read.
 pub type Seen = Arc<ArcSwap<Topology>>;
@@ -51,6 +54,11 @@ impl Shelf {
     /// The directory of each device, in service or not.
     pub fn paths(&self) -> BTreeMap<DeviceId, PathBuf> {
         self.disks.get().map(|disks| disks.dirs().clone()).unwrap_or_default()
+    }
+
+    /// Whether the disk of a device does not answer, be the device open or not.
+    pub fn is_hung(&self, id: DeviceId) -> bool {
+        self.opener.monitor(id).is_hung() || self.find(id, false).is_some_and(|device| device.hangs())
     }
 
     /// From now on these are in service.
@@ -87,7 +95,9 @@ impl DeviceSet for Shelf {
 
     fn all(&self) -> Vec<Arc<Device>> {
         match self.slots.get() {
-            Some(slots) => slots.in_service(),
+            Some(slots) => {
+                slots.in_service().into_iter().filter(|device| !self.is_hung(device.slot())).collect()
+            }
             None => self.opener.early().into_iter().map(Arc::new).collect(),
         }
     }
@@ -134,14 +144,14 @@ impl Disks {
         let early = self.opener.take_early(&dir);
         let topology = self.seen.load();
         let record = topology.devices.iter().find(|(id, _)| *id == slot).map(|(_, device)| device);
+        let found = self.opener.monitor(slot).track(|| Superblock::read(&dir))?;
         // An empty directory in the place of a known device may be a disk that is not mounted.
-        if record.is_some_and(|record| !record.replaceable || record.duty == Duty::Removed)
-            && Superblock::read(&dir)?.is_none()
+        if record.is_some_and(|record| !record.replaceable || record.duty == Duty::Removed) && found.is_none()
         {
             return Err(DeviceError::Empty { path: dir, slot });
         }
         // A disk that was replaced, and comes back, is not the one that is known.
-        if let (Some(record), Some(found)) = (record, Superblock::read(&dir)?)
+        if let (Some(record), Some(found)) = (record, found)
             && record.incarnation != found.incarnation
             && !record.replaceable
         {
@@ -159,7 +169,8 @@ impl Disks {
     /// If the metadata service fails.
     pub async fn replace_empty(&self) -> Result<(), SystemError> {
         let is_empty = |dir: &Path| Superblock::read(dir).is_ok_and(|found| found.is_none());
-        let empty = self.dirs().clone().into_iter().filter(|(_, dir)| is_empty(dir));
+        let (ids, dirs): (Vec<_>, Vec<_>) = self.dirs().clone().into_iter().unzip();
+        let empty = ids.into_iter().zip(ask_disks(&dirs, is_empty)).filter(|(_, empty)| *empty == Some(true));
         let orders = empty.map(|(id, _)| Request::idempotent(Command::AllowReplacement { id }));
         // A new device has no record yet, and needs no order.
         self.meta.submit(orders.collect()).await?;
@@ -195,10 +206,26 @@ impl Disks {
         let known: BTreeSet<DeviceId> = mine.map(|(id, _)| *id).collect();
         let ids: Vec<DeviceId> = self.dirs().keys().copied().collect();
         let open = async |slot: &DeviceId| {
-            let patience = if known.contains(slot) { OPEN_WAIT } else { Duration::MAX };
-            let Ok(opened) = tokio::time::timeout(patience, self.open_blocking(*slot)).await else {
-                tracing::warn!(device = %slot, "device is slow to open: starting without it");
-                return Ok(None);
+            let hung = async {
+                while !self.opener.monitor(*slot).is_hung() {
+                    tokio::time::sleep(HUNG_POLL).await;
+                }
+            };
+            // A new device cannot join later, so it gets more time.
+            let is_known = known.contains(slot);
+            let opened = tokio::select! {
+                opened = self.open_blocking(*slot) => opened,
+                () = async {
+                    if is_known {
+                        let _hung_or_late = tokio::time::timeout(OPEN_WAIT, hung).await;
+                    } else {
+                        tokio::time::sleep(OPEN_WAIT).await;
+                        hung.await;
+                    }
+                } => {
+                    tracing::warn!(device = %slot, "device is slow to open: starting without it");
+                    return Ok(None);
+                }
             };
             let failed =
                 |error: &DeviceError| tracing::error!(device = %slot, %error, "device out of service");
@@ -235,9 +262,14 @@ impl Disks {
         slot: DeviceId,
     ) -> Result<Result<Device, DeviceError>, SystemError> {
         let dir = self.dirs().get(&slot).cloned().unwrap_or_default();
-        self.opener.wait_for_early(&dir).await;
-        let this = self.clone();
-        let opened = tokio::task::spawn_blocking(move || this.open(slot)).await;
+        let (this, runtime) = (self.clone(), tokio::runtime::Handle::current());
+        let opened = tokio::task::spawn_blocking(move || {
+            // The early attempt may hang in this same read, before it knows which device to report.
+            this.opener.monitor(slot).track(|| Superblock::read(&dir))?;
+            runtime.block_on(this.opener.wait_for_early(&dir));
+            this.open(slot)
+        })
+        .await;
         opened.map_err(|error| SystemError::Cluster(error.to_string()))
     }
 
@@ -268,9 +300,10 @@ impl Disks {
             return refuse(format!("{shown} is already a device: choose an empty directory"));
         }
         let mut taken = known.clone();
-        for other in dirs_of(&self.config)?.iter().filter(|other| other.as_path() != dir) {
-            taken.extend(Superblock::read(other).ok().flatten().map(|found| found.slot));
-        }
+        let mut others = dirs_of(&self.config)?;
+        others.retain(|other| other != dir);
+        let found = tokio::task::spawn_blocking(move || ask_disks(&others, Superblock::read));
+        taken.extend(found.await.map_err(panicked)?.into_iter().filter_map(|found| Some(found?.ok()??.slot)));
         let slot = {
             let mut dirs = self.dirs();
             let topology = self.seen.load();

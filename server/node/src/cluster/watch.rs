@@ -5,7 +5,7 @@ use crate::monitor::{Monitor, file_system_id};
 use bytes::Bytes;
 use holdfast_core::{
     buffer::BufferPool,
-    ids::{HostId, Incarnation},
+    ids::{DeviceId, HostId, Incarnation},
 };
 use holdfast_gateway_pipeline::Engine;
 use holdfast_meta_raft_machine::{CLUSTER_VERSION, ask::Topology, records::Job};
@@ -14,13 +14,13 @@ use holdfast_net::{Remote, Target, Tls};
 use holdfast_net_timers::Ticker;
 use holdfast_proto::{self as proto, Beat, DeviceBeat, DevicePath, HostFacts, JobBytes, call::Method};
 use holdfast_storage_node_maintenance::Upkeep;
-use holdfast_storage_node_server::{Device, RemoteDevice};
+use holdfast_storage_node_server::{Device, DeviceSet, RemoteDevice};
 use std::{
     collections::{BTreeMap, BTreeSet},
     convert::Infallible,
     sync::{
         Arc, Mutex, MutexGuard, OnceLock, PoisonError,
-        atomic::{AtomicBool, Ordering},
+        atomic::{AtomicBool, AtomicU32, Ordering},
     },
     time::Duration,
 };
@@ -76,6 +76,7 @@ impl Watch {
     /// Watches until the future is dropped. What cannot be read now is read later.
     pub async fn run(&self) {
         let mut ticks = Ticker::new(PACE);
+        let median_slowness = AtomicU32::new(0);
         let look = async {
             let mut taken: Option<Arc<Topology>> = None;
             loop {
@@ -88,23 +89,23 @@ impl Watch {
                     Ok(topology) => self.take(taken.insert(topology).clone()),
                     Err(error) => tracing::warn!(%error, "cannot read the cluster topology"),
                 }
-                self.look_after_devices().await;
+                self.look_after_devices(&median_slowness).await;
             }
         };
         // Whoever waits for an answer still is alive.
-        tokio::join!(look, self.beat());
+        tokio::join!(look, self.beat(&median_slowness));
     }
 
-    async fn beat(&self) {
+    async fn beat(&self, median_slowness: &AtomicU32) {
         let mut ticks = Ticker::new(PACE);
         // A disk that hangs says nothing; the others, and the host, are alive. It is not asked again before it has answered.
         let mut hanging: BTreeMap<Incarnation, JoinHandle<DeviceBeat>> = BTreeMap::new();
         loop {
             ticks.tick().await;
-            let devices = self.shelf.slots().map(|slots| slots.in_service()).unwrap_or_default();
+            let (devices, median) = (self.shelf.all(), median_slowness.load(Ordering::Relaxed));
             let asked = devices.into_iter().map(|device| {
                 let incarnation = device.incarnation();
-                let ask = || tokio::task::spawn_blocking(move || beat_of(&device));
+                let ask = || tokio::task::spawn_blocking(move || beat_of(&device, median));
                 let mut beat = hanging.remove(&incarnation).unwrap_or_else(ask);
                 async move {
                     let answer = timeout(PACE, &mut beat).await;
@@ -127,7 +128,11 @@ impl Watch {
 
     fn beat_with(&self, devices: Vec<DeviceBeat>) -> Method {
         let paths = self.shelf.paths().into_iter();
-        let paths = paths.map(|(id, dir)| DevicePath { device: id.0, path: dir.display().to_string() });
+        let paths = paths.map(|(id, dir)| DevicePath {
+            device: id.0,
+            path: dir.display().to_string(),
+            hung: self.shelf.is_hung(id),
+        });
         let (rebuilt_bytes, time) =
             self.upkeep.get().map(|upkeep| upkeep.done.rebuild_timer.totals()).unwrap_or_default();
         let own =
@@ -215,12 +220,15 @@ impl Watch {
     }
 
     /// Learns how the other devices are, and finds out whether hosts that could not be reached are back.
-    async fn look_after_devices(&self) {
+    async fn look_after_devices(&self, median_slowness: &AtomicU32) {
         let Some(engine) = self.engine.get() else { return };
         let down: Vec<Remote> = self.hosts().values().filter(|remote| remote.is_down()).cloned().collect();
         down.into_iter().for_each(probe);
         let topology = self.seen.load_full();
         let Ok(exceptions) = self.meta.device_exceptions(&topology).await else { return };
+        median_slowness.store(exceptions.median_slowness, Ordering::Relaxed);
+        let avoided = exceptions.devices.iter().filter(|device| device.avoid || !device.up);
+        engine.devices().set_avoided(avoided.map(|device| DeviceId(device.device)).collect());
         let exceptions: BTreeMap<u32, _> =
             exceptions.devices.iter().map(|device| (device.device, device)).collect();
         // No request goes to a device that is down. Without a probe, heartbeats would not list its host as unreachable.
@@ -261,9 +269,9 @@ fn done_by(upkeep: &Upkeep) -> JobBytes {
     }
 }
 
-fn beat_of(device: &Device) -> DeviceBeat {
+/// Waits for no write, or a slow disk would look like one that is down.
+fn beat_of(device: &Device, median_slowness: u32) -> DeviceBeat {
     let space = device.space().ok();
-    let usage = device.usage();
     let scrub = device.scrub();
     DeviceBeat {
         device: device.slot().0,
@@ -272,8 +280,8 @@ fn beat_of(device: &Device) -> DeviceBeat {
         free: space.map_or(0, |space| space.free),
         file_system: device.file_system().map_or(0, file_system_id),
         reserve: space.map_or(0, |space| Device::reserve_of(space.total)),
-        live: usage.live,
-        shards: usage.shards,
+        live: device.live_bytes(),
+        shards: device.shards(),
         nearly_full: device.nearly_full(),
         backed_up: device.is_backed_up(),
         scrub_done: scrub.done,
@@ -282,5 +290,6 @@ fn beat_of(device: &Device) -> DeviceBeat {
         scrub_finished_ms: scrub.finished_ms,
         scrub_asked_ms: scrub.asked_ms,
         load: Some(device.recent_load()),
+        ..device.judge(median_slowness)
     }
 }

@@ -7,6 +7,7 @@ import type { Device } from '../cluster';
 import { admin, ChangeButton, ConfirmChange, Facts, Section, Status, useAdminChange } from '../shared';
 import { diskName, percent } from '../figures';
 import { diskState } from './layout';
+import { diskFault } from './load';
 import { DiskLoad } from './LoadFigures';
 import { LossImpact } from './LossImpact';
 
@@ -113,6 +114,10 @@ export function DiskPanel({ disk }: { disk: Device }) {
     () => order(disk, { duty: 'serving' }),
     t('Disk {disk} is back in service', { disk: diskName(disk) }),
   );
+  const acknowledge = useAdminChange(
+    () => admin.POST('/v1/devices/{device}/acknowledge', { params: { path: { device: disk.device } } }),
+    t('The read errors are acknowledged'),
+  );
   const state = diskState(disk);
   const props = { disk, onClose: () => setDialog(undefined) };
   return (
@@ -125,6 +130,8 @@ export function DiskPanel({ disk }: { disk: Device }) {
           [t('Host'), disk.host && displayName(disk.host)],
           [t('Path'), disk.path && displayName(disk.path)],
           [t('Number in commands'), <code key="number">{disk.device}</code>],
+          [t('Fault'), diskFault(disk)],
+          [t('Read errors'), disk.read_errors ? formatNumber(disk.read_errors) : undefined],
           [t('Fill'), disk.fill != null && percent(disk.fill)],
           [t('Shards'), disk.live != null && formatBytes(disk.live)],
           [t('Free'), disk.free != null && formatBytes(disk.free)],
@@ -140,6 +147,11 @@ export function DiskPanel({ disk }: { disk: Device }) {
         ]}
       />
       <div className="row wrap">
+        {disk.faults?.includes('device_read_errors') && (
+          <ChangeButton isPending={acknowledge.isPending} onPress={() => acknowledge.mutate()}>
+            {t('Acknowledge read errors')}
+          </ChangeButton>
+        )}
         {disk.duty === 'draining' ? (
           <ChangeButton isPending={resume.isPending} onPress={() => resume.mutate()}>
             {t('Put in service')}

@@ -94,19 +94,15 @@ describe('disks', () => {
     expect([disk({ path: '/mnt/d1' }), disk({ path: null })].map(diskName)).toEqual(['a:/mnt/d1', '1']);
   });
 
-  test.each<[string, (number | null)[], number[]]>([
-    ['an outlier', [10, 12, 150, null], [2]],
-    ['one of two', [150, 10], [0]],
-    ['equally slow disks', [150, 160, 170], []],
-    ['a fast outlier', [1, 1, 50], []],
-    ['a single disk', [150], []],
-    ['stalled disks', [2000, 2000], [0, 1]],
-  ])('slow disks among %s', (_, latencies, slow) => {
+  test.each<[string[], string | undefined]>([
+    [[], undefined],
+    [['device_slow'], 'Slow'],
+    [['device_slow', 'device_read_errors'], 'Read errors'],
+    [['device_hung', 'device_slow'], 'Not answering'],
+  ])('the faults %j decide the mark, whatever the latency', (faults, label) => {
     const rates = { reads_per_s: 0, writes_per_s: 1, read_bytes_per_s: 0, write_bytes_per_s: 1 };
-    const disks = latencies.map((ms, device) =>
-      disk({ device, load: { ...rates, read_latency_ms: null, write_latency_ms: ms, queue_depth: 0 } }),
-    );
-    expect([...diskStrains(disks)]).toEqual(slow.map((device) => [device, 'Slow']));
+    const load = { ...rates, write_latency_ms: 2000, queue_depth: 0 };
+    expect(diskStrains([disk({ faults, load })]).get(1)).toBe(label);
   });
 
   test('a small share is not shown as zero', () => {

@@ -2,12 +2,6 @@
 import { t } from '../../../lib/i18n';
 import type { Device, Host } from '../cluster';
 
-/** A healthy hard disk answers faster, including an fsync. */
-const SLOW_MS = 100;
-/** A slow disk also takes this many times the cluster's median, so that load on all disks marks none. */
-const SLOW_FACTOR = 3;
-/** This is slow whatever the other disks do. */
-const STALLED_MS = 1000;
 /** A disk that keeps up has only a few operations waiting. */
 const BUSY_QUEUE = 32;
 
@@ -19,18 +13,20 @@ export function worstLatency({ load }: Device): number | undefined {
   return known.length > 0 ? Math.max(...known) : undefined;
 }
 
-/** The labels of the slow and the busy disks, by number. */
+/** A label for the worst fault that the server reports. */
+export function diskFault({ faults }: Device): string | undefined {
+  if (faults?.includes('device_hung')) return t('Not answering');
+  if (faults?.includes('device_read_errors')) return t('Read errors');
+  return faults?.includes('device_slow') ? t('Slow') : undefined;
+}
+
+/** The labels of the sick and the busy disks, by number. */
 export function diskStrains(disks: Device[]): Map<number, string> {
-  const limits = LATENCIES.map((kind) => {
-    const sorted = disks.flatMap(({ load }) => load?.[kind] ?? []).sort((a, b) => a - b);
-    const median = sorted[Math.floor((sorted.length - 1) / 2)] ?? 0;
-    return { kind, ms: Math.min(STALLED_MS, Math.max(SLOW_MS, SLOW_FACTOR * median)) };
-  });
   const strains = new Map<number, string>();
-  for (const { device, load } of disks) {
-    if (!load) continue;
-    if (limits.some(({ kind, ms }) => (load[kind] ?? 0) >= ms)) strains.set(device, t('Slow'));
-    else if (load.queue_depth >= BUSY_QUEUE) strains.set(device, t('Busy'));
+  for (const disk of disks) {
+    const fault = diskFault(disk);
+    if (fault) strains.set(disk.device, fault);
+    else if ((disk.load?.queue_depth ?? 0) >= BUSY_QUEUE) strains.set(disk.device, t('Busy'));
   }
   return strains;
 }
