@@ -175,9 +175,9 @@ torment: setup-test build ## Kill devices and their server during edits: make to
 scale: setup-test build ## Sync very many files in one directory: make scale COUNT=1000000
 	@export HOLDFAST_SCALE=$(or $(COUNT),1000000) && $(SOAK) --workspace --test sync -E 'test(/^sync_scale::/)'
 
-chaos: setup-test build ## Inject faults into a cluster: make chaos SECONDS=600 SEED=1 PARTITIONS=3, with PREVIOUS=COMMIT for an upgrade
+chaos: setup-test build ## Inject faults into a cluster: make chaos SECONDS=600 SEED=1 PARTITIONS=3 FAULTS=lasting, with PREVIOUS=COMMIT for an upgrade
 	@target/release/holdfast-chaos --seconds $(or $(SECONDS),300) --seed $(or $(SEED),1) --partitions $(or $(PARTITIONS),1) \
-		$(if $(PREVIOUS),--previous "$$(deploy/previous.sh $(PREVIOUS))")
+		$(if $(FAULTS),--faults $(FAULTS)) $(if $(PREVIOUS),--previous "$$(deploy/previous.sh $(PREVIOUS))")
 
 fuzz: setup ## Fuzz each parser for some seconds: make fuzz SECONDS=60, with TARGET=packs for one
 	@deploy/packages.sh fuzz

@@ -6,19 +6,25 @@ use std::{
     collections::BTreeMap,
     io::{self, BufRead, BufReader, Read, Write},
     net::{TcpStream, ToSocketAddrs},
+    sync::{
+        Arc,
+        atomic::{AtomicI64, Ordering},
+    },
     time::Duration,
 };
 
 /// How long an answer may take, on a slow machine.
 const PATIENCE: Duration = Duration::from_secs(120);
 
-/// A client; clones share nothing.
+/// A client; clones share only their clock.
 #[derive(Clone)]
 pub struct Client {
     address: String,
     access: String,
     secret: String,
     patience: Duration,
+    /// Seconds that are added to the time of signatures.
+    clock_offset: Arc<AtomicI64>,
 }
 
 #[derive(Debug)]
@@ -66,9 +72,10 @@ fn civil(days: i64) -> (i64, i64, i64) {
     (yoe + era * 400 + i64::from(month <= 2), month, doy - (153 * mp + 2) / 5 + 1)
 }
 
-fn amz_date() -> String {
+/// The time `offset` seconds from now.
+pub(crate) fn amz_date(offset: i64) -> String {
     let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).expect("a clock after 1970");
-    let seconds = now.as_secs() as i64;
+    let seconds = now.as_secs() as i64 + offset;
     let (year, month, day) = civil(seconds / 86_400);
     let time = seconds % 86_400;
     format!("{year:04}{month:02}{day:02}T{:02}{:02}{:02}Z", time / 3600, time / 60 % 60, time % 60)
@@ -81,12 +88,17 @@ impl Client {
             access: access.to_owned(),
             secret: secret.to_owned(),
             patience: PATIENCE,
+            clock_offset: Arc::default(),
         }
     }
 
     /// The same client, which waits so long for each answer.
     pub fn with_patience(self, patience: Duration) -> Self {
         Self { patience, ..self }
+    }
+
+    pub fn with_clock(self, clock_offset: Arc<AtomicI64>) -> Self {
+        Self { clock_offset, ..self }
     }
 
     /// The same client with a secret that is not right.
@@ -104,7 +116,7 @@ impl Client {
         headers: &[(&str, &str)],
         length: usize,
     ) -> String {
-        let date = amz_date();
+        let date = amz_date(self.clock_offset.load(Ordering::Relaxed));
         let path = encode(path, false);
         let query: Vec<String> = query
             .iter()

@@ -1,6 +1,6 @@
 //! Hosts in network namespaces: an address, a disk and a process each.
 
-use crate::Client;
+use crate::{Client, clock::Clock, disk::Disk, retention::LIFECYCLE_DAY};
 use std::{
     fs,
     net::{SocketAddr, TcpStream},
@@ -19,6 +19,9 @@ const S3: u16 = 9000;
 /// Bytes of a storage node's disk.
 const DISK_BYTES: u64 = 2 << 30;
 
+/// Bytes of a disk for lasting faults. It has the smallest reserve, so that little data fills a pool.
+const FAULTY_DISK_BYTES: u64 = 1 << 30;
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Role {
     Meta,
@@ -27,6 +30,11 @@ pub enum Role {
 }
 
 impl Role {
+    /// The directory that holds its metadata or its shards.
+    fn disk(self) -> &'static str {
+        if self == Self::Meta { "data" } else { "disk" }
+    }
+
     fn name(self) -> &'static str {
         match self {
             Self::Meta => "meta",
@@ -47,6 +55,8 @@ pub struct Host {
     /// What it runs.
     program: PathBuf,
     process: Option<Child>,
+    clock: Option<Clock>,
+    faulty_disk: Option<Disk>,
 }
 
 /// All hosts, and the way to them. Everything is taken down when it is dropped.
@@ -59,6 +69,9 @@ pub struct Lab {
     pub hosts: Vec<Host>,
     access: String,
     secret: String,
+    /// Whether its clocks and disks can have lasting faults.
+    pub(crate) lasting: bool,
+    operator_clock: Option<Clock>,
 }
 
 /// Whether this machine can have network namespaces, and says what is missing where it cannot.
@@ -81,18 +94,26 @@ fn network_of(namespace: &str) -> String {
 }
 
 /// A program, found where administrators' programs are too.
-fn command(program: &str) -> Command {
+fn command(program: &str, clock: Option<&Clock>) -> Command {
     let mut command = Command::new(program);
     let path = std::env::var("PATH").unwrap_or_default();
     command.env("PATH", format!("{path}:/usr/sbin:/sbin"));
     // A gateway's read cache would hide lost data.
     command.env("HOLDFAST_READ_CACHE", "0");
+    if let Some(clock) = clock {
+        clock.attach(&mut command);
+    }
     command
 }
 
 /// Runs a program; what it printed.
-fn run(program: &str, args: &[&str]) -> Result<String, String> {
-    let output = command(program).args(args).output().map_err(|error| format!("{program}: {error}"))?;
+pub(crate) fn run(program: &str, args: &[&str]) -> Result<String, String> {
+    run_with(None, program, args)
+}
+
+fn run_with(clock: Option<&Clock>, program: &str, args: &[&str]) -> Result<String, String> {
+    let output =
+        command(program, clock).args(args).output().map_err(|error| format!("{program}: {error}"))?;
     let text = String::from_utf8_lossy(&output.stdout).into_owned();
     if output.status.success() {
         return Ok(text);
@@ -101,10 +122,14 @@ fn run(program: &str, args: &[&str]) -> Result<String, String> {
 }
 
 /// Waits for something that comes about by itself.
-fn until(what: &str, mut check: impl FnMut() -> bool) -> Result<(), String> {
+pub(crate) fn until(what: &str, check: impl FnMut() -> bool) -> Result<(), String> {
+    within(SOON, what, check)
+}
+
+pub(crate) fn within(limit: Duration, what: &str, mut check: impl FnMut() -> bool) -> Result<(), String> {
     let start = Instant::now();
     while !check() {
-        if start.elapsed() > SOON {
+        if start.elapsed() > limit {
             return Err(format!("timed out waiting for {what}"));
         }
         thread::park_timeout(Duration::from_millis(100));
@@ -118,8 +143,15 @@ impl Lab {
     ///
     /// # Errors
     /// Where the machine cannot carry it, or it does not become whole.
-    pub fn up(dir: &Path, program: &Path, previous: Option<&Path>) -> Result<Self, String> {
-        let number = std::process::id() % 200;
+    pub fn up(dir: &Path, program: &Path, previous: Option<&Path>, lasting: bool) -> Result<Self, String> {
+        fs::create_dir_all(dir).map_err(|error| error.to_string())?;
+        let operator_clock = lasting.then(|| Clock::new(dir, "operator")).transpose()?;
+        // Creating the bridge claims its number, so that several labs can run at once.
+        let claim = |step: u32| {
+            let number = (std::process::id() + step) % 200;
+            run("ip", &["link", "add", &format!("hf{number}"), "type", "bridge"]).map(|_| number)
+        };
+        let number = (1..200).find_map(|step| claim(step).ok()).map_or_else(|| claim(0), Ok)?;
         let mut lab = Self {
             dir: dir.to_owned(),
             program: program.to_owned(),
@@ -128,15 +160,15 @@ impl Lab {
             hosts: Vec::new(),
             access: String::new(),
             secret: String::new(),
+            lasting,
+            operator_clock,
         };
         lab.build(previous.unwrap_or(program))?;
         Ok(lab)
     }
 
     fn build(&mut self, program: &Path) -> Result<(), String> {
-        fs::create_dir_all(&self.dir).map_err(|error| error.to_string())?;
         let (bridge, gate) = (self.tag.clone(), format!("{}.254/24", self.subnet));
-        run("ip", &["link", "add", &bridge, "type", "bridge"])?;
         run("ip", &["addr", "add", &gate, "dev", &bridge])?;
         run("ip", &["link", "set", &bridge, "up"])?;
         for (role, count) in [(Role::Meta, 3), (Role::Storage, 6), (Role::Gateway, 2)] {
@@ -162,14 +194,19 @@ impl Lab {
         run("ip", &["-n", &namespace, "link", "set", "lo", "up"])?;
         let name = format!("{}-{number}", role.name());
         let dir = self.dir.join(&name);
-        let disk = dir.join("disk");
+        let disk = dir.join(role.disk());
         fs::create_dir_all(&disk).map_err(|error| error.to_string())?;
-        if role == Role::Storage {
+        let clock = self.lasting.then(|| Clock::new(&self.dir, &name)).transpose()?;
+        let mut faulty_disk = None;
+        if role == Role::Storage || (role == Role::Meta && self.lasting) {
             let image = dir.join("disk.img");
             let file = fs::File::create(&image).map_err(|error| error.to_string())?;
-            file.set_len(DISK_BYTES).map_err(|error| error.to_string())?;
+            let bytes = if self.lasting { FAULTY_DISK_BYTES } else { DISK_BYTES };
+            file.set_len(bytes).map_err(|error| error.to_string())?;
             let (image, disk) = (image.display().to_string(), disk.display().to_string());
             run("mkfs.ext4", &["-q", "-m", "0", &image])?;
+            let covered = self.lasting.then(|| Disk::cover(&image)).transpose();
+            faulty_disk = covered.map_err(|error| format!("faulty disks need /dev/fuse: {error}"))?;
             // Another process may take the loop device that was just found free.
             let mut mounted = run("mount", &["-o", "loop", &image, &disk]);
             for _ in 0..50 {
@@ -183,7 +220,7 @@ impl Lab {
             let _none = fs::remove_dir(Path::new(&disk).join("lost+found"));
         }
         let (rack, program) = ((number - 1) % 3 + 1, program.to_owned());
-        Ok(Host { name, role, rack, address, namespace, dir, program, process: None })
+        Ok(Host { name, role, rack, address, namespace, dir, program, process: None, clock, faulty_disk })
     }
 
     fn configure(&self, host: &Host) -> Result<(), String> {
@@ -194,6 +231,9 @@ impl Lab {
              listen = \"{address}:{RPC}\"\nmetrics = \"{address}:9001\"\nout_after = \"15s\"\n",
             role.name()
         );
+        if self.lasting {
+            text.push_str(&format!("lifecycle_day = {LIFECYCLE_DAY}\ngc_grace = \"5s\"\n"));
+        }
         match role {
             Role::Storage => text.push_str(&format!("[[device]]\ndir = \"{shown}/disk\"\n")),
             Role::Gateway => text.push_str(&format!("s3 = \"{address}:{S3}\"\n")),
@@ -247,7 +287,11 @@ impl Lab {
     /// Where it fails.
     pub fn order(&self, args: &[&str]) -> Result<String, String> {
         let operator = self.operator();
-        run(&self.program.display().to_string(), &[args, &["--operator", &operator]].concat())
+        run_with(
+            self.operator_clock.as_ref(),
+            &self.program.display().to_string(),
+            &[args, &["--operator", &operator]].concat(),
+        )
     }
 
     /// Where S3 is served.
@@ -256,9 +300,26 @@ impl Lab {
         gateways.map(|host| format!("{}:{S3}", host.address)).collect()
     }
 
+    /// A client whose clock follows its gateway's.
     pub fn client(&self, gateway: usize) -> Client {
-        let gateways = self.gateways();
-        Client::with_keys(&gateways[gateway % gateways.len()], &self.access, &self.secret)
+        let gateways: Vec<&Host> = self.hosts.iter().filter(|host| host.role == Role::Gateway).collect();
+        let host = gateways[gateway % gateways.len()];
+        Client::with_keys(&format!("{}:{S3}", host.address), &self.access, &self.secret)
+            .with_clock(host.clock.as_ref().map(|clock| clock.offset.clone()).unwrap_or_default())
+    }
+
+    /// Sets the offset of some hosts' clocks, and waits until each has read its clock. The operator's moves with all hosts.
+    pub(crate) fn set_clocks(&self, hosts: &[usize], seconds: i64) -> Result<(), String> {
+        let clocks = || hosts.iter().filter_map(|at| self.hosts[*at].clock.as_ref());
+        let operator = self.operator_clock.as_ref().filter(|_| hosts.len() == self.hosts.len());
+        clocks().chain(operator).try_for_each(|clock| clock.set(seconds))?;
+        until("the hosts to read their new time, which needs a dynamically linked binary", || {
+            clocks().filter(|clock| clock.was_read()).count() == hosts.len()
+        })
+    }
+
+    pub(crate) fn faulty_disk(&self, at: usize) -> Result<Disk, String> {
+        self.hosts[at].faulty_disk.clone().ok_or_else(|| "the host has no faulty disk".to_owned())
     }
 
     fn launch(&mut self, at: usize, extra: &[&str]) -> Result<(), String> {
@@ -266,7 +327,7 @@ impl Lab {
         let log = fs::OpenOptions::new().create(true).append(true).open(host.dir.join("log"));
         let log = log.map_err(|error| error.to_string())?;
         // Into its network alone: "ip netns exec" would also keep every file system mounted that is mounted now.
-        let child = command("nsenter")
+        let child = command("nsenter", host.clock.as_ref())
             .arg(network_of(&host.namespace))
             .arg(&host.program)
             .args(["server", "--config"])
@@ -369,18 +430,21 @@ impl Lab {
         }
     }
 
-    /// A storage node's disk.
+    /// Where a host's disk is mounted.
     pub fn disk(&self, at: usize) -> PathBuf {
-        self.hosts[at].dir.join("disk")
+        self.hosts[at].dir.join(self.hosts[at].role.disk())
     }
 
-    /// The device that a storage node has, as operators name it.
-    pub fn device_of(&self, at: usize) -> Option<String> {
-        let text = self.order(&["device", "list", "--json"]).ok()?;
-        let devices: serde_json::Value = serde_json::from_str(&text).ok()?;
-        let mine =
-            devices.as_array()?.iter().find(|device| device["host"] == self.hosts[at].name.as_str())?;
-        Some(mine["device"].to_string())
+    /// A storage node's devices, as `device list` shows them.
+    pub fn devices(&self, at: usize) -> Vec<serde_json::Value> {
+        let text = self.order(&["device", "list", "--json"]).unwrap_or_default();
+        let devices: Vec<serde_json::Value> = serde_json::from_str(&text).unwrap_or_default();
+        devices.into_iter().filter(|device| device["host"] == self.hosts[at].name.as_str()).collect()
+    }
+
+    /// The device on [`Lab::disk`].
+    pub fn device(&self, at: usize) -> Option<serde_json::Value> {
+        self.devices(at).into_iter().next()
     }
 
     pub fn status(&self) -> Option<serde_json::Value> {
@@ -415,10 +479,15 @@ impl Lab {
 
 impl Drop for Lab {
     fn drop(&mut self) {
+        // A process cannot end while its disk hangs.
+        self.hosts.iter().flat_map(|host| &host.faulty_disk).for_each(|disk| disk.set(None));
         for at in 0..self.hosts.len() {
             self.kill(at);
             let disk = self.disk(at).display().to_string();
-            if self.hosts[at].role == Role::Storage {
+            if self.hosts[at].faulty_disk.is_some() {
+                let image = self.hosts[at].dir.join("disk.img").display().to_string();
+                let _gone = run("umount", &["-l", &disk, &image]);
+            } else if self.hosts[at].role == Role::Storage {
                 let _gone = run("umount", &["-l", &disk]);
             }
             let _gone = run("ip", &["netns", "del", &self.hosts[at].namespace]);

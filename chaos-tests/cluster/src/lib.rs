@@ -5,18 +5,24 @@
 //! and filled. Afterwards the history of every register must be linearizable, every acknowledged object must be there, and
 //! the cluster must be well again by itself.
 //!
+//! The lasting faults are wrong clocks, sick disks and a full pool. They run on request, with lifecycle rules and locked versions.
+//!
 //! [`verify`] runs the same workload and checks against an operator's own cluster, and injects no faults.
 
 pub mod client;
+mod clock;
+mod disk;
 pub mod history;
 mod lab;
+mod lasting;
 mod load;
 mod nemesis;
 pub mod paths;
+mod retention;
 mod run;
 pub mod verify;
 mod workload;
 
 pub use client::Client;
 pub use lab::{Lab, can_run};
-pub use run::{Report, run};
+pub use run::{Plan, Report, fault_names, run};

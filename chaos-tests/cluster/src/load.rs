@@ -4,14 +4,15 @@ use crate::{
     Client, Lab,
     client::Response,
     history::{Call, Operation, Outcome},
+    retention::Locked,
     workload::{LARGEST_OBJECT, PAUSE, Registers, object_body, object_size, request_for, value_of},
 };
-use rand::{Rng, SeedableRng, rngs::StdRng};
+use rand::{Rng, SeedableRng, rngs::StdRng, seq::IndexedRandom};
 use std::{
     collections::BTreeMap,
     io,
     sync::{
-        Arc, Mutex, MutexGuard, PoisonError,
+        Arc, Mutex, MutexGuard, PoisonError, RwLock,
         atomic::{AtomicBool, AtomicU64, Ordering},
     },
     thread::{self, JoinHandle},
@@ -25,6 +26,9 @@ const ERA: Duration = Duration::from_secs(4);
 /// How long a client waits for an answer.
 const PATIENCE: Duration = Duration::from_secs(8);
 
+/// The pause between two operations under lasting faults, which need time more than traffic.
+const LONG_PAUSE: Duration = Duration::from_millis(800);
+
 /// What all clients did.
 #[derive(Default)]
 pub struct Record {
@@ -32,6 +36,7 @@ pub struct Record {
     pub histories: BTreeMap<String, Vec<Operation>>,
     /// Objects that were acknowledged, by key: the seed of their bytes.
     pub objects: BTreeMap<String, u64>,
+    pub locked: Vec<Locked>,
     /// Reads of objects with other bytes than were written, and the like.
     pub violations: Vec<String>,
     pub done: u64,
@@ -45,6 +50,9 @@ pub struct Load {
     stop: Arc<AtomicBool>,
     strict: Arc<AtomicBool>,
     partitions: Arc<AtomicU64>,
+    values: Arc<AtomicU64>,
+    /// Each operation holds it for reading.
+    gate: Arc<RwLock<()>>,
     threads: Vec<JoinHandle<()>>,
     began: Instant,
 }
@@ -113,6 +121,18 @@ impl Worker {
             Outcome::Found(_) | Outcome::Done | Outcome::Refused => record.done += 1,
         }
         record.histories.entry(key).or_default().push(operation);
+    }
+
+    /// Writes a locked version, and tries to delete an earlier one.
+    fn locked(&mut self) {
+        std::mem::swap(&mut self.client, &mut self.other);
+        let number = self.next_value();
+        let written = Locked::write(&self.client, format!("/locked-{}/{number}", self.partition_of(number)));
+        lock(&self.record).locked.extend(written);
+        let earlier = lock(&self.record).locked.choose(&mut self.random).cloned();
+        if let Some(deleted) = earlier.filter(|version| version.delete(&self.client)) {
+            lock(&self.record).violations.push(format!("{} was deleted despite its lock", deleted.key));
+        }
     }
 
     /// Writes an object once, and reads one that is there.
@@ -190,7 +210,9 @@ impl Load {
         let strict = Arc::<AtomicBool>::default();
         let values = Arc::new(AtomicU64::new(1));
         let partitions = Arc::new(AtomicU64::new(1));
-        let threads = (0..6).map(|number| {
+        let gate = Arc::<RwLock<()>>::default();
+        let (workers, pause) = if lab.lasting { (7, LONG_PAUSE) } else { (6, PAUSE) };
+        let threads = (0..workers).map(|number| {
             let mut worker = Worker {
                 client: lab.client(number).with_patience(PATIENCE),
                 other: lab.client(number + 1).with_patience(PATIENCE),
@@ -202,19 +224,58 @@ impl Load {
                 began,
                 registers: Registers::default(),
             };
-            let stop = stop.clone();
+            let (stop, gate) = (stop.clone(), gate.clone());
             thread::spawn(move || {
                 while !stop.load(Ordering::Relaxed) {
-                    if number < 4 {
-                        worker.register()
-                    } else {
-                        worker.object()
+                    let running = gate.read();
+                    match number {
+                        0..4 => worker.register(),
+                        4..6 => worker.object(),
+                        _ => worker.locked(),
                     }
-                    thread::park_timeout(PAUSE);
+                    drop(running);
+                    thread::park_timeout(pause);
                 }
             })
         });
-        Self { threads: threads.collect(), record, stop, strict, partitions, began }
+        Self { threads: threads.collect(), record, stop, strict, partitions, values, gate, began }
+    }
+
+    pub fn record(&self) -> MutexGuard<'_, Record> {
+        lock(&self.record)
+    }
+
+    pub fn elapsed(&self) -> Duration {
+        self.began.elapsed()
+    }
+
+    /// Runs `work` while no operation is in progress.
+    pub fn paused<T>(&self, work: impl FnOnce() -> T) -> T {
+        let _paused = self.gate.write();
+        work()
+    }
+
+    /// Whether a gateway stores an object with shards and a locked version in each partition, and reads the object.
+    pub fn probe(&self, lab: &Lab, gateway: usize) -> bool {
+        let client = lab.client(gateway).with_patience(2 * PATIENCE);
+        (0..self.partitions()).all(|partition| {
+            // The seed selects the size. This is one of four unused seeds, and gives 200 KB.
+            let seed = (self.values.fetch_add(4, Ordering::Relaxed) + 1) / 4 * 4 + 2;
+            let key = format!("/objects-{partition}/{seed}");
+            if !client
+                .try_request("PUT", &key, &[], &[], &body(seed))
+                .is_ok_and(|answer| answer.status == 200)
+            {
+                return false;
+            }
+            self.record().objects.insert(key.clone(), seed);
+            let Some(locked) = Locked::write(&client, format!("/locked-{partition}/{seed}")) else {
+                return false;
+            };
+            self.record().locked.push(locked);
+            read(&client, &key, seed).map_err(|violation| self.record().violations.push(violation))
+                == Ok(true)
+        })
     }
 
     pub fn partitions(&self) -> u32 {
@@ -236,18 +297,22 @@ impl Load {
         lock(&self.record).done
     }
 
-    /// Stops, and reads every register once more, so that what was lost is seen.
-    pub fn finish(self, lab: &Lab) -> Record {
+    pub fn stop(self) -> Record {
         self.stop.store(true, Ordering::Relaxed);
         for thread in self.threads {
             if thread.join().is_err() {
                 lock(&self.record).violations.push("a client panicked".to_owned());
             }
         }
-        let mut record = std::mem::take(&mut *lock(&self.record));
+        std::mem::take(&mut *lock(&self.record))
+    }
+
+    /// Stops, and reads every register once more, so that what was lost is seen.
+    pub fn finish(self, lab: &Lab) -> Record {
+        let (began, mut record) = (self.began, self.stop());
         let client = lab.client(0).with_patience(PATIENCE);
         for (key, history) in &mut record.histories {
-            let called = self.began.elapsed().as_nanos() as u64;
+            let called = began.elapsed().as_nanos() as u64;
             let outcome = match client.try_request("GET", key, &[], &[], b"") {
                 Ok(Response { status: 200, body, .. }) => Outcome::Found(value_of(&body)),
                 Ok(Response { status: 404, .. }) => Outcome::Found(None),
@@ -256,7 +321,7 @@ impl Load {
                     continue;
                 }
             };
-            let returned = self.began.elapsed().as_nanos() as u64;
+            let returned = began.elapsed().as_nanos() as u64;
             history.push(Operation { called, returned, call: Call::Read, outcome });
         }
         record

@@ -1,8 +1,8 @@
 //! `holdfast-chaos`: injects faults into a cluster in network namespaces and writes a report. Its `verify`
 //! command checks a cluster that already runs.
 
-use clap::{Parser, Subcommand};
-use holdfast_chaos_tests_cluster::{can_run, paths, run, verify};
+use clap::{Parser, Subcommand, builder::PossibleValuesParser};
+use holdfast_chaos_tests_cluster::{Plan, can_run, fault_names, paths, run, verify};
 use std::{path::PathBuf, process::ExitCode, time::Duration};
 
 /// Run a cluster in network namespaces under faults, and check for lost writes and stale reads
@@ -26,6 +26,9 @@ struct Args {
     /// Random seed that selects the faults
     #[arg(long, default_value_t = 1)]
     seed: u64,
+    /// Kinds or groups of faults, separated by commas; they run in turn, and the seed selects the first [default: brief]
+    #[arg(long, value_delimiter = ',', value_parser = PossibleValuesParser::new(fault_names()))]
+    faults: Vec<String>,
     /// How long to inject faults, in seconds
     #[arg(long, default_value_t = 300)]
     seconds: u64,
@@ -57,15 +60,10 @@ fn main() -> ExitCode {
     let program = std::fs::canonicalize(&args.program).unwrap_or(args.program);
     let dir = std::path::absolute(&args.dir).unwrap_or(args.dir);
     let previous = args.previous.map(|path| std::fs::canonicalize(&path).unwrap_or(path));
-    match run(
-        &dir,
-        &program,
-        previous.as_deref(),
-        args.partitions,
-        args.seed,
-        1,
-        Duration::from_secs(args.seconds),
-    ) {
+    let duration = Duration::from_secs(args.seconds);
+    let plan =
+        Plan { partitions: args.partitions, seed: args.seed, faults: args.faults, at_least: 1, duration };
+    match run(&dir, &program, previous.as_deref(), &plan) {
         Ok(report) => {
             let text = report.text(args.seed);
             print!("{text}");

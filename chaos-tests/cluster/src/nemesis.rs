@@ -4,6 +4,22 @@ use crate::lab::{Lab, Role};
 use rand::{Rng, rngs::StdRng, seq::IndexedRandom};
 use std::{fs, os::unix::fs::FileExt, path::PathBuf};
 
+/// The names for `--faults`, in the order of [`Fault::choose`].
+pub const BRIEF: [&str; 12] = [
+    "kill-meta",
+    "kill-two",
+    "wipe",
+    "isolate",
+    "pause",
+    "packet-loss",
+    "damage",
+    "cut-rack",
+    "deafen",
+    "fill",
+    "rolling-restart",
+    "kill",
+];
+
 /// A fault. Hosts are named by their place in the lab.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Fault {
@@ -41,7 +57,7 @@ impl Fault {
         let (meta, storage, gateway) = (of(Role::Meta), of(Role::Storage), of(Role::Gateway));
         let other = (0..lab.hosts.len()).find(|at| lab.hosts[*at].role == Role::Storage && *at != storage);
         let any = [meta, storage, gateway][random.random_range(0..3)];
-        match number % 12 {
+        match number % BRIEF.len() {
             0 => Self::Kill(meta),
             1 => Self::KillTwo(storage, other.unwrap_or(storage)),
             2 => Self::Wipe(storage),
@@ -116,7 +132,7 @@ impl Fault {
                 }
             }
             Self::Wipe(at) => {
-                let device = lab.device_of(*at).ok_or("the host has no device")?;
+                let device = lab.device(*at).ok_or("the host has no device")?["device"].to_string();
                 lab.kill(*at);
                 empty(&lab.disk(*at))?;
                 lab.order(&["device", "replace", &device])?;
@@ -182,7 +198,7 @@ fn cut(lab: &Lab, rack: usize) -> Result<(), String> {
     Ok(())
 }
 
-fn empty(dir: &std::path::Path) -> Result<(), String> {
+pub fn empty(dir: &std::path::Path) -> Result<(), String> {
     for entry in fs::read_dir(dir).map_err(|error| error.to_string())?.flatten() {
         let path = entry.path();
         let removed = if path.is_dir() { fs::remove_dir_all(&path) } else { fs::remove_file(&path) };

@@ -3,16 +3,58 @@
 use crate::{
     Lab,
     history::is_linearizable,
+    lab::until,
+    lasting::{LASTING, Scenario},
     load::{Load, read},
-    nemesis::Fault,
+    nemesis::{BRIEF, Fault},
+    retention,
 };
 use rand::{Rng, SeedableRng, rngs::StdRng};
 use std::{
+    collections::BTreeSet,
     fmt::Write as _,
     path::Path,
     thread,
     time::{Duration, Instant},
 };
+
+/// What a run does.
+#[derive(Debug)]
+pub struct Plan {
+    /// The cluster grows to this many partitions.
+    pub partitions: u32,
+    pub seed: u64,
+    /// Some of [`fault_names`]. If empty, the brief faults run in a fixed order.
+    pub faults: Vec<String>,
+    /// Faults start until there were this many, and `duration` has passed.
+    pub at_least: usize,
+    pub duration: Duration,
+}
+
+/// Each kind of fault with its group.
+fn kinds() -> impl Iterator<Item = (&'static str, &'static str)> {
+    BRIEF.map(|name| (name, "brief")).into_iter().chain(LASTING.map(|(name, _)| (name, "lasting")))
+}
+
+/// The groups and kinds of faults that a plan can select.
+pub fn fault_names() -> Vec<&'static str> {
+    ["brief", "lasting"].into_iter().chain(kinds().map(|(name, _)| name)).collect()
+}
+
+impl Plan {
+    /// The selected faults, as positions in [`kinds`]. The seed chooses the first, so consecutive seeds cover all.
+    fn order(&self) -> Vec<usize> {
+        let selected = kinds()
+            .enumerate()
+            .filter(|(_, (name, group))| self.faults.iter().any(|it| it == name || it == group));
+        let mut order: Vec<usize> = selected.map(|(kind, _)| kind).collect();
+        match self.seed.checked_rem(order.len() as u64) {
+            Some(first) => order.rotate_left(first as usize),
+            None => order.extend(0..BRIEF.len()),
+        }
+        order
+    }
+}
 
 /// What a run came to.
 #[derive(Debug, Default)]
@@ -24,6 +66,7 @@ pub struct Report {
     pub unknown: u64,
     pub registers: usize,
     pub objects: usize,
+    pub locked: usize,
     /// Seconds from the last fault's end until the cluster was well.
     pub healed_after: f64,
     pub violations: Vec<String>,
@@ -42,9 +85,13 @@ impl Report {
              linearizability; {} acknowledged objects read back; healthy {:.1} s after the last fault.\n",
             self.operations, self.refused, self.unknown, self.registers, self.objects, self.healed_after
         );
+        if self.locked > 0 {
+            let _infallible = writeln!(text, "{} locked versions checked.\n", self.locked);
+        }
+        let mut shown = BTreeSet::new();
         match self.violations.as_slice() {
             [] => text.push_str("No violation.\n"),
-            violations => violations.iter().for_each(|one| {
+            violations => violations.iter().filter(|one| shown.insert(*one)).for_each(|one| {
                 let _infallible = writeln!(text, "VIOLATION: {one}");
             }),
         }
@@ -52,34 +99,39 @@ impl Report {
     }
 }
 
-/// Runs a cluster of `program` in `dir` for so long, and for so many faults at least, which follow from `seed`. With a
+/// Runs a cluster of `program` in `dir` under the faults of `plan`. With a
 /// `previous` version's binary, it begins as a cluster of that, and is upgraded host by host among the faults. It grows to
 /// `partitions` under load, as soon as no host is old, and each partition gets a share of the load.
 ///
 /// # Errors
 /// Where the lab cannot be built, or a fault could not be done.
-pub fn run(
-    dir: &Path,
-    program: &Path,
-    previous: Option<&Path>,
-    partitions: u32,
-    seed: u64,
-    at_least: usize,
-    duration: Duration,
-) -> Result<Report, String> {
-    let mut lab = Lab::up(dir, program, previous)?;
-    create_buckets(&lab, 0);
-    let mut random = StdRng::seed_from_u64(seed);
+pub fn run(dir: &Path, program: &Path, previous: Option<&Path>, plan: &Plan) -> Result<Report, String> {
+    let lasting = plan.order().iter().any(|kind| *kind >= BRIEF.len());
+    let mut lab = Lab::up(dir, program, previous, lasting)?;
+    create_buckets(&lab, 0)?;
+    let mut random = StdRng::seed_from_u64(plan.seed);
     let mut report = Report::default();
-    let (load, began) = (Load::start(&lab, seed), Instant::now());
-    let result = torment(&mut lab, &load, partitions, at_least, duration, &mut random, &mut report);
+    let (load, began) = (Load::start(&lab, plan.seed), Instant::now());
+    let result = torment(&mut lab, &load, plan, &mut random, &mut report);
     let healed = Instant::now();
-    let healthy = lab.until_healthy();
+    let result = result.and_then(|()| lab.until_healthy());
     report.healed_after = healed.elapsed().as_secs_f64();
-    let record = load.finish(&lab);
-    result.and(healthy).map_err(|error| format!("{error}\n{}{}", report.text(seed), lab.logs()))?;
+    let record = if result.is_ok() { load.finish(&lab) } else { load.stop() };
     (report.operations, report.refused, report.unknown) = (record.done, record.refused, record.unknown);
     report.violations = record.violations;
+    result.map_err(|error| format!("{error}\n{}{}", report.text(plan.seed), lab.logs()))?;
+    if lasting {
+        // This comes first, so that the rules have run with the correct time before the objects are read.
+        let client = lab.client(0);
+        report
+            .violations
+            .extend((0..plan.partitions).filter_map(|at| retention::check_expiry(&client, at).err()));
+        report.violations.extend(record.locked.iter().filter_map(|version| version.check(&client).err()));
+        report.locked = record.locked.len();
+        // Always refusing would pass the checks during the faults.
+        let approves = || ["meta-1", "storage-1"].iter().all(|host| lab.order(&["ok-to-stop", host]).is_ok());
+        report.violations.extend(until("ok-to-stop to approve in a healthy cluster", approves).err());
+    }
     for (key, history) in &record.histories {
         report.registers += 1;
         if !is_linearizable(history) {
@@ -94,8 +146,8 @@ pub fn run(
             Err(violation) => report.violations.push(violation),
         }
     }
-    // Too little traffic, or no fault, is no test.
-    if report.operations < 10 * began.elapsed().as_secs() {
+    // Too little traffic, or no fault, is no test. Lasting faults pause the load, and check the service themselves.
+    if !lasting && report.operations < 10 * began.elapsed().as_secs() {
         report.violations.push(format!("only {} operations were answered", report.operations));
     }
     if report.faults.is_empty() {
@@ -110,13 +162,12 @@ pub fn run(
 fn torment(
     lab: &mut Lab,
     load: &Load,
-    partitions: u32,
-    at_least: usize,
-    duration: Duration,
+    plan: &Plan,
     random: &mut StdRng,
     report: &mut Report,
 ) -> Result<(), String> {
-    let began = Instant::now();
+    let Plan { partitions, at_least, duration, .. } = *plan;
+    let (began, order) = (Instant::now(), plan.order());
     let mut number = 0;
     while began.elapsed() < duration || number < at_least || load.partitions() < partitions {
         // Between two upgrades is every kind of fault.
@@ -130,10 +181,31 @@ fn torment(
                 format!("grow to {partitions} partitions"),
             ));
         }
+        let kind = order[number % order.len()];
         let fault = if old && (number % 13 == 0 || (partitions > 1 && began.elapsed() > duration / 4)) {
             Fault::Upgrade
+        } else if let Some((name, inject)) = kind.checked_sub(BRIEF.len()).map(|at| LASTING[at]) {
+            // An older release does not withstand these faults.
+            for at in 0..lab.hosts.len() {
+                if lab.is_old(at) {
+                    lab.upgrade(at)?;
+                }
+            }
+            lab.until_healthy()?;
+            let start = began.elapsed().as_secs_f64();
+            eprintln!("{start:6.1} s  {name}");
+            let mut scenario = Scenario { lab, load, random, steps: Vec::new() };
+            let result = scenario.until_serving().and_then(|()| inject(&mut scenario));
+            report.faults.push((
+                start,
+                began.elapsed().as_secs_f64(),
+                format!("{name}: {}", scenario.steps.join("; ")),
+            ));
+            result?;
+            number += 1;
+            continue;
         } else {
-            Fault::choose(number, lab, random)
+            Fault::choose(kind, lab, random)
         };
         number += 1;
         if fault.costs_shards() || fault.is_planned() {
@@ -160,10 +232,11 @@ fn torment(
     Ok(())
 }
 
-fn create_buckets(lab: &Lab, partition: u32) {
+fn create_buckets(lab: &Lab, partition: u32) -> Result<(), String> {
     for kind in ["registers", "objects"] {
         lab.client(0).create_bucket(&format!("{kind}-{partition}"));
     }
+    if lab.lasting { retention::configure(&lab.client(0), partition) } else { Ok(()) }
 }
 
 fn add_partitions(lab: &Lab, load: &Load, partitions: u32) -> Result<(), String> {
@@ -171,8 +244,27 @@ fn add_partitions(lab: &Lab, load: &Load, partitions: u32) -> Result<(), String>
     for partition in load.partitions()..partitions {
         lab.order(&["partition", "add"])?;
         lab.order(&["partition", "close", &(partition - 1).to_string()])?;
-        create_buckets(lab, partition);
+        create_buckets(lab, partition)?;
         load.add_partition();
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ten_seeds_start_with_every_lasting_fault() {
+        let order = |seed, faults: &[&str]| {
+            let faults = faults.iter().map(ToString::to_string).collect();
+            let plan = Plan { partitions: 1, seed, faults, at_least: 1, duration: Duration::ZERO };
+            plan.order().into_iter().map(|kind| kinds().nth(kind).unwrap().0).collect::<Vec<_>>()
+        };
+        for (name, _) in LASTING {
+            assert!((1..=10).any(|seed| order(seed, &["lasting"])[0] == name), "{name}");
+        }
+        assert_eq!(order(7, &[]), BRIEF);
+        assert_eq!(order(1, &["wipe", "full-pool"]), ["full-pool", "wipe"]);
+    }
 }

@@ -1,7 +1,7 @@
 //! A short run of what "make chaos" does for longer.
 
 use crate::common;
-use holdfast_chaos_tests_cluster::{can_run, run};
+use holdfast_chaos_tests_cluster::{Plan, can_run, run};
 use std::time::Duration;
 
 #[test]
@@ -13,8 +13,9 @@ fn a_tormented_cluster_keeps_its_promises() {
     }
     let dir = tempfile::tempdir().expect("a temporary directory");
     let program = common::holdfast();
-    // Every kind of fault once.
-    let report = run(&dir.path().join("lab"), &program, None, 3, 7, 12, Duration::ZERO);
+    // Every kind of brief fault once.
+    let plan = Plan { partitions: 3, seed: 7, faults: Vec::new(), at_least: 12, duration: Duration::ZERO };
+    let report = run(&dir.path().join("lab"), &program, None, &plan);
     let report = report.unwrap_or_else(|error| panic!("{error}"));
     println!("{}", report.text(7));
     assert_eq!(report.violations, Vec::<String>::new(), "{}", report.text(7));
