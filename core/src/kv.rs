@@ -12,8 +12,10 @@ use std::{
 use thiserror::Error;
 
 pub mod conformance;
+mod empty_ranges;
 mod overlay;
 
+pub use empty_ranges::EmptyRanges;
 pub use overlay::Overlay;
 
 /// The store could not read or write. Nothing may be concluded from it, least of all that a key is absent.

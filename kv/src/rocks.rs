@@ -1,11 +1,21 @@
 //! RocksDB with the settings that durability depends on.
 
+mod scan;
+
 use holdfast_core::kv::{Batch, Durability, KvError, Store, View, Visit};
 use rocksdb::{
     BlockBasedIndexType, BlockBasedOptions, Cache, ColumnFamilyDescriptor, DB, DBCompressionType,
     DBRecoveryMode, ErrorKind, Options, ReadOptions, SnapshotWithThreadMode, WriteBatch, WriteOptions,
 };
-use std::{ops::ControlFlow, path::Path, sync::Arc};
+use scan::Tombstones;
+use std::{collections::BTreeMap, ops::ControlFlow, path::Path, sync::Arc};
+
+/// The size at which RocksDB rotates its diagnostic `LOG` file. It keeps two files.
+const INFO_LOG_BYTES_MAX: usize = 1 << 20;
+
+/// The least threads for flushes, and for compactions. All databases of a process share them, and the index of a hung disk
+/// blocks one of each kind. With RocksDB's default of one, that would stop the other disks and the metadata.
+const BACKGROUND_THREADS_MIN: i32 = 4;
 
 /// How much memory and how many files a database may use.
 #[derive(Debug, Clone, Copy)]
@@ -31,13 +41,15 @@ impl BlockCache {
 #[derive(Clone)]
 pub struct Database {
     db: Arc<DB>,
+    families: Arc<BTreeMap<&'static str, Arc<Tombstones>>>,
 }
 
 /// A family of a database: a sorted map of its own.
 #[derive(Clone)]
 pub struct Family {
-    db: Arc<DB>,
+    database: Database,
     name: &'static str,
+    tombstones: Arc<Tombstones>,
 }
 
 /// A family as it stood at one instant.
@@ -88,6 +100,10 @@ fn options(tuning: &Tuning, cache: &Cache) -> Options {
     options.set_compression_type(DBCompressionType::Lz4);
     options.set_bottommost_compression_type(DBCompressionType::Zstd);
     options.set_keep_log_file_num(2);
+    options.set_max_log_file_size(INFO_LOG_BYTES_MAX);
+    // Periodic statistics would write to an idle disk.
+    options.set_stats_dump_period_sec(0);
+    options.set_stats_persist_period_sec(0);
     options.set_bytes_per_sync(1 << 20);
     options
 }
@@ -111,6 +127,12 @@ impl Database {
         families: &[&'static str],
         cache: &BlockCache,
     ) -> Result<Self, KvError> {
+        static THREADS: std::sync::Once = std::sync::Once::new();
+        let mut shared = rocksdb::Env::new().map_err(failed("starting RocksDB"))?;
+        THREADS.call_once(|| {
+            shared.set_high_priority_background_threads(BACKGROUND_THREADS_MIN);
+            shared.set_low_priority_background_threads(BACKGROUND_THREADS_MIN);
+        });
         let options = options(tuning, &cache.0);
         let descriptors = families
             .iter()
@@ -118,12 +140,13 @@ impl Database {
             .collect::<Vec<_>>();
         let db = DB::open_cf_descriptors(&options, path, descriptors)
             .map_err(failed(&format!("opening {}", path.display())))?;
-        Ok(Self { db: Arc::new(db) })
+        let families = families.iter().map(|name| (*name, Arc::default())).collect();
+        Ok(Self { db: Arc::new(db), families: Arc::new(families) })
     }
 
     pub fn family(&self, name: &'static str) -> Family {
-        assert!(self.db.cf_handle(name).is_some(), "the database was opened with its families");
-        Family { db: self.db.clone(), name }
+        let tombstones = self.families.get(name).expect("the database was opened with its families").clone();
+        Family { database: self.clone(), name, tombstones }
     }
 
     /// Makes every write so far durable.
@@ -163,16 +186,16 @@ impl Database {
 impl Family {
     /// The database that the family belongs to.
     pub fn database(&self) -> Database {
-        Database { db: self.db.clone() }
+        self.database.clone()
     }
 
     fn handle(&self) -> &rocksdb::ColumnFamily {
-        self.db.cf_handle(self.name).expect("families are never dropped")
+        self.database.db.cf_handle(self.name).expect("families are never dropped")
     }
 
     /// The family as it is now, unmoved by later writes.
     pub fn snapshot(&self) -> Snapshot<'_> {
-        Snapshot { family: self, snapshot: self.db.snapshot(), fills_cache: true }
+        Snapshot { family: self, snapshot: self.database.db.snapshot(), fills_cache: true }
     }
 
     /// A snapshot for reading everything once. It does not evict what requests need from the cache.
@@ -195,29 +218,7 @@ impl Family {
         }
         let mut writes = WriteBatch::default();
         writes.delete_range_cf(self.handle(), [].as_slice(), &[0xff; 64]);
-        self.db.write(writes).map_err(failed("clearing"))
-    }
-
-    fn scan_with(
-        &self,
-        mut options: ReadOptions,
-        start: &[u8],
-        end: &[u8],
-        visit: Visit<'_>,
-    ) -> Result<(), KvError> {
-        if start >= end {
-            return Ok(());
-        }
-        options.set_iterate_upper_bound(end);
-        let mut iterator = self.db.raw_iterator_cf_opt(self.handle(), options);
-        iterator.seek(start);
-        while let Some((key, value)) = iterator.item() {
-            if visit(key, value).is_break() {
-                return Ok(());
-            }
-            iterator.next();
-        }
-        iterator.status().map_err(failed("scanning"))
+        self.database.db.write(writes).map_err(failed("clearing"))
     }
 
     fn get_many_with(
@@ -227,9 +228,12 @@ impl Family {
     ) -> Result<Vec<Option<Vec<u8>>>, KvError> {
         // A batch has a set-up cost, which one key does not repay.
         if let [key] = keys {
-            return Ok(vec![self.db.get_cf_opt(self.handle(), key, options).map_err(failed("reading"))?]);
+            return Ok(vec![
+                self.database.db.get_cf_opt(self.handle(), key, options).map_err(failed("reading"))?,
+            ]);
         }
-        self.db
+        self.database
+            .db
             .batched_multi_get_cf_opt(self.handle(), keys, false, options)
             .into_iter()
             .map(|found| found.map(|value| value.map(|bytes| bytes.to_vec())).map_err(failed("reading")))
@@ -239,7 +243,7 @@ impl Family {
 
 impl View for Family {
     fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, KvError> {
-        self.db.get_cf(self.handle(), key).map_err(failed("reading"))
+        self.database.db.get_cf(self.handle(), key).map_err(failed("reading"))
     }
 
     fn get_many(&self, keys: &[Vec<u8>]) -> Result<Vec<Option<Vec<u8>>>, KvError> {
@@ -247,7 +251,7 @@ impl View for Family {
     }
 
     fn scan(&self, start: &[u8], end: &[u8], visit: Visit<'_>) -> Result<(), KvError> {
-        self.scan_with(ReadOptions::default(), start, end, visit)
+        self.snapshot().scan_records(start, end, visit)
     }
 }
 
@@ -263,7 +267,9 @@ impl Store for Family {
         }
         let mut options = WriteOptions::default();
         options.set_sync(durability == Durability::Synced);
-        self.db.write_opt(writes, &options).map_err(failed("writing"))
+        self.tombstones
+            .writing(batch, || self.database.db.write_opt(writes, &options))
+            .map_err(failed("writing"))
     }
 }
 
@@ -286,7 +292,7 @@ impl View for Snapshot<'_> {
     }
 
     fn scan(&self, start: &[u8], end: &[u8], visit: Visit<'_>) -> Result<(), KvError> {
-        self.family.scan_with(self.options(), start, end, visit)
+        self.scan_records(start, end, visit)
     }
 }
 
@@ -295,7 +301,7 @@ mod tests {
     use super::*;
     use holdfast_core::kv::conformance;
 
-    const TUNING: Tuning =
+    pub(super) const TUNING: Tuning =
         Tuning { block_cache_bytes: 1 << 20, memtable_bytes: 1 << 20, open_files: 64, background_jobs: 1 };
 
     #[test]
@@ -351,9 +357,13 @@ mod tests {
             .filter(|path| path.to_string_lossy().contains("OPTIONS"))
             .map(|path| std::fs::read_to_string(path).expect("an options file"))
             .collect::<String>();
-        for setting in
-            ["paranoid_checks=true", "wal_recovery_mode=kPointInTimeRecovery", "verify_compression=false"]
-        {
+        for setting in [
+            "paranoid_checks=true",
+            "wal_recovery_mode=kPointInTimeRecovery",
+            "verify_compression=false",
+            "max_log_file_size=1048576",
+            "stats_dump_period_sec=0",
+        ] {
             assert!(written.contains(setting), "{setting} is not in force");
         }
         assert!(written.contains("paranoid_file_checks") && !written.contains("unordered_write=true"));

@@ -9,6 +9,9 @@ use std::{
 };
 use tokio::sync::oneshot;
 
+/// Bounds the work of applying one entry of small requests, such as deletions.
+const ENTRY_REQUESTS_MAX: usize = 1024;
+
 /// What a submission comes to.
 pub type Submitted = Result<Vec<Outcome>, MetaError>;
 
@@ -50,7 +53,9 @@ pub fn pack(submissions: impl IntoIterator<Item = Submission>) -> Vec<EntryBuild
         let mut outcomes = 0;
         for request in submission.requests {
             let bytes = codec::encoded_len(&request);
-            if entry.bytes + bytes > RAFT_ENTRY_BYTES_MAX && !entry.requests.is_empty() {
+            let is_full =
+                entry.bytes + bytes > RAFT_ENTRY_BYTES_MAX || entry.requests.len() == ENTRY_REQUESTS_MAX;
+            if is_full && !entry.requests.is_empty() {
                 entry.answers.push(Answer { outcomes, done: done.clone(), sender: None });
                 outcomes = 0;
                 entries.push(std::mem::take(&mut entry));
@@ -91,5 +96,22 @@ impl Proposed {
         for sender in self.answers.into_iter().filter_map(|answer| answer.sender) {
             let _unheard = sender.send(Err(error()));
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use holdfast_meta_raft_machine::command::Command;
+
+    #[test]
+    fn many_small_requests_take_several_entries() {
+        let request = |_| Request::idempotent(Command::DeletePacks { packs: Vec::new() });
+        let requests = (0..=ENTRY_REQUESTS_MAX).map(request).collect();
+        let entries = pack([Submission { requests, answer: oneshot::channel().0 }]);
+        assert_eq!(
+            entries.iter().map(|entry| entry.requests.len()).collect::<Vec<_>>(),
+            [ENTRY_REQUESTS_MAX, 1]
+        );
     }
 }

@@ -122,15 +122,20 @@ impl<V: View + ?Sized> Tx<'_, V> {
         }
         let deleted = self.kv.writes().filter(|(_, value)| value.is_none());
         let deleted: Vec<_> = deleted.filter_map(|(key, _)| Some((holder_of(key)?, key.to_vec()))).collect();
+        // A file's versions are adjacent, and each check steps over all that the entry deleted.
+        let mut existing = None;
         for (holder, key) in deleted {
             if counter(&self.kv, &holder.count_key())? == 0 {
                 continue;
             }
-            if !self.holder_exists(&holder)? {
+            if existing.as_ref() != Some(&holder) && !self.holder_exists(&holder)? {
                 self.remove_attached(&holder)?;
-            } else if let Some(marker) = covered_marker(before, &holder, &key)? {
+                continue;
+            }
+            if let Some(marker) = covered_marker(before, &holder, &key)? {
                 self.keep_replacement(&holder, marker)?;
             }
+            existing = Some(holder);
         }
         Ok(())
     }

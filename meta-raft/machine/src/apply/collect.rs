@@ -13,7 +13,7 @@ use crate::{
 };
 use holdfast_core::{
     ids::{BucketId, ChunkId, DomainId, LeaseId, PackId, SegmentId},
-    kv::{View, prefix_end, scan_prefix},
+    kv::{View, scan_prefix},
     limits::{COLLECT_STEPS_MAX, REQUEST_WINDOW_MS, TOMBSTONE_MS},
 };
 use std::ops::ControlFlow;
@@ -56,8 +56,10 @@ impl<V: View + ?Sized> Tx<'_, V> {
 
     /// Drops the references that removed versions still hold.
     fn release(&mut self, before: u64, steps: u32, done: &mut Collected) -> Step<()> {
-        while done.steps < steps {
-            let Some(key) = self.first(Table::Release, &keys::release_before(before))? else { break };
+        for key in self.keys_below(Table::Release, &keys::release_before(before), steps as usize)? {
+            if done.steps >= steps {
+                break;
+            }
             let segment = keys::parse_release(&key)
                 .ok_or_else(|| Stop::Inconsistent("a release names no segment".to_owned()))?;
             self.kv.delete(key);
@@ -117,8 +119,10 @@ impl<V: View + ?Sized> Tx<'_, V> {
 
     /// Forgets what nothing has referenced since `before`.
     fn condemn(&mut self, before: u64, steps: u32, done: &mut Collected) -> Step<()> {
-        while done.steps < steps {
-            let Some(key) = self.first(Table::Zero, &keys::zero_before(before))? else { break };
+        for key in self.keys_below(Table::Zero, &keys::zero_before(before), steps as usize)? {
+            if done.steps >= steps {
+                break;
+            }
             let what = keys::parse_zero(&key)
                 .ok_or_else(|| Stop::Inconsistent("a queue names nothing".to_owned()))?;
             self.kv.delete(key);
@@ -197,17 +201,5 @@ impl<V: View + ?Sized> Tx<'_, V> {
             if keys.len() < limit { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
         })?;
         Ok(keys)
-    }
-
-    /// The first key of `table` that is below `end`.
-    fn first(&self, table: Table, end: &[u8]) -> Step<Option<Vec<u8>>> {
-        let start = keys::table(table);
-        debug_assert!(end <= prefix_end(&start).as_slice(), "the end is in the table");
-        let mut first = None;
-        self.kv.scan(&start, end, &mut |key, _| {
-            first = Some(key.to_vec());
-            ControlFlow::Break(())
-        })?;
-        Ok(first)
     }
 }

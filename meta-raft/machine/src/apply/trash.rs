@@ -247,7 +247,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
             copies.into_iter().filter(|(copy, _)| copy.bytes > 0).take(COPIES_MAX).collect();
         let is_spare = |(version, extra): &Stored| {
             let is_copy = |(copy, _): &Stored| (copy.etag, copy.bytes) == (version.etag, version.bytes);
-            !extra.is_locked(self.wall_ms, false) && (version.bytes == 0 || copies.iter().any(is_copy))
+            !extra.is_locked(self.expiry_ms, false) && (version.bytes == 0 || copies.iter().any(is_copy))
         };
         if versions.len() > COMPARED_MAX || !versions.iter().all(is_spare) {
             return Ok(false);

@@ -381,7 +381,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         if !demanded {
             return Err(Rejection::PreconditionFailed.into());
         }
-        if extra.is_locked(self.wall_ms, bypass) {
+        if extra.is_locked(self.expiry_ms, bypass) {
             return Err(Rejection::Locked.into());
         }
         self.drop_version(bucket, node, version.id, &mut usage)?;
@@ -420,7 +420,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         gone: VersionId,
     ) -> Step<()> {
         let was_live = place.live.file.is_some();
-        let Some(next) = self.newest_version(bucket, node)? else {
+        let Some(next) = self.version_below(bucket, node, gone)? else {
             self.journal(bucket, Change::Delete, (node, gone), place.live.last(), key)?;
             self.end_links(bucket, key)?;
             return self.unplace(bucket, key, if was_live { &place.live } else { &place.hidden });
@@ -440,10 +440,16 @@ impl<V: View + ?Sized> Tx<'_, V> {
         self.journal(bucket, change, (node, next.id), parent, key)
     }
 
-    fn newest_version(&self, bucket: BucketId, node: NodeId) -> Result<Option<Version>, KvError> {
-        let start = keys::versions_of(bucket, node);
+    /// The newest version that is older than the deleted version `gone`.
+    fn version_below(
+        &self,
+        bucket: BucketId,
+        node: NodeId,
+        gone: VersionId,
+    ) -> Result<Option<Version>, KvError> {
+        let end = prefix_end(&keys::versions_of(bucket, node));
         let mut found = Ok(None);
-        self.kv.scan(&start, &prefix_end(&start), &mut |_, value| {
+        self.kv.scan(&keys::version(bucket, node, gone), &end, &mut |_, value| {
             found = Version::from_bytes(value).map(Some);
             ControlFlow::Break(())
         })?;
@@ -490,7 +496,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
             }
             VersionChange::LegalHold(held) => extra.legal_hold = held,
             VersionChange::Retention { retention, bypass } => {
-                if !may_retain(extra.retention, retention, self.wall_ms, bypass) {
+                if !may_retain(extra.retention, retention, self.expiry_ms, bypass) {
                     return Err(Rejection::Locked.into());
                 }
                 extra.retention = retention;

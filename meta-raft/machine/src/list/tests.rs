@@ -377,6 +377,8 @@ fn a_removal_takes_only_what_it_demands() {
         | other @ Command::SetCaps { .. }
         | other @ Command::ImportMarker { .. }
         | other @ Command::BackfillNodes(_)
+        | other @ Command::ConfirmTime { .. }
+        | other @ Command::SettleTime
         | other @ Command::Backup(_)
         | other @ Command::Audited(_)
         | other @ Command::FileLog(_)
