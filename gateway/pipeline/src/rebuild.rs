@@ -50,6 +50,10 @@ impl Shared {
                     tracing::debug!(%error, "cannot refresh the placement table");
                 }
             }
+            // The health names the disk. A warning for each shard and each retry would flood the log.
+            Ok(Err(error @ ShardError::Full { .. })) => {
+                tracing::debug!(pack = %id.pack, index = id.index, %error, "shard repair waits for space");
+            }
             Ok(Err(error)) => {
                 tracing::warn!(pack = %id.pack, index = id.index, %error, "shard repair failed");
             }

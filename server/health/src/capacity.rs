@@ -1,6 +1,7 @@
 //! Raw and usable capacity. Devices that are out or removed do not count, and a file system counts once.
 
-use super::{Facts, Liveness};
+use super::{Code, Facts, Liveness, Reason, layout::pool_name};
+use bytesize::ByteSize;
 use holdfast_core::ids::DeviceId;
 use holdfast_meta_raft_machine::ask::PoolShown;
 use holdfast_proto::DeviceBeat;
@@ -33,10 +34,15 @@ struct Share {
     total: u64,
     free: u64,
     reserve: u64,
+    stored: u64,
 }
 
 impl Capacity {
     pub fn of(facts: &Facts, live: &Liveness<'_>) -> Self {
+        Self::with_shares(facts, live).0
+    }
+
+    fn with_shares(facts: &Facts, live: &Liveness<'_>) -> (Self, BTreeMap<DeviceId, Share>) {
         let mut file_systems: BTreeMap<(u64, u64), Vec<&DeviceBeat>> = BTreeMap::new();
         for (id, _) in facts.topology.devices.iter().filter(|(_, device)| !device.duty.is_gone()) {
             let Some(beat) = live.beat(*id) else { continue };
@@ -56,8 +62,12 @@ impl Capacity {
             let n = beats.len() as u64;
             for beat in beats {
                 capacity.raw_stored += beat.live;
-                let share =
-                    Share { total: first.total / n, free: first.free / n, reserve: first.reserve / n };
+                let share = Share {
+                    total: first.total / n,
+                    free: first.free / n,
+                    reserve: first.reserve / n,
+                    stored: beat.live,
+                };
                 shares.insert(DeviceId(beat.device), share);
             }
         }
@@ -70,8 +80,30 @@ impl Capacity {
             let (usable_total, usable_free) = (room(|share| share.total), room(|share| share.free));
             capacity.pools.push(PoolCapacity { pool: pool.id.0, usable_total, usable_free });
         }
-        capacity
+        (capacity, shares)
     }
+}
+
+/// Warns of each pool that would be full after rebuilding its largest disk on the others.
+pub(super) fn check(facts: &Facts, live: &Liveness<'_>) -> Vec<Reason> {
+    let (_, shares) = Capacity::with_shares(facts, live);
+    let size =
+        |id| shares.get(&id).map_or(0, |share| (share.stored + share.free).saturating_sub(share.reserve));
+    let reason = |pool: PoolShown<'_>| {
+        let largest = pool.devices.keys().copied().max_by_key(|id| size(*id))?;
+        let room = usable(&pool, |id| if id == largest { 0 } else { size(id) });
+        let raw: u64 = pool.devices.keys().filter_map(|id| Some(shares.get(id)?.stored)).sum();
+        let data = raw / pool.pool.profile.total() as u64 * pool.pool.profile.data() as u64;
+        // A layout without a spare disk has no room at any fill. It rebuilds only onto a replacement.
+        (room > 0 && data > room).then(|| {
+            let (name, data, room) = (pool_name(&pool), ByteSize(data), ByteSize(room));
+            let message = format!(
+                "{name} could not absorb the loss of its largest disk: it holds {data}, and {room} fit without device {largest}"
+            );
+            Reason::new(Code::NoRebuildRoom, message, "delete data, or add a disk with `holdfast device add HOST DIR`")
+        })
+    };
+    facts.topology.pools().filter_map(reason).collect()
 }
 
 /// The most data that fits if a device takes one shard of a pack, and a failure domain at most m.
@@ -94,4 +126,34 @@ fn usable(pool: &PoolShown<'_>, room: impl Fn(DeviceId) -> u64) -> u64 {
         if fits(middle) { low = middle } else { high = middle - 1 }
     }
     low * profile.data() as u64
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::{Code, Facts, assess, tests::cluster};
+    use holdfast_core::topology::FailureDomain;
+
+    /// Whether the health warns when each disk is filled to this percentage.
+    fn warns(facts: &Facts, percent: u64) -> bool {
+        let mut facts = facts.clone();
+        for beat in facts.heartbeats.devices.iter_mut().filter_map(|device| device.beat.as_mut()) {
+            beat.live = beat.total * percent / 100;
+            beat.free = beat.total - beat.live;
+        }
+        let health = assess(&facts);
+        assert_eq!(health.problems().len(), 0, "the warning must not hold up a rolling restart");
+        health.find(Code::NoRebuildRoom).is_some()
+    }
+
+    #[test]
+    fn a_pool_warns_once_its_largest_disk_would_not_fit_on_the_others() {
+        let mut four = cluster(1, 4, "2+1", FailureDomain::Device);
+        assert!(!warns(&four, 75) && warns(&four, 76));
+        four.heartbeats.devices[1].beat.as_mut().unwrap().total = 2000;
+        assert!(!warns(&four, 60) && warns(&four, 61));
+        // Only the host's other disk can take the shards.
+        let hosts = cluster(3, 2, "2+1", FailureDomain::Node);
+        assert!(!warns(&hosts, 50) && warns(&hosts, 51));
+        assert!(!warns(&cluster(1, 6, "4+2", FailureDomain::Device), 85));
+    }
 }

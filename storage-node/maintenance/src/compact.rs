@@ -4,7 +4,7 @@ use super::{Maintenance, PACE, queues::QueuePage};
 use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
 use holdfast_core::{
-    ids::{ChunkId, DomainId, Epoch, PackId},
+    ids::{ChunkId, DeviceId, DomainId, Epoch, PackId},
     pack::Entry,
 };
 use holdfast_gateway_object::PackBuilder;
@@ -52,9 +52,21 @@ impl Maintenance {
             for id in candidates {
                 packs.extend(shared.meta.ask(PackOf { id }).await?.map(|pack| (id, pack)));
             }
-            let packs = self.without_held(packs).await?;
-            if !packs.is_empty() {
-                self.empty(packs).await?;
+            let retired = shared.placement.groups_to_rewrite();
+            // A copy with more shards, or with another profile, can take more of a disk than it frees there.
+            let frees_space = |(id, pack): &(PackId, Pack)| {
+                let is_given_up = |device| shared.placement.is_given_up(device);
+                let grows = |pg: Pg| {
+                    copy_gains_shards(pack.missing, pg.devices_at(pack.epoch), &pg.devices, is_given_up)
+                };
+                !retired.contains(&id.pg()) && !shared.placement.pg(id.pg()).is_some_and(grows)
+            };
+            let (freeing, others): (Vec<_>, Vec<_>) =
+                self.without_held(packs).await?.into_iter().partition(frees_space);
+            for (packs, class) in [(freeing, WriteClass::Reclaim), (others, WriteClass::Maintenance)] {
+                if !packs.is_empty() {
+                    self.empty(packs, class).await?;
+                }
             }
             let Some(next) = next else { return Ok(()) };
             after = Some(next);
@@ -84,14 +96,20 @@ impl Maintenance {
 
     /// Moves what is alive in packs to new ones, and deletes those in which nothing is left.
     #[boxed]
-    pub(super) async fn empty(&self, packs: Vec<(PackId, Pack)>) -> Result<(), EngineError> {
+    pub(super) async fn empty(
+        &self,
+        packs: Vec<(PackId, Pack)>,
+        class: WriteClass,
+    ) -> Result<(), EngineError> {
         let shared = &self.engine.shared;
         let mut targets: BTreeMap<DomainId, Target> = BTreeMap::new();
         let mut unread = Vec::new();
+        // Pools in which a write found no space. Deleting the packs that were copied until then makes room for the next pass.
+        let mut full = Vec::new();
         let mode = shared.backup_mode().await?;
         for (id, pack) in &packs {
             let is_in_backup = mode != BackupMode::Off && pack.needs_backup();
-            if pack.entries == 0 || (pack.is_lost() && !is_in_backup) {
+            if pack.entries == 0 || (pack.is_lost() && !is_in_backup) || full.contains(&pack.domain.pool()) {
                 continue;
             }
             let is_on_removed = |pg: Pg| shared.placement.are_removed(pg.devices_at(pack.epoch));
@@ -101,11 +119,12 @@ impl Maintenance {
                 self.upkeep.admit(pack.live, Work::Other).await;
             }
             self.upkeep.count(Job::Compaction, pack.live);
-            match move_out(shared, *id, pack, &mut targets).await {
+            match move_out(shared, *id, pack, class, &mut targets).await {
                 Ok(()) => self.engine.metrics().compacted_packs.inc(),
                 Err(error @ (EngineError::Meta(_) | EngineError::Kv(_))) => return Err(error),
                 // Health reports it, and the backup may have it again later.
                 Err(EngineError::Unreadable(_)) if pack.is_lost() => unread.push(*id),
+                Err(EngineError::Full) => full.push(pack.domain.pool()),
                 Err(EngineError::BackupUnavailable) => tokio::time::sleep(PACE).await,
                 Err(error) => {
                     let is_lost = matches!(error, EngineError::Unreadable(_))
@@ -119,8 +138,8 @@ impl Maintenance {
         // One pool that takes nothing keeps no other from getting its room back.
         let mut failed = None;
         for (domain, target) in targets {
-            match write(shared, domain, target).await {
-                Ok(()) => {}
+            match write(shared, domain, target, class).await {
+                Ok(()) | Err(EngineError::Full) => {}
                 Err(error @ (EngineError::Meta(_) | EngineError::Kv(_) | EngineError::ShuttingDown)) => {
                     failed = Some(error);
                 }
@@ -169,11 +188,23 @@ impl Maintenance {
     }
 }
 
+/// Whether a pack on the devices `old` lacks a shard for which its group, now on `new`, has a device.
+fn copy_gains_shards(
+    missing: u32,
+    old: &[DeviceId],
+    new: &[DeviceId],
+    is_given_up: impl Fn(DeviceId) -> bool,
+) -> bool {
+    let mut slots = old.iter().zip(new).enumerate();
+    slots.any(|(index, (old, new))| (missing >> index & 1 == 1 || is_given_up(*old)) && !is_given_up(*new))
+}
+
 /// Adds what the index still finds in a pack to the target of its domain.
 async fn move_out(
     shared: &Arc<Shared>,
     id: PackId,
     pack: &Pack,
+    class: WriteClass,
     targets: &mut BTreeMap<DomainId, Target>,
 ) -> Result<(), EngineError> {
     let (data, contents) = shared.read_pack(id, pack).await?;
@@ -185,7 +216,7 @@ async fn move_out(
         });
     for (entry, _) in alive {
         let stored = data.slice(entry.offset as usize..(entry.offset + entry.stored) as usize);
-        add(shared, pack.domain, id, entry, &stored, targets).await?;
+        add(shared, pack.domain, id, entry, &stored, class, targets).await?;
     }
     Ok(())
 }
@@ -196,13 +227,14 @@ async fn add(
     from: PackId,
     entry: &Entry,
     stored: &Bytes,
+    class: WriteClass,
     targets: &mut BTreeMap<DomainId, Target>,
 ) -> Result<(), EngineError> {
     let fresh = || Target { builder: PackBuilder::new(shared.buffers.take()), moved: BTreeMap::new() };
     let target = targets.entry(domain).or_insert_with(fresh);
     if !target.builder.fits(stored.len()) {
         let full = std::mem::replace(target, fresh());
-        write(shared, domain, full).await?;
+        write(shared, domain, full, class).await?;
     }
     let target = targets.entry(domain).or_insert_with(fresh);
     target.builder.add_stored(entry, stored);
@@ -211,11 +243,16 @@ async fn add(
 }
 
 /// Writes a target and lets the index find the chunks there, unless they moved or died meanwhile.
-async fn write(shared: &Arc<Shared>, domain: DomainId, target: Target) -> Result<(), EngineError> {
+async fn write(
+    shared: &Arc<Shared>,
+    domain: DomainId,
+    target: Target,
+    class: WriteClass,
+) -> Result<(), EngineError> {
     if target.builder.is_empty() {
         return Ok(());
     }
-    let written = shared.write_pack(target.builder, domain, WriteClass::Maintenance).await?;
+    let written = shared.write_pack(target.builder, domain, class).await?;
     if written.is_old() {
         // The next pass does it again.
         return Ok(());
@@ -226,4 +263,20 @@ async fn write(shared: &Arc<Shared>, domain: DomainId, target: Target) -> Result
     }
     shared.meta.request(Request::idempotent(Command::RegisterPack(pack))).await?.accepted()?;
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_copy_gains_only_shards_that_have_a_device() {
+        let gains = |missing, old: [u32; 3], new: [u32; 3]| {
+            copy_gains_shards(missing, &old.map(DeviceId), &new.map(DeviceId), |device| device.0 == 9)
+        };
+        assert!(!gains(0, [1, 2, 3], [1, 2, 4]));
+        assert!(gains(0b100, [1, 2, 3], [1, 2, 3]));
+        assert!(gains(0, [1, 2, 9], [1, 2, 3]));
+        assert!(!gains(0b100, [1, 2, 9], [1, 2, 9]));
+    }
 }

@@ -33,7 +33,7 @@ use holdfast_gateway_pipeline::{
 };
 use holdfast_meta_raft_machine::ask::SettingsNow;
 use holdfast_meta_raft_server::MetaError;
-use holdfast_net_timers::{Ticker, next_tick};
+use holdfast_net_timers::{Ticker, deadline, next_tick};
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{Arc, Mutex},
@@ -59,8 +59,11 @@ pub struct MaintenanceConfig {
 /// The loops' pace: how soon they notice that there is something to do.
 const PACE: Duration = Duration::from_secs(1);
 
+/// How often a full device looks for shards that have moved away. That costs an index lookup for each of its groups.
+const CLEAR_PACE: Duration = Duration::from_secs(5);
+
 /// How long a device may take to give space back until others go on without it.
-const PATIENCE: Duration = Duration::from_secs(30);
+const PATIENCE: Duration = Duration::from_secs(2);
 
 /// Maintenance of one process.
 #[derive(Clone)]
@@ -131,7 +134,9 @@ impl Maintenance {
             for slot in this.engine.devices().ids().into_iter().filter(|slot| known.insert(*slot)) {
                 duties.spawn(this.clone().reconcile_for_ever(slot));
             }
-            if let Ok(Some(ended)) = timeout_at(next_tick(PACE).deadline(), duties.join_next()).await {
+            if let Ok(Some(ended)) =
+                timeout_at(deadline(tokio::time::Instant::now(), PACE), duties.join_next()).await
+            {
                 return ended.unwrap_or(Err(EngineError::ShuttingDown));
             }
         }
@@ -142,6 +147,7 @@ impl Maintenance {
         duties.spawn(self.clone().every(PACE, |this| async move { this.repair_some().await }));
         duties.spawn(self.clone().every(PACE, |this| async move { this.relocate_some().await }));
         duties.spawn(self.clone().every(PACE, |this| async move { this.rewrite_some().await }));
+        duties.spawn(self.clone().every(CLEAR_PACE, |this| async move { this.clear_full_devices().await }));
         let grace = self.config().gc_grace;
         let compaction = (grace / 8).clamp(Duration::from_millis(250), Duration::from_secs(30));
         duties.spawn(self.clone().every(compaction, |this| async move { this.compact_some().await }));
@@ -217,7 +223,7 @@ impl Maintenance {
         let disks: BTreeSet<_> = devices.iter().map(|device| device.file_system()).collect();
         self.upkeep.set_disks(disks.len());
         // Side by side: one that hangs keeps no other from it.
-        join_all(devices.into_iter().map(async |device| {
+        join_all(devices.into_iter().map(|device| async move {
             let slot = device.slot();
             let result = timeout(PATIENCE, tokio::task::spawn_blocking(move || device.maintain())).await;
             if let Ok(Ok(Err(error))) = result {

@@ -7,6 +7,7 @@ use holdfast_core::{
 };
 use holdfast_gateway_pipeline::engine::EngineError;
 use holdfast_meta_raft_machine::{ask::Packs, records::Pack};
+use holdfast_storage_node_store::WriteClass;
 use std::{
     collections::BTreeMap,
     sync::{MutexGuard, PoisonError},
@@ -81,7 +82,7 @@ impl Maintenance {
                 for (id, pack) in self.without_held(small).await? {
                     let some = gathered.entry(pack.domain).or_default();
                     if !some.has_room_for(&pack) {
-                        self.empty(std::mem::take(some).packs).await?;
+                        self.empty(std::mem::take(some).packs, WriteClass::Maintenance).await?;
                     }
                     some.add(id, pack);
                 }
@@ -92,7 +93,7 @@ impl Maintenance {
             }
         }
         for rest in gathered.into_values().filter(|rest| !is_small(rest.bytes, rest.chunks)) {
-            self.empty(rest.packs).await?;
+            self.empty(rest.packs, WriteClass::Maintenance).await?;
         }
         Ok(())
     }

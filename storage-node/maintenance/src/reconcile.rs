@@ -70,6 +70,16 @@ impl Maintenance {
         self.reconcile(&device, Extent::Next).await
     }
 
+    /// Removes the shards that moved away from full devices, so that an added disk helps before the next round.
+    pub(super) async fn clear_full_devices(self) -> Result<(), EngineError> {
+        let mut full = self.engine.devices().in_service();
+        full.retain(|device| device.nearly_full());
+        for device in full {
+            self.clear_other_groups(&device).await?;
+        }
+        Ok(())
+    }
+
     /// Compares a device with a partition other than the root. The device's own duties do not wait for a partition that may be
     /// down, so this notices by itself that the device was opened again or that a scrub was asked for.
     pub(super) async fn reconcile_for_ever(self, slot: DeviceId) -> Result<(), EngineError> {
@@ -141,6 +151,7 @@ impl Maintenance {
         for (id, _) in table.iter().filter(|(id, pg)| Some(*id) >= first && pg.uses(device.slot())) {
             loop {
                 if cursor.is_paced && budget == 0 {
+                    save_cursor(device, self.cursor_note(), cursor).await;
                     return Ok(());
                 }
                 let span = self.span(*id, cursor.after.filter(|pack| pack.pg() == *id)).await?;
@@ -152,7 +163,7 @@ impl Maintenance {
                     budget = budget.saturating_sub(span.packs.len());
                 }
                 cursor.after = Some(span.upto);
-                if !span.packs.is_empty() {
+                if !cursor.is_paced && !span.packs.is_empty() {
                     save_cursor(device, self.cursor_note(), cursor).await;
                 }
                 if span.last {

@@ -7,6 +7,7 @@ use futures::future::join_all;
 use holdfast_core::ids::{PackId, PgId};
 use holdfast_gateway_pipeline::{BackupMode, engine::EngineError};
 use holdfast_meta_raft_machine::{ask::Packs, records::Pack};
+use holdfast_storage_node_store::WriteClass;
 
 /// Packs that are rewritten together. They exist twice until the step ends.
 const STEP: usize = 32;
@@ -52,7 +53,8 @@ impl Maintenance {
 
     async fn rewrite(&self, packs: Vec<(PackId, Pack)>, parts: usize) -> Result<(), EngineError> {
         let size = packs.len().div_ceil(parts).max(1);
-        let running: Vec<_> = packs.chunks(size).map(|part| self.empty(part.to_vec())).collect();
+        let running: Vec<_> =
+            packs.chunks(size).map(|part| self.empty(part.to_vec(), WriteClass::Maintenance)).collect();
         join_all(running).await.into_iter().collect()
     }
 

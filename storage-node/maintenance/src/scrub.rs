@@ -20,6 +20,9 @@ use tokio::time::{Instant, sleep};
 /// How often some shards are read, at most.
 const TICK: Duration = Duration::from_secs(10);
 
+/// How often the position is saved, so that an idle disk is rarely written to. A restart repeats at most this much.
+const SAVE_EVERY: Duration = Duration::from_secs(3600);
+
 /// A round that fell behind makes up for at most this much time in one tick.
 const CATCH_UP_MAX: Duration = Duration::from_secs(60);
 
@@ -116,6 +119,7 @@ impl Maintenance {
         let period = self.config.scrub_period;
         let mut ticks = Ticker::new(ASKED_TICK.min(period));
         let (mut known, mut last_step): (Option<Round>, Option<Instant>) = (None, None);
+        let mut saved_at = Instant::now();
         loop {
             ticks.tick().await;
             let device = self.engine.devices().local(slot).filter(|_| !self.upkeep.is_paused(Job::Scrub));
@@ -147,7 +151,15 @@ impl Maintenance {
                 false => share(device.shards().max(round.progress.total), passed.min(CATCH_UP_MAX), period),
             };
             last_step = Some(Instant::now());
+            let is_save_due = round.progress.asked || saved_at.elapsed() >= SAVE_EVERY.min(period);
             self.scrub_some(&device, round, count).await?;
+            if is_save_due {
+                saved_at = Instant::now();
+                let bytes = codec::encode(&(&round.progress, round.position));
+                if let Err(error) = device.blocking(move |device| device.keep_scrub(&bytes)).await {
+                    tracing::debug!(%error, "cannot save the scrub's progress");
+                }
+            }
         }
     }
 
@@ -183,12 +195,6 @@ impl Maintenance {
             }
         }
         device.show_scrub(round.progress.clone());
-        if read > 0 {
-            let bytes = codec::encode(&(&round.progress, round.position));
-            if let Err(error) = device.blocking(move |device| device.keep_scrub(&bytes)).await {
-                tracing::debug!(%error, "cannot save the scrub's progress");
-            }
-        }
         Ok(())
     }
 

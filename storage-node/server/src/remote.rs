@@ -78,7 +78,8 @@ impl RemoteDevice {
             pack: shard.id.pack.as_bytes().to_vec(),
             index: u32::from(shard.id.index),
             epoch: shard.epoch.0,
-            maintenance: shard.class == WriteClass::Maintenance,
+            maintenance: shard.class != WriteClass::User,
+            reclaim: shard.class == WriteClass::Reclaim,
             now_ms: shard.now_ms,
         };
         self.call(Method::PutShard(put), shard.payload).await.map(|_| ())

@@ -54,6 +54,7 @@ impl ShardService {
             Method::WriteRoot(_) | Method::WritePartitionRoot(_) | Method::ListShards(_) => {
                 from.has(Role::Meta)
             }
+            Method::AcknowledgeReadErrors(_) => from.has(Role::Meta) || from.has(Role::Operator),
             // A root says nothing without the recovery key.
             Method::ReadRoot(_) | Method::ListDevices(_) => from.has(Role::Meta) || from.has(Role::Operator),
             Method::AddDisk(_)
@@ -94,7 +95,11 @@ impl ShardService {
                 if !put.maintenance {
                     self.foreground.served();
                 }
-                let class = if put.maintenance { WriteClass::Maintenance } else { WriteClass::User };
+                let class = match (put.maintenance, put.reclaim) {
+                    (false, _) => WriteClass::User,
+                    (true, false) => WriteClass::Maintenance,
+                    (true, true) => WriteClass::Reclaim,
+                };
                 let id = name(&put.pack, put.index)?;
                 let shard = PutShard { id, epoch: Epoch(put.epoch), class, now_ms: put.now_ms, payload };
                 Ok(Box::pin(async move {
@@ -117,6 +122,10 @@ impl ShardService {
                 let parse = |shard: &Vec<u8>| parse_name(shard).ok_or_else(bad);
                 let shards = delete.shards.iter().map(parse).collect::<Result<Vec<_>, _>>()?;
                 Ok(blocking(device, move |device| device.delete(&shards).map(|()| Bytes::new())))
+            }
+            Method::AcknowledgeReadErrors(order) => {
+                let device = self.device(order.device, from)?;
+                Ok(blocking(device, |device| device.acknowledge_read_errors().map(|()| Bytes::new())))
             }
             Method::ListDevices(_) => {
                 let devices = self.devices.all().iter().map(|device| device.slot().0).collect();

@@ -56,8 +56,10 @@ pub struct ShardId {
 pub enum WriteClass {
     /// New data.
     User,
-    /// Compaction and repair.
+    /// Background work that takes space: rebuilds, moves and the metadata archive.
     Maintenance,
+    /// Compaction that frees more than it writes.
+    Reclaim,
 }
 
 /// A shard to be stored.
@@ -111,17 +113,23 @@ impl From<io::Error> for ShardError {
 pub struct StoreConfig {
     /// Free bytes below which new data is refused.
     pub reserve_user: u64,
-    /// Free bytes below which nothing is written.
-    pub reserve_maintenance: u64,
 }
 
 impl StoreConfig {
-    /// Keeps 5 % of what the store can have, its own bytes and the free ones, between 64 MiB and 64 GiB; a quarter of it
-    /// for maintenance alone. On a disk that is shared with others, what they hold does not count: a twentieth of it
-    /// could be more than what is left.
+    /// Keeps 5 % of what the store can have, its own bytes and the free ones, between 64 MiB and 64 GiB. On a disk that
+    /// is shared with others, what they hold does not count: a twentieth of it could be more than what is left.
     pub fn for_capacity(bytes: u64) -> Self {
-        let reserve_user = (bytes / 20).clamp(64 << 20, 64 << 30);
-        Self { reserve_user, reserve_maintenance: reserve_user / 4 }
+        Self { reserve_user: (bytes / 20).clamp(64 << 20, 64 << 30) }
+    }
+
+    /// The bytes that a write of this class must leave free.
+    fn reserve(self, class: WriteClass) -> u64 {
+        match class {
+            WriteClass::User => self.reserve_user,
+            WriteClass::Maintenance => self.reserve_user / 2,
+            // This must be less than a quarter, down to which release 0.2.0 filled disks. The rest is for the index.
+            WriteClass::Reclaim => self.reserve_user / 8,
+        }
     }
 }
 
@@ -394,7 +402,7 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
                 (true, _) => return Ok(None),
                 // What was made anew from a whole pack is right, and what has right checksums and differs is not.
                 (false, WriteClass::Maintenance) => {}
-                (false, WriteClass::User) => return Err(ShardError::Another),
+                (false, WriteClass::User | WriteClass::Reclaim) => return Err(ShardError::Another),
             }
         }
         self.check_room(put)?;
@@ -432,10 +440,7 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
     }
 
     fn check_room(&self, put: &PutShard) -> Result<(), ShardError> {
-        let reserved = match put.class {
-            WriteClass::User => self.config.reserve_user,
-            WriteClass::Maintenance => self.config.reserve_maintenance,
-        };
+        let reserved = self.config.reserve(put.class);
         let free = self.disk.space()?.free;
         if free < reserved + record_bytes(put.payload.len()) {
             return Err(ShardError::Full { free, reserved });

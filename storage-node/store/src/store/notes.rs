@@ -20,6 +20,10 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
     /// If the index fails.
     pub fn set_note(&self, name: &str, value: Option<Vec<u8>>) -> Result<(), ShardError> {
         self.allocator().check_in_service()?;
+        // An idle disk is not written to.
+        if self.note(name)? == value {
+            return Ok(());
+        }
         let (key, mut batch) = ([NOTES, name.as_bytes()].concat(), Batch::default());
         match value {
             Some(value) => batch.put(key, value),

@@ -11,6 +11,12 @@ use crate::{
 use holdfast_core::kv::{Batch, Durability, Store};
 use std::collections::{BTreeMap, BTreeSet};
 
+/// Holes that one call of [`ShardStore::maintain`] punches. Writes wait meanwhile, and a long call looks like a hung disk.
+pub(super) const HOLES_PER_CALL: usize = 1024;
+
+/// What freeing a whole segment counts as, in holes. It syncs the index.
+const SEGMENT_COST: usize = 32;
+
 impl Allocator {
     /// The index names this record no more.
     pub(super) fn release(&mut self, located: &Located) {
@@ -69,7 +75,7 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
     }
 
     /// Gives the space of deleted shards back to the file system: empty segments are kept for reuse or removed, others
-    /// get holes. An idle active segment that is partly dead is sealed first.
+    /// get holes. An idle active segment that is partly dead is sealed first. After many deletions this takes several calls.
     ///
     /// # Errors
     /// Where the device fails.
@@ -89,8 +95,11 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
         // From here on a crash cannot bring back what is about to be overwritten by holes.
         self.index.write(&Batch::default(), Durability::Synced)?;
         let active = allocator.active.map(|active| active.segment);
-        while let Some(segment) = allocator.totals.next_with_holes() {
-            self.give_back(&mut allocator, segment, active, idle)?;
+        let mut budget = HOLES_PER_CALL;
+        while budget > 0
+            && let Some(segment) = allocator.totals.next_with_holes()
+        {
+            self.give_back(&mut allocator, segment, active, idle, &mut budget)?;
         }
         let mut batch = Batch::default();
         allocator.totals.save(&mut batch);
@@ -103,18 +112,22 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
         segment: SegmentId,
         active: Option<SegmentId>,
         idle: bool,
+        budget: &mut usize,
     ) -> Result<(), ShardError> {
         let room = allocator.totals.get(segment).cloned().unwrap_or_default();
         if room.live == 0 && Some(segment) != active {
             let reusable = room.punched == 0 && !idle && allocator.spare.len() < SPARE_SEGMENTS;
+            *budget = budget.saturating_sub(SEGMENT_COST);
             return self.free_segment(allocator, segment, reusable);
         }
+        let (now, later) = room.holes.split_at(room.holes.len().min(*budget));
+        *budget -= now.len();
         // Holes that cannot be punched are not tried again, or they would hold up all other segments.
         allocator.totals.update(segment, |room| {
-            room.punched += room.holes.iter().map(|(_, len)| len).sum::<u64>();
-            room.holes = Vec::new();
+            room.punched += now.iter().map(|(_, len)| len).sum::<u64>();
+            room.holes = later.to_vec();
         });
-        Ok(room.holes.iter().try_for_each(|(offset, len)| self.disk.punch(segment, *offset, *len))?)
+        Ok(now.iter().try_for_each(|(offset, len)| self.disk.punch(segment, *offset, *len))?)
     }
 
     /// Cuts the idle active segment off behind its records; where a quarter of it is dead, ends its life.

@@ -10,7 +10,7 @@ use std::sync::{
 };
 
 const DEVICE: Incarnation = Incarnation([7; 16]);
-const CONFIG: StoreConfig = StoreConfig { reserve_user: 0, reserve_maintenance: 0 };
+const CONFIG: StoreConfig = StoreConfig { reserve_user: 0 };
 
 /// A store whose disk and index can lose power together.
 struct Rig {
@@ -202,9 +202,23 @@ fn an_older_epoch_is_fenced_across_restarts() {
 }
 
 #[test]
+fn clients_stop_first_then_rebuilds_and_compaction_last() {
+    let (disk, config) = (SimDisk::new(40 << 20, 1), StoreConfig { reserve_user: 32 << 20 });
+    let (store, _) = ShardStore::open(disk, MemStore::default(), DEVICE, config).expect("a fresh device");
+    let mut number = 0;
+    let free_mib = [WriteClass::User, WriteClass::Maintenance, WriteClass::Reclaim].map(|class| {
+        while put_one(&store, PutShard { class, ..put(number, 1 << 20, 1) }).is_ok() {
+            number += 1;
+        }
+        store.space().expect("space is known").free >> 20
+    });
+    assert_eq!(free_mib, [32, 16, 4]);
+}
+
+#[test]
 fn a_full_disk_refuses_and_serves() {
     let disk = SimDisk::new(12 << 20, 1);
-    let config = StoreConfig { reserve_user: 4 << 20, reserve_maintenance: 1 << 20 };
+    let config = StoreConfig { reserve_user: 4 << 20 };
     let (store, _) = ShardStore::open(disk, MemStore::default(), DEVICE, config).expect("a fresh device");
     let mut stored = 0;
     while put_one(&store, put(stored, 1 << 20, 1)).is_ok() {
@@ -213,9 +227,6 @@ fn a_full_disk_refuses_and_serves() {
     assert!((3..12).contains(&stored), "{stored} shards");
     assert!(matches!(put_one(&store, put(200, 1 << 20, 1)), Err(ShardError::Full { .. })));
     assert!(store.nearly_full().expect("space is known"));
-    let repair = PutShard { class: WriteClass::Maintenance, ..put(201, 100_000, 1) };
-    // Room for maintenance is counted apart; the segment's own reservation may still stand in the way.
-    let _either = put_one(&store, repair);
     for n in 0..stored {
         assert_eq!(store.read(id(n), 0, 1 << 20).expect("it is read"), payload(n, 1 << 20));
         store.delete(&[id(n)]).expect("deleting needs no room");
@@ -442,4 +453,33 @@ fn reopening_after_a_failed_sync_does_not_trust_the_cache() {
         assert_three_records(&rig.store);
         assert_eq!(rig.store.read(id(3), 0, LEN as u32).expect("it is durable"), payload(3, LEN));
     }
+}
+
+#[test]
+fn an_unchanged_note_is_not_written() {
+    let index = MemStore::default();
+    let (store, _) =
+        ShardStore::open(SimDisk::new(1 << 20, 1), index.clone(), DEVICE, CONFIG).expect("a fresh device");
+    let before = index.buffered();
+    for value in [1, 1, 2, 2] {
+        store.set_note("cursor", Some(vec![value])).expect("the index works");
+    }
+    assert_eq!(index.buffered(), before + 2);
+}
+
+#[test]
+fn the_space_of_many_deleted_shards_returns_in_bounded_steps() {
+    let store = Rig::new(1).store;
+    let shard = put(1, 8192, 1);
+    let numbers = 0..space::HOLES_PER_CALL as u128 + 11;
+    let ids: Vec<_> = numbers.map(|n| ShardId { pack: PackId(n.to_be_bytes()), index: 0 }).collect();
+    store
+        .put(&ids.iter().map(|&id| PutShard { id, ..shard.clone() }).collect::<Vec<_>>())
+        .expect("the device works");
+    store.delete(&ids[1..]).expect("the device works");
+    for records in [11, 1] {
+        store.maintain().expect("the device works");
+        assert_eq!(store.usage().allocated, records * record_bytes(8192));
+    }
+    assert_eq!(store.read(ids[0], 0, 8192).expect("it is read"), shard.payload);
 }
