@@ -144,6 +144,20 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: 'holdfast_device_fault{job="holdfast", instance="h1", code="device_slow", device="7", host="h2", path="/d"}'
+        values: 1x90
+    alert_rule_test:
+      - {alertname: HoldfastDeviceSick, eval_time: 4m}
+      - alertname: HoldfastDeviceSick
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast, code: device_slow, host: h2, path: /d}
+            exp_annotations:
+              summary: "The disk h2:/d is sick: device_slow."
+              runbook_url: docs/operations/runbook.md#holdfastdevicesick
+
+  - interval: 1m
+    input_series:
       - series: 'holdfast_health_reasons{job="holdfast", instance="h1", code="packs_degraded"}'
         values: 0x9 1x90
     alert_rule_test:
@@ -255,6 +269,34 @@ tests:
             exp_annotations:
               summary: A host's clock differs from the others by more than 30 seconds.
               runbook_url: docs/operations/runbook.md#holdfastclockskew
+
+  - interval: 1m
+    input_series:
+      - series: 'holdfast_health_reasons{job="holdfast", instance="h1", code="clock_jump"}'
+        values: 1x90
+    alert_rule_test:
+      - {alertname: HoldfastClockJump, eval_time: 4m}
+      - alertname: HoldfastClockJump
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: holdfast}
+            exp_annotations:
+              summary: The time has jumped, and will be accepted unless it is corrected.
+              runbook_url: docs/operations/runbook.md#holdfastclockjump
+
+  - interval: 1m
+    input_series:
+      - series: 'holdfast_health_reasons{job="holdfast", instance="h1", code="member_stalled"}'
+        values: 1x90
+    alert_rule_test:
+      - {alertname: HoldfastMemberSick, eval_time: 4m}
+      - alertname: HoldfastMemberSick
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast}
+            exp_annotations:
+              summary: A metadata member's log does not advance, or its disk is slow.
+              runbook_url: docs/operations/runbook.md#holdfastmembersick
 
   - interval: 1m
     input_series:

@@ -16,15 +16,14 @@ use time::OffsetDateTime;
 /// How long the authority itself is valid.
 const AUTHORITY_LIFE: Duration = Duration::from_secs(30 * 365 * 24 * 60 * 60);
 
-/// How long a host's certificate is valid: a cluster that was switched off for years starts again, and with expired
-/// certificates nobody could renew any. Who is not to be let in any more is revoked.
+/// How long a host's certificate is valid for clients of the admin API. Other hosts ignore its dates: see `verifier.rs`.
 pub const HOST_LIFE: Duration = Duration::from_secs(10 * 365 * 24 * 60 * 60);
 
 /// The age at which a host's certificate is renewed, with a new key.
 pub const RENEWED_AFTER: Duration = Duration::from_secs(60 * 24 * 60 * 60);
 
-/// Clocks may differ by this much.
-const CLOCK_SKEW: Duration = Duration::from_secs(60 * 60);
+/// A number that no host has, for a certificate that cannot be revoked and must expire.
+pub const TEMPORARY_HOST: HostId = HostId(u64::MAX);
 
 /// A certificate and its private key, both DER.
 #[derive(Clone)]
@@ -60,7 +59,7 @@ pub fn make(cluster: &str) -> Result<Signed, TlsError> {
     params.distinguished_name = DistinguishedName::new();
     params.distinguished_name.push(DnType::CommonName, format!("Holdfast cluster {cluster}"));
     let now = OffsetDateTime::now_utc();
-    params.not_before = now - CLOCK_SKEW;
+    params.not_before = OffsetDateTime::UNIX_EPOCH;
     params.not_after = now + AUTHORITY_LIFE;
     let certificate = params.self_signed(&key).map_err(failed)?;
     Ok(Signed { certificate: certificate.der().to_vec(), key: key.serialize_der() })
@@ -125,7 +124,7 @@ pub fn sign(
         vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
     params.use_authority_key_identifier_extension = true;
     let now = OffsetDateTime::now_utc();
-    params.not_before = now - CLOCK_SKEW;
+    params.not_before = OffsetDateTime::UNIX_EPOCH;
     params.not_after = now + life;
     request.params = params;
     Ok(request.signed_by(&issuer).map_err(failed)?.der().to_vec())

@@ -5,6 +5,7 @@ use crate::{
     dial::{self, Lookup},
     frame::{self, Frame, Kind, Limits},
     trace::Span,
+    transport::explain,
 };
 use bytes::Bytes;
 use holdfast_core::buffer::BufferPool;
@@ -12,13 +13,13 @@ use holdfast_proto::{Call, Message, Reply, call::Method, reply};
 use std::{
     collections::HashMap,
     sync::{
-        Arc, Mutex, MutexGuard, PoisonError,
+        Arc, Mutex, MutexGuard, OnceLock, PoisonError,
         atomic::{AtomicBool, AtomicU64, Ordering},
     },
     time::{Duration, Instant},
 };
 use tokio::{
-    io::{AsyncWriteExt, BufReader, BufWriter},
+    io::{AsyncBufReadExt, AsyncWriteExt, BufReader, BufWriter},
     runtime::Handle,
     sync::{Notify, OwnedSemaphorePermit, Semaphore, mpsc, oneshot},
     time::timeout,
@@ -61,6 +62,8 @@ struct Slot {
     open: Option<Arc<Connection>>,
     failures: u32,
     retry_at: Option<Instant>,
+    /// Why the last attempt failed.
+    reason: String,
 }
 
 struct Connection {
@@ -68,6 +71,8 @@ struct Connection {
     waiting: Mutex<Waiting>,
     next: AtomicU64,
     broken: AtomicBool,
+    /// In TLS 1.3, the first read tells a client that its certificate was refused.
+    refusal: OnceLock<String>,
 }
 
 impl Connection {
@@ -79,6 +84,19 @@ impl Connection {
         self.broken.store(true, Ordering::Release);
         self.waiting().clear();
     }
+
+    /// The error for a call on this connection after it has failed.
+    fn error(&self, address: &str) -> NetError {
+        match self.refusal.get() {
+            Some(reason) => NetError::Unreachable { address: address.to_owned(), reason: reason.clone() },
+            None => NetError::Broken(address.to_owned()),
+        }
+    }
+}
+
+/// QUIC passes on the errors of TLS only as text.
+fn is_about_certificate(reason: &str) -> bool {
+    reason.to_ascii_lowercase().contains("certificate")
 }
 
 /// A call that was sent. Dropping it cancels it.
@@ -114,7 +132,7 @@ impl Pending {
             Err(_) => Err(NetError::Deadline(self.address.clone())),
             Ok(Err(_)) => {
                 self.done = true;
-                Err(NetError::Broken(self.address.clone()))
+                Err(self.connection.error(&self.address))
             }
             Ok(Ok((reply, payload))) => {
                 self.done = true;
@@ -202,7 +220,7 @@ impl Remote {
         let sent = tokio::time::timeout_at(deadline, connection.frames.send(frame)).await.map_err(late)?;
         if sent.is_err() || connection.broken.load(Ordering::Acquire) {
             connection.fail();
-            return Err(NetError::Broken(self.inner.address.clone()));
+            return Err(connection.error(&self.inner.address));
         }
         Ok(pending)
     }
@@ -240,7 +258,7 @@ impl Remote {
         let unreachable =
             |reason: String| NetError::Unreachable { address: self.inner.address.clone(), reason };
         if slot.retry_at.is_some_and(|at| at > Instant::now()) {
-            return Err(unreachable("the last connection attempt failed a moment ago".to_owned()));
+            return Err(unreachable(slot.reason.clone()));
         }
         // The socket and its tasks serve every caller, so they belong to the client's runtime and not to this caller's.
         let mut connecting = Box::pin(self.connect(&mut slot.lookup));
@@ -256,6 +274,11 @@ impl Remote {
             }
             Err(reason) => {
                 let pause = BACKOFF_MIN.saturating_mul(1 << slot.failures.min(10)).min(BACKOFF_MAX);
+                // Heartbeats and Raft messages have no caller that would report it.
+                if reason != slot.reason && is_about_certificate(&reason) {
+                    tracing::warn!(address = self.inner.address, %reason, "TLS handshake with another host failed");
+                }
+                slot.reason.clone_from(&reason);
                 slot.failures += 1;
                 slot.retry_at = Some(Instant::now() + pause);
                 self.inner.down.store(true, Ordering::Release);
@@ -274,6 +297,7 @@ impl Remote {
             waiting: Mutex::default(),
             next: AtomicU64::new(1),
             broken: AtomicBool::new(false),
+            refusal: OnceLock::new(),
         });
         // The tasks do not keep the connection: it owns the way to the writer, which ends when nobody can send any more.
         let (reading, writing) = (Arc::downgrade(&connection), Arc::downgrade(&connection));
@@ -282,6 +306,12 @@ impl Remote {
         let end = ended.clone();
         let reader = tokio::spawn(async move {
             let mut source = BufReader::with_capacity(frame::READ_BUFFER, source);
+            if let Err(reason) = source.fill_buf().await.map_err(|error| explain(&error))
+                && is_about_certificate(&reason)
+                && let Some(connection) = reading.upgrade()
+            {
+                connection.refusal.get_or_init(|| reason);
+            }
             while let Ok(Some(frame)) = frame::read(&mut source, &pool, Limits::HOST).await {
                 let (Ok(reply), Some(connection)) = (Reply::decode(frame.head), reading.upgrade()) else {
                     break;
@@ -296,7 +326,8 @@ impl Remote {
         });
         tokio::spawn(async move {
             tokio::select! {
-                () = write_frames(sink, outgoing) => {}
+                // The reader may be about to learn why the write failed.
+                () = write_frames(sink, outgoing) => drop(timeout(BACKOFF_MIN, ended.notified()).await),
                 () = ended.notified() => {}
             }
             writing.upgrade().iter().for_each(|connection| connection.fail());

@@ -16,6 +16,7 @@ mod server;
 mod tls;
 pub mod trace;
 pub mod transport;
+mod verifier;
 
 pub use budget::RetryBudget;
 pub use client::{Pending, Remote};

@@ -2,7 +2,8 @@
 
 use crate::{
     authority::{self, host_name, role_name},
-    transport::{Tcp, Transport},
+    transport::{FOREIGN, Tcp, Transport},
+    verifier::{Pinned, Undated},
 };
 use arc_swap::ArcSwap;
 use holdfast_core::{
@@ -11,12 +12,9 @@ use holdfast_core::{
 };
 use holdfast_net_crypto::bulk_provider;
 use rustls::{
-    ClientConfig, DigitallySignedStruct, DistinguishedName, RootCertStore, ServerConfig, SignatureScheme,
-    client::{
-        ResolvesClientCert, WebPkiServerVerifier,
-        danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier},
-    },
-    pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer, ServerName, UnixTime},
+    ClientConfig, RootCertStore, ServerConfig, SignatureScheme,
+    client::ResolvesClientCert,
+    pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer, ServerName},
     server::{ClientHello, ResolvesServerCert, WebPkiClientVerifier},
     sign::CertifiedKey,
     version::TLS13,
@@ -146,14 +144,14 @@ impl Tls {
         let own = Arc::new(Own(ArcSwap::new(certified(key, certificate, authority)?)));
         let mut roots = RootCertStore::empty();
         roots.add(CertificateDer::from(authority.to_vec()))?;
-        let roots = Arc::new(roots);
-        let verifier = WebPkiClientVerifier::builder_with_provider(roots.clone(), bulk_provider())
+        let pinned = Pinned { authority: Some(Sha256::digest(authority).into()), mismatch: FOREIGN };
+        let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), bulk_provider())
             .allow_unauthenticated()
             .build()
             .map_err(|error| TlsError::Certificate(error.to_string()))?;
         let server = ServerConfig::builder_with_provider(bulk_provider())
             .with_protocol_versions(&[&TLS13])?
-            .with_client_cert_verifier(verifier)
+            .with_client_cert_verifier(Arc::new(Undated(verifier)))
             .with_cert_resolver(own.clone());
         let anybody = ServerConfig::builder_with_provider(bulk_provider())
             .with_protocol_versions(&[&TLS13])?
@@ -161,7 +159,8 @@ impl Tls {
             .with_cert_resolver(own.clone());
         let client = ClientConfig::builder_with_provider(bulk_provider())
             .with_protocol_versions(&[&TLS13])?
-            .with_root_certificates(roots)
+            .dangerous()
+            .with_custom_certificate_verifier(Arc::new(pinned))
             .with_client_cert_resolver(own.clone());
         let (server, anybody) = (Arc::new(server), Arc::new(anybody));
         Ok(Self { own, server, anybody, client: Arc::new(client), transport: Arc::new(Tcp) })
@@ -262,65 +261,11 @@ fn client_without_identity(authority: Option<[u8; 32]>) -> Result<Tls, TlsError>
     let client = ClientConfig::builder_with_provider(bulk_provider())
         .with_protocol_versions(&[&TLS13])?
         .dangerous()
-        .with_custom_certificate_verifier(Arc::new(Pinned { authority }))
+        .with_custom_certificate_verifier(Arc::new(Pinned {
+            authority,
+            mismatch: "the token is for another cluster than this host's",
+        }))
         .with_no_client_auth();
     tls.client = Arc::new(client);
     Ok(tls)
-}
-
-/// Trusts an authority by its hash, or any authority if there is no hash.
-#[derive(Debug)]
-struct Pinned {
-    authority: Option<[u8; 32]>,
-}
-
-impl ServerCertVerifier for Pinned {
-    fn verify_server_cert(
-        &self,
-        end_entity: &CertificateDer<'_>,
-        intermediates: &[CertificateDer<'_>],
-        server_name: &ServerName<'_>,
-        ocsp_response: &[u8],
-        now: UnixTime,
-    ) -> Result<ServerCertVerified, rustls::Error> {
-        let pinned = |der: &&CertificateDer<'_>| {
-            self.authority.is_none_or(|hash| Sha256::digest(der.as_ref())[..] == hash)
-        };
-        let authority = intermediates.iter().find(pinned).ok_or_else(|| {
-            rustls::Error::General("the token is for another cluster than this host's".to_owned())
-        })?;
-        let mut roots = RootCertStore::empty();
-        roots.add(authority.clone().into_owned())?;
-        let verifier = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), bulk_provider())
-            .build()
-            .map_err(|error| rustls::Error::General(error.to_string()))?;
-        verifier.verify_server_cert(end_entity, &[], server_name, ocsp_response, now)
-    }
-
-    fn verify_tls12_signature(
-        &self,
-        _: &[u8],
-        _: &CertificateDer<'_>,
-        _: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        Err(rustls::Error::General("TLS 1.2 is not supported".to_owned()))
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signature: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        let algorithms = bulk_provider().signature_verification_algorithms;
-        rustls::crypto::verify_tls13_signature(message, certificate, signature, &algorithms)
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        bulk_provider().signature_verification_algorithms.supported_schemes()
-    }
-
-    fn root_hint_subjects(&self) -> Option<&[DistinguishedName]> {
-        None
-    }
 }

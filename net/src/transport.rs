@@ -80,6 +80,8 @@ fn buffered(stream: TcpStream) -> BufReader<TcpStream> {
 /// in a short packet and wakes the peer. Only a connection that is sending holds this memory.
 const WRITE_BYTES: usize = 256 << 10;
 
+pub(crate) const FOREIGN: &str = "its certificate was not issued by this cluster";
+
 /// Explains a failed connection or TLS handshake to an operator.
 pub(crate) fn explain(error: &io::Error) -> String {
     use rustls::CertificateError::{
@@ -91,17 +93,22 @@ pub(crate) fn explain(error: &io::Error) -> String {
     }
     let text = match error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>()) {
         Some(rustls::Error::General(text)) => text.as_str(),
-        Some(rustls::Error::InvalidCertificate(UnknownIssuer | BadSignature)) => {
-            "its certificate was not issued by this cluster"
-        }
+        Some(rustls::Error::InvalidCertificate(UnknownIssuer | BadSignature)) => FOREIGN,
         Some(rustls::Error::InvalidCertificate(
             Expired | ExpiredContext { .. } | NotValidYet | NotValidYetContext { .. },
         )) => "its certificate has expired or is not valid yet: check the clocks of both hosts",
         Some(rustls::Error::InvalidCertificate(NotValidForName | NotValidForNameContext { .. })) => {
             "its certificate is for another host or role: check the address"
         }
+        Some(rustls::Error::AlertReceived(rustls::AlertDescription::CertificateExpired)) => {
+            "it rejects this host's certificate as expired or not valid yet: check the clocks of both hosts, and upgrade it"
+        }
         Some(rustls::Error::InvalidMessage(_)) => "the response is not TLS: check the port",
-        Some(_) | None => return error.to_string(),
+        Some(_) => return error.to_string(),
+        None => {
+            return std::error::Error::source(error)
+                .map_or_else(|| error.to_string(), |cause| format!("{error}: {cause}"));
+        }
     };
     text.to_owned()
 }

@@ -65,6 +65,7 @@ impl Handler for Echo {
                 | Method::WriteRoot(_)
                 | Method::ReadRoot(_)
                 | Method::AddDisk(_)
+                | Method::AcknowledgeReadErrors(_)
                 | Method::Admin(_)
                 | Method::ReadShard(_)
                 | Method::Submit(_)
@@ -251,5 +252,41 @@ async fn one_quic_transport_reaches_ipv4_and_ipv6() {
         let client = tls(&authority, 3, Role::Gateway).over(quic.clone());
         let peer = remote(client, Target::Host(HostId(7)), &address);
         peer.call(Method::Ask(Ask {}), Bytes::new(), PATIENCE).await.expect("an answer");
+    }
+}
+
+/// An identity whose certificate is valid between two years, as release 0.2.0 issued them with a wrong clock.
+fn dated(authority: &Signed, host: HostId, (from, until): (i32, i32)) -> Tls {
+    let issuer_key = rcgen::KeyPair::try_from(authority.key.as_slice()).expect("a key");
+    let issuer = rcgen::Issuer::from_ca_cert_der(&authority.certificate.as_slice().into(), issuer_key);
+    let mut params = rcgen::CertificateParams::new([authority::host_name(host)]).expect("a name");
+    (params.not_before, params.not_after) =
+        (rcgen::date_time_ymd(from, 1, 1), rcgen::date_time_ymd(until, 1, 1));
+    let key = rcgen::KeyPair::generate().expect("a key");
+    let certificate = params.signed_by(&key, &issuer.expect("an issuer")).expect("a certificate");
+    Tls::new(&key.serialize_der(), certificate.der(), &authority.certificate).expect("an identity")
+}
+
+#[tokio::test]
+async fn certificate_dates_lock_no_host_out_and_a_refusal_names_its_cause() {
+    let (ours, theirs) = (authority::make("a").expect("one"), authority::make("b").expect("another"));
+    for (name, years) in [("tcp", (1971, 1981)), ("tcp", (2200, 2210)), ("quic", (2200, 2210))] {
+        let identity = |authority, host| {
+            dated(authority, host, years).over(transport::named(name).expect("a transport"))
+        };
+        let listener = Listener::bind(([127, 0, 0, 1], 0).into(), identity(&ours, HostId(7))).await;
+        let listener = listener.expect("a listener");
+        let address = listener.address().expect("an address").to_string();
+        tokio::spawn(serve(listener, Arc::new(Echo::default()), BufferPool::new(4)));
+        let peer = |tls| remote(tls, Target::Host(HostId(7)), &address);
+        let call = async |peer: &Remote| peer.call(Method::Ask(Ask {}), Bytes::new(), PATIENCE).await;
+        call(&peer(identity(&ours, HostId(3)))).await.expect("an answer");
+        for refused in [identity(&theirs, HostId(3)), identity(&ours, authority::TEMPORARY_HOST)].map(peer) {
+            // The second call falls into the pause after a failure.
+            for _ in 0..2 {
+                let error = call(&refused).await.expect_err("a refusal").to_string();
+                assert!(error.contains("certificate"), "{name}: {error}");
+            }
+        }
     }
 }

@@ -11,7 +11,7 @@ mod users;
 
 pub use apply::ApplyArgs;
 pub use audit::AuditCommand;
-pub use health::{HealthCommand, MaintenanceCommand, ObjectCommand, PageArgs};
+pub use health::{HealthCommand, MaintenanceCommand, ObjectCommand, PageArgs, TimeCommand};
 pub use quotas::QuotaCommand;
 pub use server::{ServerOptions, command_line, parse, subcommand, with_server_options_last};
 pub use sharing::{LinkCommand, ShareArgs, ShareCommand};
@@ -365,6 +365,11 @@ pub enum DeviceCommand {
     },
     /// Accept an empty disk as the replacement for a device, and rebuild its shards
     Replace {
+        /// Device ID, from "holdfast device list"
+        device: u32,
+    },
+    /// Clear the warning about a device's read errors, until the next error
+    Acknowledge {
         /// Device ID, from "holdfast device list"
         device: u32,
     },

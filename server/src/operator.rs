@@ -101,6 +101,9 @@ impl Connection {
             DeviceCommand::Add { node, dir } => {
                 return self.change(Method::POST, "/v1/devices", &NewDevice { node, dir }).await;
             }
+            DeviceCommand::Acknowledge { device } => {
+                return self.change(Method::POST, &format!("/v1/devices/{device}/acknowledge"), &()).await;
+            }
             DeviceCommand::Drain { device } => (device, duty(DutyOrder::Draining)),
             DeviceCommand::Serve { device } => (device, duty(DutyOrder::Serving)),
             DeviceCommand::Remove { device, force } => {

@@ -4,7 +4,10 @@
 //! Clients increment registers by compare-and-swap and note each answer. Whatever crashes: an acknowledged write is in the
 //! state of every member that has caught up, no write is applied twice, and members at the same index have the same state.
 
+mod clocks;
+
 use crate::Rng;
+use clocks::{Clocks, true_ms};
 use holdfast_core::{
     chunker::ChunkerProfile,
     ids::{BucketId, DomainId, RequestId},
@@ -39,6 +42,10 @@ pub enum Planted {
     EarlyAcknowledgement,
     /// A member applies an entry twice.
     AppliedTwice,
+    /// The leader stamps entries with its own clock, whatever the other clocks show.
+    LeaderClockTrusted,
+    /// A jump of the clocks is accepted at once.
+    JumpAccepted,
 }
 
 /// What a run saw: equal for equal seeds.
@@ -49,6 +56,8 @@ pub struct Report {
     pub crashes: usize,
     pub elections: usize,
     pub snapshots: usize,
+    pub clock_jumps: usize,
+    pub locks_ended: usize,
     /// The first oracle that was violated.
     pub violation: Option<String>,
 }
@@ -151,6 +160,7 @@ struct Pending {
 struct Group {
     rng: Rng,
     members: Vec<Member>,
+    clocks: Clocks,
     network: Vec<Message>,
     now: u64,
     /// Percent of messages that are lost.
@@ -178,12 +188,15 @@ pub fn run(seed: u64, planted: Planted) -> Report {
         crashes: 0,
         elections: 0,
         snapshots: 0,
+        clock_jumps: 0,
+        locks_ended: 0,
         violation: None,
     };
     let mut group = Group {
         loss: if rng.chance(50) { rng.below(30) } else { 0 },
         rng,
         members,
+        clocks: Clocks::new(Rng::new(!seed), planted),
         network: Vec::new(),
         now: 0,
         cut: BTreeSet::new(),
@@ -196,7 +209,7 @@ pub fn run(seed: u64, planted: Planted) -> Report {
         report,
     };
     group.live();
-    group.report
+    Report { clock_jumps: group.clocks.jumps, locks_ended: group.clocks.locks_ended, ..group.report }
 }
 
 impl Group {
@@ -215,6 +228,7 @@ impl Group {
         // Liveness: all faults end, and the group must come to agree on everything that was acknowledged.
         self.cut.clear();
         self.loss = 0;
+        self.clocks.correct();
         for i in 0..self.members.len() {
             if self.members[i].pump.is_none() {
                 let mut rng = self.rng.fork();
@@ -231,10 +245,13 @@ impl Group {
         self.now += 1;
         if faults {
             self.fault();
+            self.clocks.fault();
         }
         for i in 0..self.members.len() {
             if let Some(pump) = &mut self.members[i].pump {
                 pump.tick();
+            } else {
+                self.clocks.last_entry[i] = self.now;
             }
         }
         if clients && self.rng.chance(30) {
@@ -293,17 +310,22 @@ impl Group {
         let Some(leader) = leader else { return };
         let (register, value) = (self.rng.below(REGISTERS), self.next_value);
         self.next_value += 1;
-        let id = RequestId::new(1_000_000 + self.now, self.rng.bits());
+        let id = RequestId::new(true_ms(self.now), self.rng.bits());
+        let is_connected = |i: usize| self.members[i].pump.is_some() && !self.cut.contains(&MEMBERS[i]);
+        let heard = Vec::from_iter(
+            (0..MEMBERS.len()).filter(|&i| i == leader || (is_connected(i) && is_connected(leader))),
+        );
+        let mut entry =
+            self.clocks.entry(self.now, id.as_bytes(), leader, &heard, &self.members[leader].state);
         // A key of its own beside the register: each acknowledged write can be looked for.
-        let mut requests = vec![
-            Request::idempotent(put(&format!("w/{value}"), value)),
-            Request { id: Some(id), command: put(&format!("r/{register}"), value) },
-        ];
+        entry.requests.extend([
+            Request::idempotent(put_into(BUCKET, &format!("w/{value}"), value)),
+            Request { id: Some(id), command: put_into(BUCKET, &format!("r/{register}"), value) },
+        ]);
         // The first command that is applied makes the bucket; later ones are refused.
         let create =
             Command::CreateBucket { name: "sim".into(), domain: DomainId(1), chunker: ChunkerProfile::V1 };
-        requests.insert(0, Request::idempotent(create));
-        let entry = LogEntry { stamp_ms: 1_000_000 + self.now, elapsed_ms: 1, requests };
+        entry.requests.insert(0, Request::idempotent(create));
         let pump = self.members[leader].pump.as_mut().expect("a leader is up");
         if pump.propose(id.as_bytes().to_vec(), entry.to_bytes()).is_ok() {
             let pending = Pending { register, value, id };
@@ -349,6 +371,7 @@ impl Group {
             let records =
                 holdfast_core::codec::decode("a snapshot", &snapshot.data).expect("a member's own snapshot");
             self.members[i].state.restore(records);
+            self.clocks.last_entry[i] = self.now;
             if let Some(pump) = &mut self.members[i].pump {
                 pump.applied(snapshot.index);
             }
@@ -385,6 +408,10 @@ impl Group {
         let again = entry.clone();
         let applied = apply(&state, index, entry).expect("memory reads");
         state.write(&applied.batch, Durability::Buffered).expect("memory writes");
+        self.clocks.last_entry[i] = self.now;
+        if let Err(violation) = self.clocks.check(context, &applied.outcomes) {
+            self.violate(violation);
+        }
         if self.planted == Planted::AppliedTwice && index.is_multiple_of(17) && i == 0 {
             let mut twice = again;
             twice.iter_mut().flat_map(|entry| &mut entry.requests).for_each(|request| request.id = None);
@@ -443,7 +470,7 @@ impl Group {
     }
 }
 
-fn put(key: &str, value: u64) -> Command {
+fn put_into(bucket: BucketId, key: &str, value: u64) -> Command {
     let object = NewObject {
         bytes: 8,
         etag: Etag::Md5([0; 16]),
@@ -452,7 +479,7 @@ fn put(key: &str, value: u64) -> Command {
         checksum: None,
         parts: Vec::new(),
     };
-    Command::PutObject { bucket: BUCKET, key: key.as_bytes().to_vec(), condition: Condition::Always, object }
+    Command::PutObject { bucket, key: key.as_bytes().to_vec(), condition: Condition::Always, object }
 }
 
 fn read(state: &MemStore, key: &str) -> Option<u64> {

@@ -18,7 +18,7 @@ use holdfast_storage_node_store::{PutShard, ShardId, ShardStore, SimDisk, StoreC
 use std::{collections::BTreeMap, fmt::Write as _, time::Duration};
 
 const DEVICES: usize = 6;
-const CONFIG: StoreConfig = StoreConfig { reserve_user: 0, reserve_maintenance: 0 };
+const CONFIG: StoreConfig = StoreConfig { reserve_user: 0 };
 
 /// A bug that a run plants, to see that the oracles would find it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -44,7 +44,7 @@ const GROUPS: u32 = 4;
 const GRACE_MS: u64 = 400;
 /// How long a gateway may take between its first shard and its commit: far less than the grace period.
 const STEP_MS: u64 = 10;
-const CONFIG: StoreConfig = StoreConfig { reserve_user: 0, reserve_maintenance: 0 };
+const CONFIG: StoreConfig = StoreConfig { reserve_user: 0 };
 
 /// A bug that a run plants, to see that the oracles would find it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

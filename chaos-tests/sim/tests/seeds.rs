@@ -31,6 +31,7 @@ fn seeds(default: u64) -> std::ops::Range<u64> {
 #[test]
 fn metadata_members_keep_every_acknowledged_write() {
     let (mut acknowledged, mut crashes, mut elections, mut snapshots) = (0, 0, 0, 0);
+    let (mut clock_jumps, mut locks_ended) = (0, 0);
     for seed in seeds(200) {
         let report = metadata::run(seed, metadata::Planted::Nothing);
         assert_eq!(report.violation, None, "seed {seed}:\n{}", report.trace);
@@ -43,12 +44,15 @@ fn metadata_members_keep_every_acknowledged_write() {
         crashes += report.crashes;
         elections += report.elections;
         snapshots += report.snapshots;
+        clock_jumps += report.clock_jumps;
+        locks_ended += report.locks_ended;
     }
     // What never happened was not tested.
     println!(
         "{acknowledged} acknowledged, {crashes} crashes, {elections} elections, {snapshots} snapshots installed"
     );
     assert_coverage(acknowledged > 1000 && crashes > 50 && elections > 100 && snapshots > 0);
+    assert_coverage(clock_jumps > 1000 && locks_ended > 1000);
 }
 
 #[test]
@@ -245,9 +249,13 @@ fn planted_bugs_are_caught() {
     use metadata::Planted as InMetadata;
     use objects::Planted as InObjects;
     use placement::Planted as InPlacement;
-    for (planted, seed) in
-        [(InMetadata::SkippedSync, 0), (InMetadata::EarlyAcknowledgement, 1), (InMetadata::AppliedTwice, 0)]
-    {
+    for (planted, seed) in [
+        (InMetadata::SkippedSync, 0),
+        (InMetadata::EarlyAcknowledgement, 1),
+        (InMetadata::AppliedTwice, 0),
+        (InMetadata::LeaderClockTrusted, 0),
+        (InMetadata::JumpAccepted, 0),
+    ] {
         caught(&format!("{planted:?}"), seed, |seed| {
             ends_badly(|| metadata::run(seed, planted).violation.is_some())
         });

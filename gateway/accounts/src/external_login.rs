@@ -4,7 +4,7 @@ use crate::{Accounts, Caller, LoginError, Via};
 use async_recursion::async_recursion as boxed;
 use holdfast_core::seats::address_of;
 use holdfast_gateway_bucket::{ErrorKind, GatewayError, Result};
-use holdfast_gateway_common::{Peer, clock::unix_ms};
+use holdfast_gateway_common::Peer;
 use holdfast_gateway_identity::{
     User,
     sign_on::{self, Barred, Ldap, Oidc, Profile, scim_tokens},
@@ -209,8 +209,9 @@ impl Accounts {
         let groups =
             profile.groups.as_ref().map_or_else(|| "(too many)".to_owned(), |groups| groups.join("; "));
         let action = action.with("groups", groups);
+        let now_ms = meta.time().await?.latest_ms;
         let provisioned =
-            meta.audited(action, sign_on::provision(meta, profile, unix_ms()), ToString::to_string).await??;
+            meta.audited(action, sign_on::provision(meta, profile, now_ms), ToString::to_string).await??;
         match &provisioned {
             Ok((user, true)) => {
                 let caller = Caller { user: user.name.clone(), device: None, peer, via: Via::Web };

@@ -28,6 +28,17 @@ const ADDRESS: Limit = Limit { burst: 100, pause: Duration::from_secs(60) };
 const TRIES: usize = 5;
 
 impl Limit {
+    fn debt_max(self) -> Duration {
+        self.pause * self.burst * 2
+    }
+
+    /// A counter stores the time at which its failures are forgotten. One far beyond the maximum is from a wrong clock.
+    fn debt_of(self, counter: Option<&[u8]>) -> Duration {
+        let until_ms = counter.and_then(|bytes| bytes.try_into().ok()).map_or(0, u64::from_be_bytes);
+        let debt = Duration::from_millis(until_ms.saturating_sub(unix_ms()));
+        if debt > self.debt_max() * 2 { Duration::ZERO } else { debt }
+    }
+
     /// The time until the next attempt, given the time until all failures are forgotten.
     fn wait(self, debt: Duration) -> Option<Duration> {
         debt.checked_sub(self.pause * (self.burst - 1)).filter(|wait| !wait.is_zero())
@@ -37,12 +48,6 @@ impl Limit {
 fn wait_for(pair: Duration, account: Duration, address: Duration) -> Option<Duration> {
     let limit = if ACCOUNT.wait(account).is_some() { PAIR_UNDER_ATTACK } else { PAIR };
     limit.wait(pair).max(ADDRESS.wait(address))
-}
-
-/// A counter stores the time at which its failures are forgotten.
-fn debt_of(counter: Option<&[u8]>) -> Duration {
-    let until_ms = counter.and_then(|bytes| bytes.try_into().ok()).map_or(0, u64::from_be_bytes);
-    Duration::from_millis(until_ms.saturating_sub(unix_ms()))
 }
 
 /// The counters that one attempt is subject to.
@@ -63,7 +68,7 @@ impl Accounts {
         let limit = Limit { burst: burst.max(1), pause };
         for _ in 0..TRIES {
             let old = self.gateway().get_expiring(key).await?;
-            let debt = debt_of(old.as_deref());
+            let debt = limit.debt_of(old.as_deref());
             if let Some(wait) = limit.wait(debt) {
                 return Ok(Some(wait));
             }
@@ -90,11 +95,14 @@ impl Accounts {
 impl LoginLimits<'_> {
     /// How long the client must wait, if it may not try now.
     pub async fn wait(&self) -> Result<Option<Duration>> {
-        let debt = async |key: &str| {
-            self.accounts.gateway().get_expiring(key).await.map(|value| debt_of(value.as_deref()))
+        let debt = async |key: &str, limit: Limit| {
+            self.accounts.gateway().get_expiring(key).await.map(|value| limit.debt_of(value.as_deref()))
         };
-        let (pair, account, address) =
-            tokio::try_join!(debt(&self.pair), debt(&self.account), debt(&self.address))?;
+        let (pair, account, address) = tokio::try_join!(
+            debt(&self.pair, PAIR),
+            debt(&self.account, ACCOUNT),
+            debt(&self.address, ADDRESS)
+        )?;
         Ok(wait_for(pair, account, address))
     }
 
@@ -115,7 +123,7 @@ impl LoginLimits<'_> {
     async fn add(&self, key: &str, limit: Limit) -> Result<()> {
         for _ in 0..TRIES {
             let old = self.accounts.gateway().get_expiring(key).await?;
-            let debt = (debt_of(old.as_deref()) + limit.pause).min(limit.pause * limit.burst * 2);
+            let debt = (limit.debt_of(old.as_deref()) + limit.pause).min(limit.debt_max());
             let new = (unix_ms() + debt.as_millis() as u64).to_be_bytes().to_vec();
             if self.accounts.gateway().swap_expiring(key, old, Some(new), debt).await? {
                 break;
@@ -128,6 +136,15 @@ impl LoginLimits<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn failures_under_a_clock_in_the_future_lock_nobody_out() {
+        let wait = |ahead: Duration| {
+            PAIR.wait(PAIR.debt_of(Some(&(unix_ms() + ahead.as_millis() as u64).to_be_bytes())))
+        };
+        assert!(wait(PAIR.debt_max()).is_some());
+        assert_eq!(wait(Duration::from_secs(86_400)), None);
+    }
 
     #[test]
     fn an_attack_on_an_account_slows_its_attackers_and_lets_the_user_in() {

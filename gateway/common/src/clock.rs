@@ -11,6 +11,14 @@ pub fn unix_ms() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_millis() as u64)
 }
 
+/// The difference between two hosts' clocks that requests survive.
+const SKEW_MS: u64 = 15 * 60 * 1000;
+
+/// Whether a wrong clock gave something the date `dated_ms`. A credential or a lock must not last until such a date.
+pub fn is_from_future(dated_ms: u64, now_ms: u64) -> bool {
+    dated_ms > now_ms.saturating_add(SKEW_MS)
+}
+
 /// A moment as text (RFC 3339), to the millisecond where it is not a whole second.
 pub fn rfc3339(unix_ms: u64) -> String {
     let at = OffsetDateTime::from_unix_timestamp_nanos(i128::from(unix_ms) * 1_000_000).ok();

@@ -9,7 +9,7 @@ use crate::{
     save::makes_backup,
 };
 use holdfast_gateway_bucket::{ErrorKind, GatewayError, Result};
-use holdfast_gateway_common::clock::unix_ms;
+use holdfast_gateway_common::clock::{is_from_future, unix_ms};
 use holdfast_meta_raft_machine::{
     cluster_version::{EXPIRING_RECORDS, SAVES_AND_LOCKS},
     command::{Command, TreeChange},
@@ -164,7 +164,9 @@ fn changed_keys(command: &Command) -> Vec<&[u8]> {
 fn parse(record: Option<&[u8]>) -> Vec<Lock> {
     let mut locks: Vec<Lock> = record.and_then(|json| serde_json::from_slice(json).ok()).unwrap_or_default();
     let now = unix_ms();
-    locks.retain(|lock| lock.until_ms > now);
+    locks.retain(|lock| {
+        lock.until_ms > now && !is_from_future(lock.until_ms, now + LIFETIME_MAX.as_millis() as u64)
+    });
     locks
 }
 

@@ -17,7 +17,7 @@ use holdfast_core::{
     ids::NodeId,
 };
 use holdfast_gateway_bucket::{ErrorKind, GatewayError, Result, encryption::Encryption};
-use holdfast_gateway_common::clock::unix_ms;
+use holdfast_gateway_common::clock::{is_from_future, unix_ms};
 use holdfast_meta_raft_machine::{
     ask::{LookedUp, Object, VersionsOf},
     cluster_version::SAVES_AND_LOCKS,
@@ -78,17 +78,17 @@ pub(crate) fn makes_backup(from: &[u8], to: &[u8]) -> bool {
 
 /// Whether somebody may have kept this backup on purpose. Deleting it must then be undoable.
 pub(crate) fn is_kept_backup(key: &[u8], modified_ms: u64) -> bool {
-    is_chosen_by_people(split(key).1) && unix_ms().saturating_sub(modified_ms) > BACKUP_DELETED_WITHIN_MS
+    is_chosen_by_people(split(key).1) && !is_recent(modified_ms, BACKUP_DELETED_WITHIN_MS)
 }
 
 /// Whether moving the file at `from` over another saves that one. Otherwise the moved file replaces it.
 pub(crate) fn is_save_over(from: &[u8], modified_ms: u64) -> bool {
-    is_temporary_path(from) || unix_ms() < modified_ms + STEP_WITHIN_MS
+    is_temporary_path(from) || is_recent(modified_ms, STEP_WITHIN_MS)
 }
 
 /// Whether the file at `from` only carries new content for `to`. Some programs add a random ending to the name.
 pub(crate) fn is_new_content(from: &[u8], file: &Object, to: &[u8]) -> bool {
-    let is_fresh = unix_ms() < file.version.modified_ms + STEP_WITHIN_MS;
+    let is_fresh = is_recent(file.version.modified_ms, STEP_WITHIN_MS);
     is_temporary_path(from) || is_fresh && file_names::extends_name(split(from).1, split(to).1)
 }
 
@@ -288,7 +288,7 @@ impl Space {
             // A save would remove the marker, and an S3 client counts on its markers.
             && newest.extra.documents.contains_key(ACTION)
             && self.keeps_versions()
-            && unix_ms() < newest.version.modified_ms + within_ms
+            && is_recent(newest.version.modified_ms, within_ms)
             && author.is_some_and(|author| author.user == self.auth.author().user)
     }
 
@@ -320,6 +320,12 @@ impl Space {
     }
 }
 
+/// A version that a wrong clock dated in the future does not stay recent until then.
+fn is_recent(modified_ms: u64, within_ms: u64) -> bool {
+    let now_ms = unix_ms();
+    now_ms < modified_ms + within_ms && !is_from_future(modified_ms, now_ms)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -328,6 +334,7 @@ mod tests {
     fn only_a_temporary_or_fresh_file_saves_the_one_that_it_is_moved_over() {
         assert!(is_save_over(b"f/x.tmp", 0));
         assert!(is_save_over(b"f/b", unix_ms()));
+        assert!(!is_save_over(b"f/b", unix_ms() + 86_400_000));
         assert!(!is_save_over(b"f/b", unix_ms() - STEP_WITHIN_MS));
     }
 

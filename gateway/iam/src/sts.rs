@@ -8,7 +8,7 @@ use super::{
 };
 use holdfast_gateway_common::{Peer, clock::rfc3339_s};
 use holdfast_gateway_identity::{
-    Global, Identities, IdentityError, OWNER_ACCOUNT, Principal, PrincipalKind, Who,
+    Global, Identities, IdentityError, OWNER_ACCOUNT, Principal, PrincipalKind, Who, current,
     iam::{Entity, Kind, Provider, Role, record_key},
     session::{self, Holder, Limit, SourceKey, Temporary},
 };
@@ -541,9 +541,10 @@ impl Iam {
         source: Option<SourceKey>,
         expires_ms: u64,
     ) -> Result<Temporary, Refusal> {
-        session::make(&self.identities.keyring, holder, limit, source, expires_ms).await.map_err(|error| {
-            Refusal::new(StatusCode::SERVICE_UNAVAILABLE, "ServiceUnavailable", error.to_string())
-        })
+        let identities = current(&self.meta).await.map_err(IdentityError::from)?;
+        session::make(&self.identities.keyring, &identities, holder, limit, source, expires_ms).await.map_err(
+            |error| Refusal::new(StatusCode::SERVICE_UNAVAILABLE, "ServiceUnavailable", error.to_string()),
+        )
     }
 }
 

@@ -8,6 +8,7 @@ use argon2::{
     Argon2, PasswordHash, PasswordHasher, PasswordVerifier,
     password_hash::{SaltString, rand_core::OsRng},
 };
+use holdfast_gateway_common::clock::is_from_future;
 use holdfast_meta_raft_server::Meta;
 use serde::{Deserialize, Serialize};
 
@@ -128,7 +129,7 @@ pub async fn issue_code(
         }
         // Each change is one that all gateways read.
         let before = records.parse::<Code>(&format!("code/{user}"));
-        if before.is_some_and(|before| before.until_ms + CODE_PAUSE_MS > until_ms) {
+        if before.is_some_and(|before| before.until_ms.abs_diff(until_ms) < CODE_PAUSE_MS) {
             let text = "a pairing code was just created for this user: wait two seconds and try again";
             return Err(IdentityError::Busy(text));
         }
@@ -141,8 +142,12 @@ pub async fn issue_code(
 
 /// Whether a code is the user's, and good. It takes as long for a user that has none, or is not there.
 pub fn verify_code(user: Option<&User>, code: Option<&Code>, given: &str, now_ms: u64) -> bool {
+    let is_valid = |code: &&Code| {
+        now_ms < code.until_ms
+            && !is_from_future(code.until_ms.saturating_sub(u64::from(CODE_SECONDS) * 1000), now_ms)
+    };
     // As of a user that has it for its password.
-    let hash = code.filter(|code| now_ms < code.until_ms).map(|code| code.hash.clone());
+    let hash = code.filter(is_valid).map(|code| code.hash.clone());
     let stand_in =
         User { password: hash, disabled: user.is_none_or(|user| user.disabled), ..User::default() };
     verify(Some(&stand_in), &plain(given))
@@ -211,6 +216,8 @@ mod tests {
         let good = |given: &str, now_ms| verify_code(Some(&user), Some(&code), given, now_ms);
         assert!(good("ABCDE-23456", 999) && good("abcde 23456", 0));
         assert!(!good("ABCDE-23456", 1000), "it is late");
+        let future = Code { hash: code.hash.clone(), until_ms: 86_400_000, issuer: None };
+        assert!(!verify_code(Some(&user), Some(&future), "ABCDE-23456", 0));
         assert!(!good("ABCDE-23457", 0) && !good("", 0));
         assert!(!verify_code(None, Some(&code), "ABCDE-23456", 0), "the user is gone");
         assert!(!verify_code(Some(&user), None, "", 0));

@@ -14,7 +14,6 @@ use crate::{
     rate_limits::RateLimit,
     read_policy,
     records::Map,
-    revocation::{PASSWORD_SESSIONS, is_cut_off},
     root_key::RootKey,
     sign_on::{
         self, SignOn,
@@ -237,7 +236,7 @@ impl Identities {
     pub fn device_name(&self, user: &str, id: &str, now_ms: u64) -> Option<String> {
         let device = self.device(id).filter(|(owner, _)| owner == user).map(|(_, device)| device.name);
         let lacks_totp = |login: &Login| {
-            (self.sign_on.require_totp || is_cut_off(&self.records, PASSWORD_SESSIONS, login.created_ms))
+            (self.sign_on.require_totp || login.is_cut_off(&self.records))
                 && self.user(user).is_some_and(|known| known.user.external.is_none())
                 && !self.has_totp(user)
         };

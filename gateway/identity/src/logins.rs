@@ -4,6 +4,8 @@ use super::{
     IdentityError, User,
     change::{Records, change, invalid, random_text, read, write},
 };
+use crate::revocation::{PASSWORD_SESSIONS, cut_off_of, is_cut_off};
+use holdfast_gateway_common::clock::is_from_future;
 use holdfast_meta_raft_server::{Meta, audit_log::add_detail};
 use serde::{Deserialize, Serialize};
 
@@ -44,12 +46,26 @@ pub struct Login {
     pub created_ms: u64,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     external: bool,
+    /// The cut-off of password sessions when it began, which does not end it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    cut_off: Option<u64>,
 }
 
 impl Login {
     pub fn is_valid(&self, now_ms: u64) -> bool {
         let seconds = if self.external { EXTERNAL_SESSION_SECONDS } else { SESSION_SECONDS };
-        self.kind == LoginKind::AppPassword || now_ms < self.created_ms.saturating_add(seconds * 1000)
+        self.kind == LoginKind::AppPassword
+            || (now_ms < self.created_ms.saturating_add(seconds * 1000)
+                && !is_from_future(self.created_ms, now_ms))
+    }
+
+    /// Whether `require_totp` was in force at some time since it began.
+    pub(crate) fn is_cut_off(&self, records: &Records) -> bool {
+        is_cut_off(
+            records,
+            PASSWORD_SESSIONS,
+            self.cut_off.map_or(self.created_ms, |seen| seen.saturating_add(1)),
+        )
     }
 
     /// Compares in constant time.
@@ -114,6 +130,7 @@ pub async fn create(
         secret_hash: blake3::hash(secret.as_bytes()).to_hex().to_string(),
         created_ms: now_ms,
         external: user.external.is_some(),
+        cut_off: None,
     };
     add_detail("login", &login.id);
     change(meta, |records| {
@@ -131,7 +148,8 @@ pub async fn create(
         {
             records.remove(&key_of(&user.name, &oldest.id));
         }
-        write(records, key_of(&user.name, &login.id), &login)
+        let cut_off = cut_off_of(records, PASSWORD_SESSIONS);
+        write(records, key_of(&user.name, &login.id), &Login { cut_off, ..login.clone() })
     })
     .await?;
     Ok((login, secret))

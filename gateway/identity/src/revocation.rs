@@ -1,7 +1,7 @@
 //! Ends credentials: all of one user, or those that an administrator issued.
 //!
-//! Stored credentials are removed. STS sessions are not stored, so the record `cutoff/ID` ends those that began up to
-//! its time. `ID` is an account number, the id of an IAM user, or `key:ACCESS_KEY`.
+//! Stored credentials are removed. STS sessions are not stored, so raising the record `cutoff/ID` ends those that began
+//! before. `ID` is an account number, the id of an IAM user, or `key:ACCESS_KEY`.
 //! A presigned URL ends with the key or session that signed it.
 
 use crate::{
@@ -24,13 +24,17 @@ pub(crate) const PASSWORD_SESSIONS: &str = "password-sessions";
 
 /// Whether a session that began at `began_ms` was ended by the cut-off of `id`. A damaged record ends all.
 pub(crate) fn is_cut_off(records: &Records, id: &str, began_ms: u64) -> bool {
-    records.get(&format!("cutoff/{id}")).is_some_and(|text| began_ms <= text.parse().unwrap_or(u64::MAX))
+    cut_off_of(records, id).is_some_and(|cut_off_ms| began_ms <= cut_off_ms)
 }
 
-/// Ends the sessions of `id` that began up to `now_ms`. A cut-off never moves back.
+pub(crate) fn cut_off_of(records: &Records, id: &str) -> Option<u64> {
+    records.get(&format!("cutoff/{id}")).map(|text| text.parse().unwrap_or(u64::MAX))
+}
+
+/// Ends the sessions of `id` that began up to `now_ms`. A cut-off always rises, even if the clock was set back.
 pub(crate) fn cut_off(records: &mut Records, id: &str, now_ms: u64) {
     let name = format!("cutoff/{id}");
-    let time_ms = records.parse::<u64>(&name).map_or(now_ms, |earlier| earlier.max(now_ms));
+    let time_ms = records.parse::<u64>(&name).map_or(now_ms, |earlier| earlier.saturating_add(1).max(now_ms));
     records.insert(name, time_ms.to_string());
 }
 
@@ -201,8 +205,22 @@ mod tests {
             assert_eq!(records.contains_key(name), stays, "{name}");
         }
         cut_off(&mut records, "1", 10);
-        let sessions = [("1", 50), ("1", 51), ("12", 0)];
+        let sessions = [("1", 51), ("1", 52), ("12", 0)];
         assert_eq!(sessions.map(|(id, began_ms)| is_cut_off(&records, id, began_ms)), [true, false, false]);
+    }
+
+    #[test]
+    fn after_a_clock_is_corrected_only_the_new_browser_sessions_work() {
+        const FUTURE_MS: u64 = 86_400_000;
+        let mut identities = Identities::default();
+        identities.apply(vec![("user/ann".to_owned(), Some(user("ann", "1").to_string()))]);
+        cut_off(&mut identities.records, PASSWORD_SESSIONS, FUTURE_MS);
+        for (created_ms, works) in [(FUTURE_MS + 1, false), (5, true)] {
+            let login = json!({"id": "L", "user": "ann", "kind": "browser", "name": "", "secret_hash": "",
+                "created_ms": created_ms, "cut_off": FUTURE_MS});
+            identities.apply(vec![("login/ann/L".to_owned(), Some(login.to_string()))]);
+            assert_eq!(identities.device_name("ann", "L", 10).is_some(), works);
+        }
     }
 
     #[test]

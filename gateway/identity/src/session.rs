@@ -6,11 +6,14 @@ use crate::{
     change::{ID_LETTERS, random_text},
     keyring::{Keyring, KeyringError, SESSION_KEY},
     read_policy,
-    revocation::is_cut_off,
+    revocation::{cut_off_of, is_cut_off},
 };
 use base64::{Engine as _, prelude::BASE64_URL_SAFE_NO_PAD};
 use bytes::Bytes;
-use holdfast_gateway_common::{clock::unix_ms, seal::Seal};
+use holdfast_gateway_common::{
+    clock::{is_from_future, unix_ms},
+    seal::Seal,
+};
 use holdfast_meta_raft_server::audit_log::{add_detail, outside_action};
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, sync::Arc};
@@ -72,13 +75,17 @@ pub struct SourceKey {
 }
 
 impl SourceKey {
+    fn cut_off_id(&self) -> String {
+        format!("key:{}", self.access)
+    }
+
     /// Whether a user's key has been neither deleted nor disabled since `began_ms`.
     fn is_intact(&self, identities: &Identities, began_ms: u64) -> bool {
         identities
             .records
             .access_key(&self.access)
             .is_some_and(|key| !key.disabled && Some(key.created_ms) == self.created_ms)
-            && !is_cut_off(&identities.records, &format!("key:{}", self.access), began_ms)
+            && !is_cut_off(&identities.records, &self.cut_off_id(), began_ms)
     }
 
     fn works(&self, directory: &Directory, began_ms: u64) -> bool {
@@ -101,6 +108,30 @@ struct Token {
     /// Sessions from a web identity, and those of older versions, have none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     source: Option<SourceKey>,
+    /// The cut-offs that applied to the holder when the session began. Older versions do not record them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    cut_offs: Option<BTreeMap<String, u64>>,
+}
+
+impl Token {
+    fn record_cut_offs(&mut self, identities: &Identities) {
+        let mut ids = Vec::from_iter(self.source.as_ref().map(SourceKey::cut_off_id));
+        match &self.holder {
+            Holder::Owner | Holder::RootKey(_) => {}
+            Holder::Principal { name, id } => {
+                ids.extend(identities.principal(name).map(|principal| principal.account.clone()));
+                ids.push(id.clone());
+            }
+            Holder::Role { account, issuers, .. } => ids.extend(issuers.iter().chain([account]).cloned()),
+        }
+        let found = ids.into_iter().filter_map(|id| cut_off_of(&identities.records, &id).map(|at| (id, at)));
+        self.cut_offs = Some(found.collect());
+    }
+
+    /// The start that is compared with the cut-off of `id`. It lies just after the recorded one, so no clock takes part.
+    fn began_for(&self, id: &str) -> u64 {
+        self.cut_offs.as_ref().map_or(self.began_ms, |seen| seen.get(id).map_or(0, |at| at.saturating_add(1)))
+    }
 }
 
 /// Credentials for a while.
@@ -138,6 +169,7 @@ fn version_of(access: &str) -> Option<u32> {
 /// Where the session key cannot be had.
 pub async fn make(
     keyring: &Keyring,
+    identities: &Identities,
     holder: Holder,
     limit: Limit,
     source: Option<SourceKey>,
@@ -146,7 +178,16 @@ pub async fn make(
     let (version, seal) = outside_action(keyring.newest(SESSION_KEY)).await?;
     let access = format!("{PREFIX}{version:04X}{}", random_text(ID_LETTERS, 12));
     add_detail("access_key", &access);
-    let token = Token { access: access.clone(), began_ms: unix_ms(), expires_ms, holder, limit, source };
+    let mut token = Token {
+        access: access.clone(),
+        began_ms: unix_ms(),
+        expires_ms,
+        holder,
+        limit,
+        source,
+        cut_offs: None,
+    };
+    token.record_cut_offs(identities);
     let text = serde_json::to_vec(&token).map_err(|error| KeyringError::Service(error.to_string()))?;
     let secret = secret(&seal, &access);
     Ok(Temporary { secret, token: BASE64_URL_SAFE_NO_PAD.encode(seal.seal(&text)), access, expires_ms })
@@ -199,20 +240,21 @@ pub async fn resolve(
     now_ms: u64,
 ) -> Result<Who, BadToken> {
     let token = open(keyring, access, token).await?;
-    if token.expires_ms <= now_ms {
+    if token.expires_ms <= now_ms || is_from_future(token.began_ms, now_ms) {
         return Err(BadToken::Expired);
     }
     if let Some(source) = &token.source
-        && !source.works(directory, token.began_ms)
+        && let began_ms = token.began_for(&source.cut_off_id())
+        && !source.works(directory, began_ms)
     {
         // The key may be newer than what this gateway knows.
-        if directory.look_again().await.is_err() || !source.works(directory, token.began_ms) {
+        if directory.look_again().await.is_err() || !source.works(directory, began_ms) {
             return Err(BadToken::Invalid);
         }
     }
     let (session_ms, identities) = (Some(token.began_ms), &*directory.now());
     let limit = |account: &str| token.limit.read(identities, account);
-    let has_ended = |id: &str| is_cut_off(&identities.records, id, token.began_ms);
+    let has_ended = |id: &str| is_cut_off(&identities.records, id, token.began_for(id));
     // With a session policy, root is an ordinary account, because no policy is evaluated for `Who::Owner`.
     let root = || {
         limit(OWNER_ACCOUNT).map_or(Who::Owner, |limit| {
@@ -221,7 +263,7 @@ pub async fn resolve(
             Who::User(Arc::new(Principal { name, session_ms, limits: vec![limit], ..account }))
         })
     };
-    match token.holder {
+    match token.holder.clone() {
         // A root session ends with the key that asked for it.
         Holder::Owner => directory.founding_key_works().then(root).ok_or(BadToken::Invalid),
         Holder::RootKey(key) => directory.root_secret(&key).map(|_| root()).ok_or(BadToken::Invalid),
@@ -255,6 +297,20 @@ mod tests {
     use super::*;
     use crate::revocation::end_sessions_of_key;
     use serde_json::json;
+
+    #[test]
+    fn a_cut_off_ends_exactly_the_earlier_sessions_whatever_the_clocks_say() {
+        let mut identities = Identities::default();
+        for (began_ms, cut_off_ms) in [(9000, 5), (5, 9000), (10, 20)] {
+            let token = json!({"access": "A", "began_ms": began_ms, "expires_ms": 0, "holder": "Owner", "limit": null,
+                "source": {"access": "K", "created_ms": 1}});
+            let mut token: Token = serde_json::from_value(token).expect("a token");
+            token.record_cut_offs(&identities);
+            assert!(!is_cut_off(&identities.records, "key:K", token.began_for("key:K")));
+            end_sessions_of_key(&mut identities.records, "K", cut_off_ms);
+            assert!(is_cut_off(&identities.records, "key:K", token.began_for("key:K")));
+        }
+    }
 
     #[test]
     fn a_session_ends_with_its_source_key() {

@@ -312,6 +312,12 @@ impl Shared {
                     }
                     session.handle_result(index, result.is_ok());
                 }
+                // The quorum waits for a disk. If that is sick, the caller tries another group.
+                () = tokio::time::sleep(config.write_patience), if class == WriteClass::User && !full => {
+                    if self.placement.has_healthier_group(sealed.domain.pool(), devices) {
+                        (0..devices.len()).for_each(|index| session.handle_result(index, false));
+                    }
+                }
                 () = tokio::time::sleep_until(watch.instant(session.poll_timeout(now))) => {}
             }
         }

@@ -387,6 +387,16 @@ impl Placement {
         self.holders.load().iter().filter(is_away).any(is_in_a_group)
     }
 
+    /// Whether one of `devices` is sick, and the pool has a group whose devices are all healthy and take new data.
+    pub fn has_healthier_group(&self, pool: PoolId, devices: &[DeviceId]) -> bool {
+        let avoided = self.devices.avoided.load();
+        let has_sick = |devices: &[DeviceId]| devices.iter().any(|id| avoided.contains(id));
+        has_sick(devices)
+            && self
+                .choose(pool, true)
+                .is_some_and(|(group, unavailable)| unavailable == 0 && !has_sick(&group.devices))
+    }
+
     /// Whether a pool has devices that take no new data.
     pub fn is_full(&self, pool: PoolId) -> bool {
         let table = self.table.load();

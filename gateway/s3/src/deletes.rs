@@ -27,6 +27,9 @@ use s3s::{
     s3_error,
 };
 
+/// Other writes wait while a commit is applied, so a large DeleteObjects request takes several.
+const DELETIONS_PER_COMMIT: usize = 250;
+
 /// What a delete demands of what it deletes.
 fn precondition(
     etag: Option<&ETagCondition>,
@@ -207,7 +210,11 @@ pub async fn delete_objects(
             Err(failed) => errors.push(failure(object, &failed)),
         }
     }
-    let outcomes = engine.meta().submit(requests).await.map_err(|e| error::engine(e.into()))?;
+    let mut outcomes = Vec::with_capacity(requests.len());
+    while !requests.is_empty() {
+        let some = requests.drain(..requests.len().min(DELETIONS_PER_COMMIT)).collect();
+        outcomes.extend(engine.meta().submit(some).await.map_err(|e| error::engine(e.into()))?);
+    }
     for (object, outcome) in asked.into_iter().zip(outcomes) {
         match outcome.accepted() {
             // A key that cannot exist is as absent as any other.

@@ -136,7 +136,7 @@ pub async fn test(settings: &Ldap) -> Result<(), ProviderError> {
     in_time(open_checked(settings)).await.map(drop)
 }
 
-/// What the directory says now about each user, given as a name and a subject.
+/// What the directory says now about each user, given as a name and a subject. Accounts expire by `now_ms`.
 ///
 /// # Errors
 /// If any search fails, or the directory shows no users at all.
@@ -144,6 +144,7 @@ pub async fn test(settings: &Ldap) -> Result<(), ProviderError> {
 pub async fn look_up(
     settings: &Ldap,
     users: Vec<(String, String)>,
+    now_ms: u64,
 ) -> Result<Vec<(String, Finding)>, ProviderError> {
     let mut connection = in_time(open_checked(settings)).await?;
     let mut findings = Vec::new();
@@ -153,7 +154,7 @@ pub async fn look_up(
             format!("(&({}={}){})", settings.id_attribute, escape_bytes(&id), user_filter(settings, "*"));
         let finding = match in_time(connection.users(settings, &filter)).await?.pop() {
             None => Finding::Gone,
-            Some(entry) if is_disabled(&entry, unix_ms()) => Finding::Disabled,
+            Some(entry) if is_disabled(&entry, now_ms) => Finding::Disabled,
             Some(entry) => Finding::Groups(in_time(connection.groups(settings, &entry)).await?),
         };
         findings.push((name, finding));

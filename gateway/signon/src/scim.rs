@@ -6,7 +6,7 @@ mod patch;
 
 use async_recursion::async_recursion as boxed;
 use filter::{Filter, get};
-use holdfast_gateway_common::clock::{rfc3339, unix_ms};
+use holdfast_gateway_common::clock::rfc3339;
 use holdfast_gateway_identity::{
     IdentityError, Records, current,
     sign_on::{
@@ -260,13 +260,18 @@ impl Service<'_> {
         })
     }
 
+    /// A suspension starts from this time, so a clock that is behind must not shorten it.
+    async fn now_ms(&self) -> Result<u64, IdentityError> {
+        Ok(self.meta.time().await?.latest_ms)
+    }
+
     async fn route(&self, method: &str, target: &str, body: &[u8]) -> Result<(u16, Value), Problem> {
         let (path, query) = target.split_once('?').unwrap_or((target, ""));
         let (query, path) = (Query::parse(query)?, path.trim_matches('/'));
         let (kind, id) = path.split_once('/').unwrap_or((path, ""));
         let identities = current(self.meta).await?;
         let base_url = identities.sign_on.oidc.as_ref().map(Oidc::scim_url).unwrap_or_default();
-        let (records, now_ms) = (&identities.records, unix_ms());
+        let (records, now_ms) = (&identities.records, self.now_ms().await?);
         let view = View { records, base_url: &base_url };
         let group = || store::group(records, id).ok_or_else(Problem::not_found);
         match (method, kind, id.is_empty()) {
@@ -352,7 +357,7 @@ impl Service<'_> {
             })?),
             None => None,
         };
-        let now_ms = unix_ms();
+        let now_ms = self.now_ms().await?;
         let group = ScimGroup {
             id: old.as_ref().map_or_else(store::new_id, |old| old.id.clone()),
             display_name: required_text(resource, "displayName")?,
@@ -392,8 +397,11 @@ impl Service<'_> {
         ] {
             for batch in ids.chunks(at_once) {
                 let action = self.action(name).with("group", &group.display_name);
-                self.audited(action, store::set_members(self.meta, &group.id, batch, are_members, unix_ms()))
-                    .await?;
+                self.audited(
+                    action,
+                    store::set_members(self.meta, &group.id, batch, are_members, self.now_ms().await?),
+                )
+                .await?;
             }
         }
         Ok(())

@@ -23,7 +23,6 @@ use holdfast_gateway_bucket::{
     },
     replication,
 };
-use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_pipeline::engine::{Engine, EngineError};
 use holdfast_meta_raft_machine::{
     ask::{
@@ -142,13 +141,13 @@ impl Lifecycle {
     async fn pass(&self, state: &mut LeaderState) -> Result<u64, MetaError> {
         self.follow_changes(state).await?;
         let mut done = 0;
-        for id in state.schedule.due(unix_ms()) {
+        for id in state.schedule.due(self.meta.time()?.earliest_ms) {
             tokio::task::yield_now().await;
             let Some((bucket, config)) = self.meta.ask(BucketById { id }).await? else {
                 state.schedule.remove(id);
                 continue;
             };
-            let mut outlook = state.schedule.outlook(unix_ms());
+            let mut outlook = state.schedule.outlook(self.meta.time()?.earliest_ms);
             match self.apply_rules(&bucket, &config, &mut outlook).await {
                 Ok(removed) => done += removed,
                 Err(MetaError::Stopped) => return Err(MetaError::Stopped),
@@ -204,7 +203,7 @@ impl Lifecycle {
                     .filter_map(|rule| rule.purges_folder_at(&folder.key, folder.deleted_ms, self.day));
                 let Some(due_ms) = times.min() else { continue };
                 outlook.add(1, |at_ms| due_ms <= at_ms);
-                if due_ms <= unix_ms() {
+                if due_ms <= outlook.now_ms {
                     let changes =
                         vec![TreeChange::PurgeDirectory { path: folder.key, node: folder.node }.into()];
                     purges.push(Request::idempotent(Command::ChangeTree {
@@ -292,7 +291,7 @@ impl Lifecycle {
                         });
                     }
                     let decide = |history: &Vec<VersionShown>| {
-                        self.decide(bucket, expiring, (rules, &keeping), history, &held)
+                        self.decide(bucket, expiring, (rules, &keeping), history, &held, outlook.now_ms)
                     };
                     self.order(whole.iter().flat_map(decide).collect()).await?
                 }
@@ -423,7 +422,7 @@ impl Lifecycle {
         for history in &histories {
             let classes: Vec<_> = classes.by_ref().take(history.len()).collect();
             outlook.add(history.len(), |at| !moves(rules, history, &classes, at, self.day).is_empty());
-            let moves = moves(rules, history, &classes, unix_ms(), self.day);
+            let moves = moves(rules, history, &classes, outlook.now_ms, self.day);
             let moves = moves.into_iter().filter(|to| !held.contains(&history[to.at].id));
             due.extend(moves.map(|to| (&history[to.at], classes[to.at].clone(), to.class)));
         }
@@ -511,10 +510,11 @@ impl Lifecycle {
         (rules, keeping): (&[Rule], &Keeping),
         history: &[VersionShown],
         held: &BTreeSet<VersionId>,
+        now_ms: u64,
     ) -> Vec<Command> {
         let Some(newest) = history.first() else { return Vec::new() };
         let mut commands = Vec::new();
-        for action in actions(rules, keeping, history, unix_ms(), self.day) {
+        for action in actions(rules, keeping, history, now_ms, self.day) {
             let (version, demand, precondition) = match action {
                 Action::Expire if held.contains(&newest.id) => continue,
                 Action::Remove(_, id) if held.contains(&id) => continue,
@@ -563,7 +563,7 @@ impl Lifecycle {
             for (key, id, upload) in page {
                 let by_rule = given_up(rules, &key, upload.created_ms, self.day).map(|(at, _)| at);
                 let (now, if_resumable) =
-                    (unix_ms(), self.day.after(upload.created_ms, RESUMABLE_UPLOAD_DAYS));
+                    (outlook.now_ms, self.day.after(upload.created_ms, RESUMABLE_UPLOAD_DAYS));
                 outlook.add(1, |at| {
                     by_rule.is_some_and(|due| due <= at) || (now < if_resumable && if_resumable <= at)
                 });

@@ -13,7 +13,8 @@ const QUIET_DAYS: u64 = 30;
 /// What a look at a bucket found out about the next one.
 #[derive(Debug, Clone, Copy)]
 pub struct Outlook {
-    now_ms: u64,
+    /// The trusted time by which this look applies the rules.
+    pub now_ms: u64,
     pace_ms: u64,
     /// Nothing is due up to this time, unless the bucket changes.
     quiet_until_ms: u64,

@@ -98,7 +98,9 @@ fn is_own(command: &Command, bucket: BucketId) -> bool {
         command,
         Command::Backup(change) if matches!(**change, BackupChange::Step { step: BackupStep::Checkpoint(_), .. })
     );
-    again || pack || segment || object || checkpoint
+    // The samples for the console's charts go with the next piece, so that they do not write to idle disks.
+    let sample = matches!(command, Command::SwapExpiring { key, .. } if key.starts_with("history/"));
+    again || pack || segment || object || checkpoint || sample
 }
 
 #[cfg(test)]
@@ -141,5 +143,9 @@ mod tests {
         assert!(is_worth_archiving(&entry(delete(8)), BucketId(7)));
         assert!(!is_worth_archiving(&entry(Command::Collect { grace_ms: 1, steps: 1 }), BucketId(7)));
         assert!(is_worth_archiving(&entry(Command::ResumeCollection), BucketId(7)));
+        let swap =
+            |key: &str| Command::SwapExpiring { key: key.into(), expected: None, value: None, for_ms: 1 };
+        assert!(!is_worth_archiving(&entry(swap("history/growth")), BucketId(7)));
+        assert!(is_worth_archiving(&entry(swap("other")), BucketId(7)));
     }
 }

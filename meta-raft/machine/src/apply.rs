@@ -30,6 +30,7 @@ mod people;
 mod placement;
 mod quotas;
 mod share_issuers;
+mod time;
 mod trash;
 mod tree;
 pub(crate) use tree::{components, leaf, split};
@@ -90,8 +91,12 @@ type Step<T> = Result<T, Stop>;
 struct Tx<'a, V: ?Sized> {
     kv: Overlay<'a, V>,
     header: Header,
-    /// The leader's wall clock, for what people see. Grace periods use the header's clock.
+    /// See [`LogEntry::stamp_ms`]. Commands use the next two, and grace periods use the header's clock.
+    stamp_ms: u64,
+    /// The latest that the time can be. It dates new data, starts locks and ends access.
     wall_ms: u64,
+    /// The earliest that the time can be. It ends locks and deletes expired records.
+    expiry_ms: u64,
     index: u64,
     /// Directory entries that this raft entry adds to the node index's backfill.
     backfill_limit: u32,
@@ -111,6 +116,9 @@ struct Tx<'a, V: ?Sized> {
 /// Where `index` does not follow the applied one: the log would be applied with a gap.
 pub fn apply<V: View + ?Sized>(view: &V, index: u64, entry: Option<LogEntry>) -> Result<Applied, KvError> {
     let mut tx = Tx::begin(view, index, entry.as_ref())?;
+    if entry.is_some() {
+        tx.observe_stamp()?;
+    }
     let first_new_node = tx.header.next_node;
     let mut outcomes = Vec::new();
     for request in entry.into_iter().flat_map(|entry| entry.requests) {
@@ -161,7 +169,9 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
         Ok(Self {
             kv,
             header,
+            stamp_ms: wall_ms,
             wall_ms,
+            expiry_ms: wall_ms,
             index,
             backfill_limit: 0,
             moved: ends::Moved::default(),
@@ -216,6 +226,8 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
         self.check_scope(&command)?;
         self.check_not_superseded(&command)?;
         match command {
+            Command::ConfirmTime { time_ms } => self.confirm_time(time_ms),
+            Command::SettleTime => self.settle_time(),
             Command::Directory(change) => self.change_directory(*change),
             Command::Partition(change) => self.change_partition(*change),
             Command::Attached(change) => self.change_attached(*change),
@@ -296,7 +308,12 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
                     "the cluster was raised to version {version}, which this binary does not know: upgrade it"
                 );
                 let (had_indexes, had_quotas) = (self.has_indexes(), self.has_quotas());
+                let begins_time =
+                    (self.header.cluster_version + 1..=version).contains(&cluster_version::TRUSTED_TIME);
                 self.header.cluster_version = self.header.cluster_version.max(version);
+                if begins_time {
+                    self.change_time(crate::time::TrustedTime::begin)?;
+                }
                 if self.has_indexes() && !had_indexes {
                     self.build_indexes()?;
                 }

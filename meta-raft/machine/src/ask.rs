@@ -580,6 +580,7 @@ questions! {
     true AuditImported { partition: PartitionId } => u64: |question, view| partitions::imported(view, question.partition);
     /// See [`audit_log::following`].
     false AuditAfter { after: u64 } => Vec<AuditEntry>: |question, view| audit_log::following(view, question.after);
+    false TimeNow {} => crate::time::TrustedTime: |_question, view| crate::time::TrustedTime::read(view);
 }
 
 #[cfg(test)]

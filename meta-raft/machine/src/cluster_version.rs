@@ -25,7 +25,7 @@
 //! 5. Add a row to `docs/formats/cluster-versions.md` and an entry to `CHANGELOG.md`.
 
 /// The newest cluster version that this binary can apply.
-pub const CLUSTER_VERSION: u32 = 28;
+pub const CLUSTER_VERSION: u32 = 29;
 
 /// The version of an empty state: buckets, objects, multipart uploads, packs, leases and garbage collection.
 pub const INITIAL: u32 = 1;
@@ -263,3 +263,6 @@ pub const SUBSCRIPTIONS: u32 = 28;
 
 /// The metadata can have several partitions, and each rejects the commands of the others.
 pub const PARTITIONS: u32 = 28;
+
+/// Locks and expiry follow [trusted time](crate::time).
+pub const TRUSTED_TIME: u32 = 29;

@@ -53,7 +53,7 @@ pub use tree::{Actor, Changed, Guarded, TreeChange, Within};
 /// One raft entry: commands that share an fsync but not a fate.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LogEntry {
-    /// The proposing leader's wall clock, in milliseconds since 1970.
+    /// The hosts' wall clock, in milliseconds since 1970: see [`crate::time::TrustedTime::stamp`].
     pub stamp_ms: u64,
     /// Milliseconds since that leader proposed the entry before, on a clock that nobody can set.
     pub elapsed_ms: u64,
@@ -655,4 +655,10 @@ pub enum Command {
     EditLink(Box<LinkEdit>),
     Directory(Box<DirectoryChange>),
     Partition(Box<PartitionChange>),
+    /// Accepts a [jump](crate::time) of the clocks, if they still agree with the time that an operator confirmed.
+    ConfirmTime {
+        time_ms: u64,
+    },
+    /// Accepts a jump that has lasted for the settling time. The leader sends it only while a majority of clocks agrees.
+    SettleTime,
 }

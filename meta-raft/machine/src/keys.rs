@@ -118,6 +118,8 @@ pub enum Table {
     Attached = b'*',
     /// See [`crate::partitions`].
     Partition = b'=',
+    /// See [`crate::time`].
+    Time = b':',
 }
 
 /// A tree of names. Each has directories of its own; a name with versions is in one of them.
@@ -432,6 +434,10 @@ pub fn keyring() -> Vec<u8> {
 
 pub fn archive() -> Vec<u8> {
     table(Table::Archive)
+}
+
+pub fn time() -> Vec<u8> {
+    table(Table::Time)
 }
 
 pub fn settings() -> Vec<u8> {

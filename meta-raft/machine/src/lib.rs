@@ -43,6 +43,7 @@ pub mod renames;
 pub mod restore;
 pub mod scope;
 pub mod search;
+pub mod time;
 pub mod trash;
 
 pub use apply::{Applied, apply};

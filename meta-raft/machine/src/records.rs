@@ -65,6 +65,7 @@ mod partition;
 mod people;
 mod quotas;
 mod settings;
+mod time;
 mod trash;
 mod versions;
 
@@ -89,6 +90,7 @@ pub use partition::{Allowance, BucketRoute, Mirror, OwnerUse, Partition, Partiti
 pub use people::{Account, DatedShares, FileShare, IssuedFileShare, IssuedShares, Link, Share, Shares};
 pub use quotas::{BucketCounts, BucketQuota, CUSTOM_PROPERTIES, Caps, OwnerCounts, QUOTA};
 pub use settings::{AdminToken, Job, Maintenance, Settings};
+pub use time::{Jump, TimeState};
 pub use trash::{Acted, DeletedFolder, DeletedTotals, LastAction};
 pub use versions::{
     ACL, AUTHOR, BucketConfig, CONTENT, ENCRYPTION, ENDED_IN, EXPIRED, Extra, INITIATOR, LockMode, MADE,

@@ -74,7 +74,7 @@ scopes! {
     TopologyBefore6, UploadOwner, TopologyBefore21, PlainChunksOf, TopologyNow, RewriteLeft, PackDamageNow,
     TopologyUnless, BucketsChanged, QueuedPacks, NodesIndexed, BackupNow, BackupStateNow, BackupPackAccess,
     BackupQueue, BackupPackStates, BackupDeletions, BackupReportNow, Lookups, OwnerStateOf, MirrorNow,
-    AuditAfter
+    AuditAfter, TimeNow
         => |_query| Scope::Chosen;
     BucketNamed, AllBuckets, LookAt, ConfiguredBuckets, AccountOf, JournalHeads, BucketsAfter, UsedByOwners,
     DamagedObjects, BucketUsageAfter, LookToRead, LinksAfter, GrantingBuckets, BucketOwners,
@@ -182,6 +182,8 @@ impl Scoped for Command {
             | Self::KeepSegments { .. }
             | Self::ChangePool { .. }
             | Self::BackfillNodes(_)
+            | Self::ConfirmTime { .. }
+            | Self::SettleTime
             | Self::Backup(_)
             | Self::Partition(_) => Scope::Chosen,
         }

@@ -38,7 +38,8 @@ impl Collector {
         Self { meta, config }
     }
 
-    /// Collects and audits for ever. The first audit begins as soon as the member leads. It also completes the node index.
+    /// Collects and audits for ever. The first audit begins as soon as the member leads. It also completes the node index,
+    /// and settles clock jumps.
     ///
     /// # Errors
     /// Where the metadata service stops, or its store is damaged.
@@ -50,6 +51,7 @@ impl Collector {
             loop {
                 ticks.tick().await;
                 passing(self.collect().await)?;
+                passing(self.meta.settle_time().await)?;
             }
         };
         // An audit of much metadata takes hours, and has a view of its own: nothing waits for it.

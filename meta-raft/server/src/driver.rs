@@ -2,8 +2,8 @@
 
 use crate::{
     MetaError, MetaMetrics,
-    heads::Heads,
     node::Known,
+    progress::{Probe, Progress},
     proposals::{Proposed, Submission, pack},
     reads::{Reader, Reads},
     retention::{self, Needs},
@@ -16,7 +16,7 @@ use crossbeam_channel::{Receiver, RecvTimeoutError, Sender};
 use futures::future::BoxFuture;
 use holdfast_core::{
     ids::HostId,
-    kv::{Durability, KvError, Store},
+    kv::{Batch, Durability, KvError, Store},
 };
 use holdfast_kv::{Family, durable, fail_stop};
 use holdfast_meta_raft_machine::{
@@ -24,6 +24,7 @@ use holdfast_meta_raft_machine::{
     cached_view::CachedView,
     command::{LogEntry, Outcome, Request},
     query,
+    time::TrustedTime,
 };
 use holdfast_meta_raft_pump::{CommittedEntry, Envelope, MemberChange, MemberId, Pump, Work};
 use std::{
@@ -33,7 +34,7 @@ use std::{
         Arc, PoisonError, RwLock,
         atomic::{AtomicBool, Ordering},
     },
-    time::{Duration, Instant, SystemTime, UNIX_EPOCH},
+    time::{Duration, Instant},
 };
 use tokio::{runtime::Handle, sync::oneshot};
 
@@ -103,6 +104,9 @@ pub struct GroupStatus {
     /// Learners that have nearly all of the log.
     pub caught_up: Vec<MemberId>,
     pub applied: u64,
+    pub progress: Progress,
+    /// On the leader: the voters that do not answer it.
+    pub silent: Vec<u64>,
 }
 
 pub struct Driver {
@@ -124,14 +128,13 @@ pub struct Driver {
     pub pending: VecDeque<Proposed>,
     pub marks: u64,
     pub reads: Reads,
+    pub probe: Probe,
     /// Since the log was compacted, or that was tried.
     pub appended_bytes: u64,
     pub compacted_at: Instant,
     /// See [`crate::MetaConfig::log_bytes`].
     pub log_bytes: u64,
     pub applied: u64,
-    /// Where the state's queues begin.
-    pub heads: Heads,
     /// When an entry was last proposed here, or seen from another leader.
     pub last_entry: Instant,
     pub gathering: bool,
@@ -159,11 +162,22 @@ impl Driver {
                 self.look_at_room();
                 next_tick = now + TICK;
             }
-            if let Err(error) = self.drain() {
+            if let Err(error) = self.drain().and_then(|()| self.probe_disk()) {
                 fail_stop("the metadata log or state", &error);
             }
+            self.probe.turn(Instant::now(), &mut self.reads);
             self.publish();
         }
+    }
+
+    /// A healthy sole member leaves its disk alone: no quorum depends on it, and it may be a data disk too.
+    fn probe_disk(&mut self) -> Result<(), MetaError> {
+        if self.probe.is_sync_due() && (!self.is_sole_member() || self.probe.progress.has_slow_disk()) {
+            let began = Instant::now();
+            self.store.log.write(&Batch::default(), Durability::Synced)?;
+            self.probe.synced(began);
+        }
+        Ok(())
     }
 
     fn is_sole_member(&self) -> bool {
@@ -214,8 +228,9 @@ impl Driver {
     }
 
     fn propose(&mut self, entry: Proposed, requests: Vec<Request>) {
-        let stamp_ms =
-            SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_millis() as u64);
+        let time = TrustedTime::read(&*self.store.state.read().unwrap_or_else(PoisonError::into_inner));
+        let time = time.unwrap_or_else(|error| fail_stop("the metadata log or state", &error));
+        let stamp_ms = self.known.clocks.read(self.pump.log().voters()).stamp(time);
         let elapsed_ms = self.last_entry.elapsed().as_millis() as u64;
         let data = LogEntry { stamp_ms, elapsed_ms, requests }.to_bytes();
         let bytes = data.len() as u64;
@@ -237,7 +252,10 @@ impl Driver {
             Ok(Envelope { snapshot: Some(snapshot), .. }) => {
                 self.gather(message, &snapshot.data, snapshot.index)
             }
-            Ok(Envelope { snapshot: None, .. }) => self.step(&message),
+            Ok(Envelope { snapshot: None, from }) => {
+                self.probe.heard(from.0);
+                self.step(&message);
+            }
             Err(error) => tracing::warn!(%error, "ignoring an invalid message from another metadata member"),
         }
     }
@@ -293,7 +311,7 @@ impl Driver {
 
     pub fn drain(&mut self) -> Result<(), MetaError> {
         self.ask_for_reads();
-        while let Some(work) = self.pump.poll()? {
+        while let Some(work) = self.poll()? {
             self.carry_out(work)?;
             self.ask_for_reads();
         }
@@ -318,6 +336,15 @@ impl Driver {
             self.compact()?;
         }
         Ok(())
+    }
+
+    fn poll(&mut self) -> Result<Option<Work>, MetaError> {
+        let (began, last) = (Instant::now(), self.pump.log().last());
+        let work = self.pump.poll()?;
+        if self.pump.log().last() != last {
+            self.probe.synced(began);
+        }
+        Ok(work)
     }
 
     fn compact(&mut self) -> Result<(), MetaError> {
@@ -395,7 +422,8 @@ impl Driver {
             data => Some(LogEntry::from_bytes(data).map_err(KvError::from)?),
         };
         let proposed = self.proposed(&committed.context);
-        if proposed.is_none() {
+        // An entry without data does not advance the clock, so the next one counts its time.
+        if proposed.is_none() && entry.is_some() {
             self.last_entry = Instant::now();
             self.appended_bytes += committed.data.len() as u64;
         }
@@ -405,10 +433,8 @@ impl Driver {
         let start = Instant::now();
         let applied = {
             let state = self.store.state.read().unwrap_or_else(PoisonError::into_inner);
-            let view = self.heads.over(&*state, committed.index);
-            let applied = apply(&CachedView::new(&view), committed.index, entry)?;
+            let applied = apply(&CachedView::new(&*state), committed.index, entry)?;
             state.write(&applied.batch, Durability::Buffered)?;
-            self.heads.wrote(&applied.batch, committed.index);
             self.known.changes.applied(committed.index, &applied.batch);
             applied
         };
@@ -446,7 +472,7 @@ impl Driver {
         self.pending.pop_front_if(|entry| entry.mark == mark)
     }
 
-    pub fn publish(&self) {
+    pub fn publish(&mut self) {
         let log = self.pump.log();
         let mut status = self.status.write().unwrap_or_else(PoisonError::into_inner);
         status.leader = self.pump.leader();
@@ -454,6 +480,10 @@ impl Driver {
         status.alone = self.pump.leads_alone();
         status.term = self.pump.term();
         status.applied = self.applied;
+        status.progress = self.probe.progress;
+        let followers =
+            Vec::from_iter(log.voters().iter().copied().filter(|id| status.leads && *id != self.me.0));
+        status.silent = self.probe.silent(&followers, Instant::now());
         if status.voters != log.voters() || status.learners != log.learners() {
             status.voters = log.voters().to_vec();
             status.learners = log.learners().to_vec();

@@ -9,12 +9,12 @@ mod backfill;
 mod beats;
 mod callers;
 mod changes;
+mod clocks;
 mod collector;
 mod conditions;
 pub mod delivery;
 mod driver;
 mod gate;
-mod heads;
 mod health_delta;
 mod meta;
 mod metrics;
@@ -22,6 +22,7 @@ mod node;
 mod paced;
 mod partitions;
 mod permissions;
+mod progress;
 mod proposals;
 mod reads;
 mod remote;
@@ -45,6 +46,7 @@ pub use node::{MetaHandle, MetaNode};
 pub use partitions::{
     ChangeCursors, DirectoryKeeper, PartitionMembers, RemoteMeta, Survey, found_partition, partition_dir,
 };
+pub use progress::Progress;
 pub use remote::GroupClient;
 pub use restore::{Restore, survive};
 pub use room::Room;
@@ -93,8 +95,8 @@ impl MetaConfig {
 #[derive(Debug, Error)]
 pub enum MetaError {
     #[error(
-        "the metadata store is damaged or unreadable: {0}. Nothing was changed. If the disk is at fault, \
-         repair it and start again. Otherwise remove this member and let it join again with an empty \
+        "the metadata store is damaged or unreadable: {0}. Nothing was changed. If the disk is full or at fault, \
+         free space or repair it, and start again. Otherwise remove this member and let it join again with an empty \
          directory. Do not restore an older copy, which would lose acknowledged changes. If it is the \
          only member, see \"holdfast recover\""
     )]

@@ -3,9 +3,10 @@
 use crate::{
     MetaConfig, MetaError, MetaMetrics,
     changes::{BucketChange, Changes, SharedTopology},
+    clocks::Clocks,
     driver::{Driver, GroupStatus, Input, Peers},
     gate::Gated,
-    heads::Heads,
+    progress::Probe,
     proposals::Submission,
     reads::Reads,
     retention,
@@ -70,7 +71,7 @@ pub struct MetaHandle {
     status: Arc<RwLock<GroupStatus>>,
     snapshots: Snapshots,
     metrics: MetaMetrics,
-    log: Family,
+    log: Arc<Family>,
     known: Arc<Known>,
     /// What it submits may use what others leave free.
     has_reserve: bool,
@@ -90,6 +91,7 @@ pub struct Known {
     /// The version that all members understand.
     pub cluster_version: AtomicU32,
     pub rooms: Rooms,
+    pub clocks: Arc<Clocks>,
     pub changes: Changes,
     /// Another member is silent, or was a moment ago.
     pub member_away: AtomicBool,
@@ -189,7 +191,7 @@ impl MetaNode {
             status: status.clone(),
             snapshots,
             metrics: metrics.clone(),
-            log: store.log.clone(),
+            log: Arc::new(store.log.clone()),
             has_reserve: false,
             partition,
             root: root.cloned().map(Arc::new),
@@ -200,6 +202,8 @@ impl MetaNode {
                 backed_up: AtomicU64::new(u64::MAX),
                 cluster_version: AtomicU32::new(version),
                 rooms: Rooms::default(),
+                clocks: root
+                    .map_or_else(|| Arc::new(Clocks::new(HostId(me.0))), |root| root.known.clocks.clone()),
                 changes: Changes::new(applied),
                 member_away: AtomicBool::new(true),
             }),
@@ -223,17 +227,19 @@ impl MetaNode {
             pending: VecDeque::new(),
             marks: 0,
             reads: Reads::default(),
+            probe: Probe::default(),
             appended_bytes: 0,
             compacted_at: Instant::now(),
             log_bytes,
             applied,
             last_entry: Instant::now(),
-            heads: Heads::default(),
             gathering: false,
             known: handle.known.clone(),
             dir: config.dir.clone(),
         };
         driver.drain()?;
+        // Applying the log can take long, which is no stall.
+        driver.probe = Probe::default();
         driver.publish();
         let work = move || {
             let _alive = EndsWithPanic;
@@ -265,6 +271,12 @@ impl Drop for MetaNode {
         self.stop.store(true, Ordering::Release);
         let _is_awake_already = self.handle.send(Input::Wake).is_err();
         if let Some(thread) = self.thread.take() {
+            while !thread.is_finished() {
+                if self.handle.status().progress.is_hung() {
+                    return tracing::error!("the metadata disk does not answer: stopping without it");
+                }
+                thread::sleep(Duration::from_millis(2));
+            }
             // It does not panic: see above.
             let _ended = thread.join();
         }
@@ -460,6 +472,10 @@ impl MetaHandle {
         let _news = self.known.rooms.note(member, room);
     }
 
+    pub(crate) fn clocks(&self) -> &Clocks {
+        &self.known.clocks
+    }
+
     /// What the group looks like from here.
     pub fn status(&self) -> GroupStatus {
         self.status.read().unwrap_or_else(PoisonError::into_inner).clone()
@@ -515,7 +531,7 @@ impl MetaHandle {
     /// Where the log cannot be read.
     pub fn entries(&self, after: u64, bytes: usize) -> Result<Option<Vec<LoggedEntry>>, MetaError> {
         let applied = self.status.read().unwrap_or_else(PoisonError::into_inner).applied;
-        Ok(read_entries(&self.log, after + 1, applied, bytes)?)
+        Ok(read_entries(&*self.log, after + 1, applied, bytes)?)
     }
 
     /// Tells the log how far the archive is: what is behind that is not compacted away.

@@ -126,6 +126,7 @@ pub(crate) fn permitted(command: &Command, caller: Caller) -> bool {
         | Command::FoundClassPool { .. }
         | Command::ChangePool { .. }
         | Command::SetDeviceClass { .. }
+        | Command::ConfirmTime { .. }
         | Command::StopCollection { .. }
         | Command::ResumeCollection => operator || meta,
         // Members do these themselves, and nobody from outside.
@@ -137,6 +138,7 @@ pub(crate) fn permitted(command: &Command, caller: Caller) -> bool {
         | Command::ReassignPg { .. }
         | Command::RestoreDevice { .. }
         | Command::Collect { .. }
+        | Command::SettleTime
         | Command::BackfillNodes(_)
         | Command::PutDevice { .. }
         | Command::CreatePool { .. }
@@ -268,6 +270,7 @@ pub(crate) fn may_know(ask: &Ask, caller: Caller) -> bool {
         | Ask::IssuedFileSharesOf(_)
         | Ask::FileLogStateNow(_)
         | Ask::MatchingVersions(_)
+        | Ask::TimeNow(_)
         | Ask::VersionsOf(_) => true,
     }
 }

@@ -3,6 +3,7 @@
 use crate::{
     Beats, MetaError, MetaHandle, PartitionMembers, Peers, audit_log,
     callers::check_on_member,
+    clocks::wall_ms,
     partitions::wire,
     permissions::{may_know, permitted},
 };
@@ -16,6 +17,7 @@ use holdfast_core::{
 };
 use holdfast_meta_raft_machine::{
     ask::{Ask, AuthorityNow, HostOf, IsToken, Topology, TopologyNow},
+    cluster_version::TRUSTED_TIME,
     command::{self, Command, Outcome, Rejection, Request},
     records::{AuditClass, Authority, Host},
 };
@@ -221,12 +223,18 @@ impl Handler for MetaService {
             }),
             Method::Join(wanted) => Box::pin(join(handle, wanted)),
             Method::Renew(wanted) => Box::pin(renew(handle, from, wanted)),
-            Method::Beat(beat) => {
+            Method::Beat(mut beat) => {
                 if let Some(host) = from.host().filter(|_| beat.address.len() <= ADDRESS_MAX) {
                     self.members
                         .all()
                         .iter()
                         .for_each(|member| member.note_room(host, beat.meta_room.into()));
+                    handle.clocks().note(host, beat.now_ms);
+                    // A host of release 0.2.0 does not report a stall, so the leader adds what it sees.
+                    if beat.version < TRUSTED_TIME && handle.status().silent.contains(&host.0) {
+                        let members = beat.facts.iter_mut().flat_map(|facts| &mut facts.partitions);
+                        members.for_each(|member| member.behind = true);
+                    }
                     self.beats.heard(host, beat);
                 }
                 at_once(done(Vec::new()))
@@ -255,6 +263,10 @@ impl Handler for MetaService {
                 if !handle.leads() {
                     return Err(failure(MetaError::NotLeader(handle.status().leader)));
                 }
+                if handle.readings().is_wrong(HostId(wanted.host)) {
+                    let text = "that host's clock disagrees with the other hosts: correct it first";
+                    return Err(Failure::new(Code::BadRequest, text));
+                }
                 handle.transfer_leader(MemberId(wanted.host)).map_err(failure)?;
                 done(Vec::new())
             }),
@@ -267,6 +279,7 @@ impl Handler for MetaService {
             | Method::WritePartitionRoot(_)
             | Method::Partition(_)
             | Method::AddDisk(_)
+            | Method::AcknowledgeReadErrors(_)
             | Method::Admin(_)
             | Method::ReadRoot(_) => {
                 let nothing =
@@ -394,16 +407,25 @@ async fn join(handle: MetaHandle, wanted: proto::Join) -> Answer {
     let Outcome::Host(host) = outcome else {
         return Err(Failure::new(Code::Internal, "the host was admitted without a host ID"));
     };
-    let certificate = certify(&authority, &wanted.request, host, roles).map_err(bad)?;
+    let certificate = certify(&handle, &authority, &wanted.request, host, roles).map_err(bad)?;
     tracing::info!(%host, %roles, "host joined");
     let joined =
         Joined { host: host.0, certificate, authority: authority.certificate, cluster: authority.cluster };
     Ok((reply::Result::Joined(joined), Bytes::new()))
 }
 
-fn certify(authority: &Authority, request: &[u8], host: HostId, roles: Roles) -> Result<Vec<u8>, String> {
+fn certify(
+    handle: &MetaHandle,
+    authority: &Authority,
+    request: &[u8],
+    host: HostId,
+    roles: Roles,
+) -> Result<Vec<u8>, String> {
     let signer = authority::Signed { certificate: authority.certificate.clone(), key: authority.key.clone() };
-    authority::sign(&signer, request, host, roles, authority::HOST_LIFE).map_err(|error| error.to_string())
+    // The life counts from the trusted time if this host's clock is behind.
+    let behind_ms = handle.time().map_err(|error| error.to_string())?.latest_ms.saturating_sub(wall_ms());
+    authority::sign(&signer, request, host, roles, authority::HOST_LIFE + Duration::from_millis(behind_ms))
+        .map_err(|error| error.to_string())
 }
 
 /// Gives a host a new certificate, in the roles that it has.
@@ -413,7 +435,7 @@ async fn renew(handle: MetaHandle, from: Caller, wanted: proto::Renew) -> Answer
     // The roles that it has now, which may be others than its certificate says.
     let record = handle.ask(HostOf { id: host }).await.map_err(failure)?;
     let roles = record.map_or(roles, |record| record.roles);
-    let certificate = certify(&authority, &wanted.request, host, roles);
+    let certificate = certify(&handle, &authority, &wanted.request, host, roles);
     let certificate = certificate.map_err(|text| Failure::new(Code::BadRequest, text))?;
     Ok((reply::Result::Renewed(Renewed { certificate }), Bytes::new()))
 }

@@ -27,7 +27,7 @@ use std::{
         Arc,
         atomic::{AtomicBool, Ordering},
     },
-    time::{Duration, Instant, UNIX_EPOCH},
+    time::{Duration, Instant},
 };
 
 /// How often the leader looks.
@@ -116,10 +116,41 @@ impl Steward {
         if topology.hosts.is_empty() {
             return Ok(());
         }
+        self.hand_over_if_unfit()?;
         self.raise_version(topology).await?;
         self.members(topology.members().map(|(id, _)| id.0).collect()).await?;
         self.devices(topology, leading_since).await?;
         self.plan(topology, planned).await
+    }
+
+    /// Whether a member is up and keeps up with the log. Older hosts report only the former.
+    fn works(&self, host: HostId) -> bool {
+        let partition = self.meta.partition();
+        match self.beats.member(host, partition) {
+            Some(member) => !member.lost && !member.behind,
+            None => partition.is_root() && self.beats.host(host) < UP,
+        }
+    }
+
+    fn is_unfit_to_lead(&self, host: HostId) -> bool {
+        self.meta.readings().is_wrong(host)
+            || self.beats.member(host, self.meta.partition()).is_some_and(|member| member.slow_disk)
+    }
+
+    fn may_lead(&self, host: HostId) -> bool {
+        self.works(host) && !self.is_unfit_to_lead(host)
+    }
+
+    /// A leader with a wrong clock or a slow disk hands over, if another voter would do better.
+    fn hand_over_if_unfit(&self) -> Result<(), MetaError> {
+        let status = self.meta.status();
+        if status.leader.is_some_and(|leader| self.is_unfit_to_lead(HostId(leader.0)))
+            && let Some(successor) = status.voters.iter().find(|id| self.may_lead(HostId(**id)))
+        {
+            tracing::warn!(partition = %self.meta.partition(), successor, "this host has a wrong clock or a slow metadata disk: transferring leadership");
+            self.meta.transfer_leader(MemberId(*successor))?;
+        }
+        Ok(())
     }
 
     async fn plan(
@@ -194,7 +225,8 @@ impl Steward {
         // Without most of those who would be left, nothing could be agreed on any more.
         let is_spare = |id: &&u64| {
             let left = || status.voters.iter().filter(|other| other != id);
-            !status.voters.contains(id) || 2 * left().filter(|other| up(**other)).count() > left().count()
+            !status.voters.contains(id)
+                || 2 * left().filter(|other| self.works(HostId(**other))).count() > left().count()
         };
         let unwanted = status.voters.iter().chain(&status.learners).filter(|id| !wanted.contains(id));
         match (unwanted.clone().filter(is_spare).min_by_key(|id| up(**id)), heir) {
@@ -215,10 +247,9 @@ impl Steward {
 
     /// Devices that are silent for long are out; those that are heard of again serve.
     async fn devices(&self, topology: &Topology, leading_since: Instant) -> Result<(), MetaError> {
-        let now_ms = UNIX_EPOCH.elapsed().map_or(0, |since| since.as_millis() as u64);
+        let now_ms = self.meta.time()?.latest_ms;
         let windows = self.meta.glance(&MaintenanceNow {})?;
-        let in_maintenance =
-            |host| windows.iter().any(|(id, window)| *id == host && window.until_ms > now_ms);
+        let in_maintenance = |host| windows.iter().any(|(id, window)| *id == host && window.is_open(now_ms));
         for (id, device) in &topology.devices {
             let (silent, beat) = self.beats.device(*id);
             // What was said to members before this one led, it may not have heard.

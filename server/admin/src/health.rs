@@ -1,17 +1,18 @@
-//! Operations around health: simulated losses, maintenance mode, damaged objects and usage by bucket.
+//! Operations around health: simulated losses, maintenance mode, confirming the time, damaged objects and usage by bucket.
 
 use crate::{AdminError, Cluster, Code, error::fail, view::COUNTED};
 use holdfast_core::codec;
 use holdfast_gateway_bucket::versions;
+use holdfast_gateway_common::clock::rfc3339_s;
 use holdfast_meta_raft_machine::{
     ask::{BucketNamed, BucketUsageAfter, DamagedObjects},
     cluster_version,
-    command::Command,
+    command::{Command, Outcome, Rejection, Request},
     health::{DamageCursor, DamagedVersion},
     records::{ARCHIVE_BUCKET, Maintenance},
 };
 use holdfast_server_health::{
-    Facts,
+    Facts, clocks,
     impact::{Impact, Loss},
 };
 use serde::{Deserialize, Serialize};
@@ -130,6 +131,31 @@ impl Cluster {
             Code::UpgradeRequired,
             format!("{what} needs cluster version {version}: upgrade every host first"),
         )
+    }
+
+    /// Accepts the hosts' time in every partition.
+    pub async fn confirm_time(&self) -> Result<String, AdminError> {
+        self.require_version(cluster_version::TRUSTED_TIME, "confirming the time").await?;
+        let facts = self.facts().await?;
+        let Some(time_ms) = clocks::agreed_ms(&facts, &facts.liveness()) else {
+            return fail(
+                Code::Conflict,
+                "no majority of hosts agrees on the time: synchronize their clocks first",
+            );
+        };
+        let (meta, command) = (self.metadata(), Command::ConfirmTime { time_ms });
+        let outcome = meta.request(Request::idempotent(command.clone())).await?;
+        if outcome == Outcome::Rejected(Rejection::PreconditionFailed) {
+            return fail(
+                Code::Conflict,
+                "the clocks have just changed: check them, and try again in 20 seconds",
+            );
+        }
+        outcome.accepted()?;
+        for outcome in crate::partitions::submit_to_others(&meta, &command).await? {
+            outcome.accepted()?;
+        }
+        Ok(format!("the time {} is confirmed: expiry and locks follow it", rfc3339_s(time_ms)))
     }
 
     pub async fn start_maintenance(

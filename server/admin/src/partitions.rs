@@ -6,7 +6,7 @@ use holdfast_core::ids::{HostId, PartitionId};
 use holdfast_meta_raft_machine::{
     ask::{AuditImported, AuditStateNow, BackupNow, BucketNamed, HasKeyring, RouteOf},
     cluster_version,
-    command::{Command, DirectoryChange, Rejection, Request},
+    command::{Command, DirectoryChange, Outcome, Rejection, Request},
     records::{BackupPhase, Partition, PartitionPhase},
 };
 use holdfast_meta_raft_planner::partitions::follow_backup;
@@ -44,13 +44,12 @@ pub struct PartitionOrder {
 }
 
 /// Repeats a command of the root in the other partitions. A partition for which it has no meaning rejects it.
-pub(crate) async fn submit_to_others(meta: &Meta, command: &Command) -> Result<(), AdminError> {
+pub(crate) async fn submit_to_others(meta: &Meta, command: &Command) -> Result<Vec<Outcome>, AdminError> {
     let others: Vec<Meta> =
         meta.other_partitions(Partition::is_ready).into_iter().map(|id| meta.partition(id)).collect();
     let calls: Vec<_> =
         others.iter().map(|other| other.request(Request::idempotent(command.clone()))).collect();
-    outside_action(try_join_all(calls)).await?;
-    Ok(())
+    Ok(outside_action(try_join_all(calls)).await?)
 }
 
 /// Gives the root's leader time to copy the audit entries that the other partitions have now.

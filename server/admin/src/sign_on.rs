@@ -125,19 +125,21 @@ impl Admin {
 }
 
 async fn check_directory(meta: &Meta, force: bool, actor: &str) -> Result<DirectoryCheck, AdminError> {
-    let started_ms = unix_ms();
+    let time = meta.time().await?;
     let identities = current(meta).await?;
     let Some(settings) = &identities.sign_on.ldap else {
         return Err(AdminError::invalid("no LDAP directory is set up: add one to the sign-on settings"));
     };
-    let users = ldap::look_up(settings, directory_check::users(&identities)).await.map_err(|error| {
-        AdminError::new(
-            Code::Unavailable,
-            format!("the directory could not be checked, so nobody was removed: {error}"),
-        )
-    })?;
-    let findings = Findings { identities: &identities, started_ms, users };
-    Ok(directory_check::apply(meta, &findings, force, actor, unix_ms()).await?)
+    let users = ldap::look_up(settings, directory_check::users(&identities), time.earliest_ms)
+        .await
+        .map_err(|error| {
+            AdminError::new(
+                Code::Unavailable,
+                format!("the directory could not be checked, so nobody was removed: {error}"),
+            )
+        })?;
+    let findings = Findings { identities: &identities, users };
+    Ok(directory_check::apply(meta, &findings, force, actor, time.latest_ms).await?)
 }
 
 /// While `member` leads, checks the directory at its interval, starts the clock for lapsing credentials, and removes users who
@@ -149,10 +151,11 @@ pub async fn follow_providers(meta: Meta, member: MetaHandle) {
         if !member.leads() || member.cluster_version() < CREDENTIAL_REVOCATION {
             continue;
         }
-        if let Err(error) = status::start_lapse_clock(&meta, unix_ms()).await {
+        let Ok(time) = member.time() else { continue };
+        if let Err(error) = status::start_lapse_clock(&meta, time.latest_ms).await {
             tracing::debug!(%error, "cannot start the clock for lapsing credentials, will retry");
         }
-        if let Err(error) = status::remove_long_suspended(&meta, unix_ms()).await {
+        if let Err(error) = status::remove_long_suspended(&meta, time.earliest_ms).await {
             tracing::debug!(%error, "cannot delete the credentials of suspended users, will retry");
         }
         let Ok(identities) = current(&meta).await else { continue };

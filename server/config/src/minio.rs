@@ -5,6 +5,7 @@ use crate::{
     environment::{self, Variables},
     secrets,
 };
+use holdfast_storage_node_server::ask_disks;
 use std::{
     collections::BTreeMap,
     ffi::OsString,
@@ -48,8 +49,11 @@ pub fn without_program_name(arguments: impl IntoIterator<Item = OsString>) -> im
 /// # Errors
 /// If one of the directories holds MinIO's data. They are only read.
 pub fn refuse_data<'a>(directories: impl IntoIterator<Item = &'a Path>) -> Result<(), String> {
-    let found = directories.into_iter().find(|dir| dir.join(SYSTEM_DIRECTORY).symlink_metadata().is_ok());
-    found.map_or(Ok(()), |dir| {
+    let dirs: Vec<PathBuf> = directories.into_iter().map(Path::to_owned).collect();
+    // A hung disk passes. That is safe, because only an empty directory is ever formatted.
+    let answers = ask_disks(&dirs, |dir| dir.join(SYSTEM_DIRECTORY).symlink_metadata().is_ok());
+    let found = dirs.iter().zip(answers).find(|(_, has_data)| *has_data == Some(true));
+    found.map_or(Ok(()), |(dir, _)| {
         Err(format!(
             "{} holds MinIO's data ({SYSTEM_DIRECTORY}), which Holdfast cannot read. Nothing was changed. Start \
              Holdfast on an empty directory, and copy from the running MinIO with \"holdfast migrate\": see {GUIDE}",

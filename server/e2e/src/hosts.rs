@@ -26,6 +26,8 @@ pub struct Host {
     pub dir: PathBuf,
     pub listen: String,
     pub s3: String,
+    /// Variables for the next start.
+    pub environment: Vec<(&'static str, PathBuf)>,
     process: Option<Child>,
 }
 
@@ -34,8 +36,14 @@ impl Host {
     pub fn new(root: &Path, name: &str, extra: &str) -> Self {
         let dir = root.join(name);
         fs::create_dir_all(&dir).expect("a directory");
-        let host =
-            Self { name: name.to_owned(), dir, listen: free_address(), s3: free_address(), process: None };
+        let host = Self {
+            name: name.to_owned(),
+            dir,
+            listen: free_address(),
+            s3: free_address(),
+            environment: Vec::new(),
+            process: None,
+        };
         host.configure(extra, 2);
         host
     }
@@ -79,6 +87,7 @@ impl Host {
         let log = fs::File::create(self.dir.join("log")).expect("a log");
         let mut command = Command::new(holdfast());
         command.args(["server", "--config", &self.config()]).args(args).envs(super::resource_settings());
+        command.envs(self.environment.clone());
         command.stdout(log.try_clone().expect("a log")).stderr(log);
         self.process = Some(command.spawn().expect("it starts"));
     }
@@ -154,7 +163,11 @@ impl Operator {
 
     /// Starts a healthy cluster of three hosts with a 2+2 pool.
     pub fn of_three_hosts(root: &Path, extra: &str) -> (Self, [Host; 3]) {
-        let mut hosts = ["h1", "h2", "h3"].map(|name| Host::new(root, name, extra));
+        Self::of_hosts(root, ["h1", "h2", "h3"].map(|name| Host::new(root, name, extra)))
+    }
+
+    /// The same with hosts that the caller has prepared.
+    pub fn of_hosts(root: &Path, mut hosts: [Host; 3]) -> (Self, [Host; 3]) {
         let dir = root.join("operator");
         let (succeeded, text) = operate(&dir, &["cluster", "init", "--config", &hosts[0].config()]);
         assert!(succeeded, "{text}");

@@ -85,7 +85,7 @@ impl<'a> Checks<'a> {
     fn metadata(&mut self) {
         let live = self.live;
         let voters: Vec<HostId> = self.facts.heartbeats.voters.iter().map(|id| HostId(*id)).collect();
-        for id in voters.iter().filter(|id| live.is_host_up(**id) && !live.is_member_up(**id)) {
+        for id in voters.iter().filter(|id| live.is_host_up(**id) && !live.runs_member(**id)) {
             let name = live.host_name(*id);
             let message = format!("host {name} runs without its metadata member, so it does not vote");
             let action = format!(
@@ -183,7 +183,8 @@ impl<'a> Checks<'a> {
             );
             return reason(Code::DeviceOut, "is out: it was down for longer than out_after", &action);
         }
-        if device.duty == Duty::Draining && !self.in_use.contains(&id) {
+        let is_drained = device.duty == Duty::Draining && !self.in_use.contains(&id);
+        if is_drained || super::disk_faults::is_hung(self.live, id, device) {
             return None;
         }
         if !self.live.is_up(id) {
@@ -258,6 +259,12 @@ impl<'a> Checks<'a> {
                 "list the objects with `holdfast object damaged`; bring back any missing disk, or upload them again"
             }
         };
+        let wait = match self.in_use.iter().any(|id| self.live.is_usable(*id) && self.live.is_full(*id)) {
+            true => {
+                "full disks can hold this up: delete data, or add a disk with `holdfast device add HOST DIR`"
+            }
+            false => "wait; `holdfast job list` shows the progress",
+        };
         let mut count = |count: u64, code, text: &str, action: &str| {
             if count > 0 {
                 self.add(code, format!("{count} {text}"), action);
@@ -283,7 +290,6 @@ impl<'a> Checks<'a> {
         );
         let text = "placement groups have devices down";
         count(groups.degraded as u64, Code::GroupsDegraded, text, "see `holdfast device list`");
-        let wait = "wait; `holdfast job list` shows the progress";
         count(groups.moving as u64, Code::GroupsMoving, "placement groups are moving", wait);
         if !is_refilling {
             count(packs.degraded.saturating_sub(packs.lost), Code::PacksDegraded, "packs lack shards", wait);

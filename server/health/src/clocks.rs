@@ -1,22 +1,72 @@
-//! Compares the hosts' wall clocks with each other. The majority is right, even if the leader is not part of it.
+//! Compares the hosts' wall clocks with each other, and with the trusted time.
 
-use super::{Code, Facts, Liveness, Reason, some_of};
+use super::{Code, Facts, Liveness, Reason, checks::date, some_of};
 use holdfast_core::ids::HostId;
+use holdfast_meta_raft_machine::time::{AGREEMENT_MS, TOLERANCE_MS, USUAL_STOP_MS, majority, median};
 use std::time::Duration;
-
-/// A larger offset is reported. One-time codes fail from about here, and delayed heartbeats stay far below it.
-const OFFSET_MAX_MS: u64 = 30_000;
 
 const ACTION: &str = "synchronize the clock with NTP, for example with `timedatectl set-ntp true`";
 
-/// How many milliseconds each host is ahead of the median clock. Hosts that are down or send no time are left out.
-pub fn offsets(facts: &Facts, live: &Liveness<'_>) -> Vec<(HostId, i64)> {
+/// The clock of each host, the slowest first. Hosts that are down or send no time are left out.
+fn readings(facts: &Facts, live: &Liveness<'_>) -> (Vec<HostId>, Vec<u64>) {
     let up = facts.topology.hosts.iter().filter(|(id, host)| !host.revoked && live.is_host_up(*id));
-    let clocks = up.filter_map(|(id, _)| Some((*id, i64::try_from(live.host(*id)?.clock_ms).ok()?)));
-    let mut clocks: Vec<(HostId, i64)> = clocks.filter(|(_, clock)| *clock != 0).collect();
+    let clocks = up.filter_map(|(id, _)| Some((*id, live.host(*id)?.clock_ms)));
+    let mut clocks: Vec<(HostId, u64)> = clocks.filter(|(_, clock)| *clock != 0).collect();
     clocks.sort_by_key(|(_, clock)| *clock);
-    let median = clocks.get(clocks.len() / 2).map_or(0, |(_, clock)| *clock);
-    clocks.into_iter().map(|(id, clock)| (id, clock - median)).collect()
+    clocks.into_iter().unzip()
+}
+
+/// How many milliseconds each host is ahead of the median clock.
+pub fn offsets(facts: &Facts, live: &Liveness<'_>) -> Vec<(HostId, i64)> {
+    let (hosts, clocks) = readings(facts, live);
+    let median = median(&clocks).unwrap_or(0);
+    hosts.into_iter().zip(clocks).map(|(id, clock)| (id, clock.wrapping_sub(median).cast_signed())).collect()
+}
+
+/// The time on which most of the hosts that are up agree.
+pub fn agreed_ms(facts: &Facts, live: &Liveness<'_>) -> Option<u64> {
+    let (hosts, clocks) = readings(facts, live);
+    majority(&clocks, hosts.len())
+}
+
+/// A duration in its largest unit.
+fn roughly(ms: u64) -> String {
+    match (ms + 30_000) / 60_000 {
+        minutes @ ..120 => format!("{minutes} minutes"),
+        minutes @ 120..2880 => format!("{} hours", (minutes + 30) / 60),
+        minutes => format!("{} days", (minutes + 720) / 1440),
+    }
+}
+
+/// Reports the largest jump that a partition has not accepted.
+pub(super) fn check_jump(facts: &Facts, live: &Liveness<'_>) -> Option<Reason> {
+    let now_ms = agreed_ms(facts, live)?;
+    let jumps = facts.times.iter().filter_map(|time| Some((time.range(now_ms), time.settles_in_ms(now_ms)?)));
+    let (range, settles_in_ms) = jumps.max_by_key(|(range, _)| range.latest_ms - range.earliest_ms)?;
+    let is_ahead = range.latest_ms == now_ms;
+    let gap_ms = if is_ahead {
+        now_ms - range.earliest_ms
+    } else {
+        (range.latest_ms - now_ms).saturating_sub(TOLERANCE_MS)
+    };
+    let was_seen = live.host_facts(HostId(facts.heartbeats.leader)).is_some_and(|host| host.clock_jumped);
+    let gap = roughly(gap_ms);
+    let cause = match (is_ahead, was_seen) {
+        (true, true) => format!("the clock jumped {gap} ahead"),
+        (true, false) => format!("Holdfast was stopped for {gap} in all, or the clock jumped ahead"),
+        (false, _) => format!("the clock jumped {gap} back"),
+    };
+    let message = format!(
+        "{cause}; it now reads {}. Lifecycle rules, version pruning and the ends of locks are delayed",
+        date(now_ms / 1000)
+    );
+    let action = format!(
+        "if that time is wrong, correct the clock, because it is accepted in {}. If it is right, wait, or run \
+         `holdfast time confirm`",
+        roughly(settles_in_ms)
+    );
+    let is_usual = is_ahead && !was_seen && gap_ms <= USUAL_STOP_MS;
+    Some(Reason::new(if is_usual { Code::ClockGap } else { Code::ClockJump }, message, action))
 }
 
 fn span(ms: i64) -> humantime::FormattedDuration {
@@ -28,7 +78,7 @@ pub(super) fn check(facts: &Facts, live: &Liveness<'_>) -> Vec<Reason> {
     let reason =
         |message: String| Reason { is_problem: false, ..Reason::new(Code::ClockSkew, message, ACTION) };
     let offsets = offsets(facts, live);
-    let wrong: Vec<_> = offsets.iter().filter(|(_, ms)| ms.unsigned_abs() > OFFSET_MAX_MS).collect();
+    let wrong: Vec<_> = offsets.iter().filter(|(_, ms)| ms.unsigned_abs() > AGREEMENT_MS).collect();
     if 2 * wrong.len() >= offsets.len()
         && let [(_, slowest), .., (_, fastest)] = offsets.as_slice()
     {

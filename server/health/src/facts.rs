@@ -5,20 +5,22 @@ use crate::{
     model::Groups,
 };
 use holdfast_core::{
-    ids::{DeviceId, HostId, PgId},
+    ids::{DeviceId, HostId, PartitionId, PgId},
     roles::Role,
 };
 use holdfast_gateway_acme::{Report, read_reports};
 use holdfast_meta_raft_machine::{
     ask::{
-        DegradedPacks, HeaderNow, MaintenanceNow, PackDamageNow, PackOf, PoolShown, SettingsNow, Topology,
+        DegradedPacks, HeaderNow, MaintenanceNow, PackDamageNow, PackOf, PoolShown, SettingsNow, TimeNow,
+        Topology,
     },
     backup_report::BackupReport,
     health::PackDamage,
     records::{ARCHIVE_DOMAIN, Duty, Header, Maintenance, Pack, Pg, Settings},
+    time::TrustedTime,
 };
 use holdfast_meta_raft_server::{Meta, MetaError, Survey, delivery::DeliveryReport};
-use holdfast_proto::{DeviceBeat, HealthNow, HostFacts, HostHealth};
+use holdfast_proto::{DeviceBeat, HealthNow, HostFacts, HostHealth, PartitionMember};
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::UNIX_EPOCH,
@@ -70,6 +72,8 @@ pub struct Facts {
     pub partitions: Survey,
     pub heartbeats: HealthNow,
     pub header: Header,
+    /// Of each partition that answers.
+    pub times: Vec<TrustedTime>,
     pub settings: Settings,
     pub packs: PackDamage,
     /// They remain for a while after the archive has been written again.
@@ -109,18 +113,21 @@ impl Facts {
         heartbeats.archived_until_ms = crate::partitions::archived_until_ms(&partitions, &heartbeats);
         let backup = backup::read(meta).await?;
         let unreachable = Liveness::new(&topology, &heartbeats).with_backup(backup.as_ref()).unreachable();
-        let (headers, settings, maintenance, packs) = tokio::join!(
+        let (headers, times, settings, maintenance, packs) = tokio::join!(
             meta.ask_each(HeaderNow {}),
+            meta.ask_each(TimeNow {}),
             meta.ask(SettingsNow {}),
             meta.ask(MaintenanceNow {}),
             Self::count_damage(meta, unreachable, limit)
         );
         let now_ms = UNIX_EPOCH.elapsed().map_or(0, |since| since.as_millis() as u64);
+        let times = unless_refused(times)?;
+        let latest_ms = times.first().map_or(now_ms, |time| time.range(now_ms).latest_ms);
         let delivery = unless_refused(DeliveryReport::read(meta).await)?;
         let acme = unless_refused(read_reports(meta).await)?;
         let mut maintenance = unless_refused(maintenance)?;
         maintenance.retain(|(id, window)| {
-            window.until_ms > now_ms && topology.host(*id).is_some_and(|host| !host.revoked)
+            window.is_open(latest_ms) && topology.host(*id).is_some_and(|host| !host.revoked)
         });
         let merge = |root: Header, other: Header| Header {
             collection_stopped: root.collection_stopped.or(other.collection_stopped),
@@ -134,6 +141,7 @@ impl Facts {
             partitions,
             heartbeats,
             header,
+            times,
             settings,
             packs,
             lost_archive_pieces,
@@ -320,8 +328,38 @@ impl<'a> Liveness<'a> {
     }
 
     /// Whether the host is up and runs its metadata member.
-    pub fn is_member_up(&self, id: HostId) -> bool {
+    pub fn runs_member(&self, id: HostId) -> bool {
         self.is_host_up(id) && !self.host_facts(id).is_some_and(|facts| facts.without_member)
+    }
+
+    /// What a host that is up says about its member of a partition.
+    pub fn member(&self, id: HostId, partition: PartitionId) -> Option<&'a PartitionMember> {
+        let mut members = self.host_facts(id).filter(|_| self.is_host_up(id))?.partitions.iter();
+        members.find(|member| member.partition == partition.number() && !member.lost)
+    }
+
+    /// Whether a member runs, but its log does not advance. If no log advances, the fault is not this member's.
+    pub fn is_stalled(&self, id: HostId, partition: PartitionId) -> bool {
+        // A host that is only assumed to be stopped still shows that the log advances.
+        let heard = self.hosts.values().filter(|host| host.silent_ms.is_some_and(|ms| ms < DOWN_MS));
+        let mut members = heard.filter_map(|host| host.facts.as_ref()).flat_map(|facts| &facts.partitions);
+        self.member(id, partition).is_some_and(|own| {
+            own.hung
+                || own.behind
+                    && members.any(|other| other.partition == own.partition && other.leads && !other.behind)
+        })
+    }
+
+    /// Whether the host's member counts towards a partition's quorum. Older hosts do not report on the root's member.
+    pub fn counts_in(&self, id: HostId, partition: PartitionId) -> bool {
+        self.runs_member(id)
+            && (partition.is_root() || self.member(id, partition).is_some())
+            && !self.is_stalled(id, partition)
+    }
+
+    /// [`Self::counts_in`] for the root.
+    pub fn is_member_up(&self, id: HostId) -> bool {
+        self.counts_in(id, PartitionId::ROOT)
     }
 
     /// The device's last heartbeat.

@@ -10,6 +10,7 @@ pub mod changes;
 mod checks;
 pub mod clocks;
 mod delivery;
+pub mod disk_faults;
 mod facts;
 pub mod figures;
 pub mod impact;
@@ -18,6 +19,7 @@ mod layout;
 pub mod limits;
 pub mod load;
 pub mod mail;
+mod members;
 pub mod model;
 pub mod partitions;
 pub mod quorum;
@@ -90,12 +92,19 @@ codes! {
     HostUnreachable "host_unreachable" Warning,
     KeyServiceFailing "key_service_failing" Warning,
     MemberStopped "member_stopped" Warning,
+    MemberStalled "member_stalled" Warning,
+    MetadataDiskSlow "metadata_disk_slow" Warning,
     PartitionDegraded "partition_degraded" Warning,
     ClockSkew "clock_skew" Warning,
+    ClockJump "clock_jump" Warning,
     DeviceDown "device_down" Warning,
+    DeviceHung "device_hung" Warning,
+    DeviceSlow "device_slow" Warning,
+    DeviceReadErrors "device_read_errors" Warning,
     DeviceOut "device_out" Warning,
     DeviceFull "device_full" Warning,
     DeviceNearlyFull "device_nearly_full" Warning,
+    NoRebuildRoom "no_rebuild_room" Warning,
     MetadataDiskFull "metadata_disk_full" Warning,
     MetadataDiskNearlyFull "metadata_disk_nearly_full" Warning,
     SyncConnectionsNearLimit "sync_connections_near_limit" Warning,
@@ -133,6 +142,7 @@ codes! {
     DevicesNearLimit "devices_near_limit" Warning,
     MetadataNearLimit "metadata_near_limit" Warning,
     PartitionAdvised "partition_advised" Warning,
+    ClockGap "clock_gap" Warning,
 }
 
 impl Serialize for Code {
@@ -180,13 +190,17 @@ impl Reason {
                 | Code::DevicesNearLimit
                 | Code::MetadataNearLimit
                 | Code::PartitionAdvised
+                | Code::ClockGap
         );
         // Rolling restarts wait for `healthy`, so it must not depend on what costs no redundancy.
         let costs_no_redundancy = matches!(
             code,
             Code::DeviceOut
                 | Code::DeviceNearlyFull
+                | Code::NoRebuildRoom
                 | Code::MetadataDiskNearlyFull
+                | Code::MetadataDiskSlow
+                | Code::ClockJump
                 | Code::SyncConnectionsNearLimit
                 | Code::ArchiveBehind
                 | Code::BackupFailing
@@ -256,8 +270,12 @@ impl Health {
 pub fn assess(facts: &Facts) -> Health {
     let live = facts.liveness();
     let mut reasons = checks::all(facts, &live);
+    reasons.extend(disk_faults::check(facts, &live));
     reasons.extend(layout::check(&facts.topology));
+    reasons.extend(capacity::check(facts, &live));
     reasons.extend(clocks::check(facts, &live));
+    reasons.extend(clocks::check_jump(facts, &live));
+    reasons.extend(members::check(facts, &live));
     reasons.extend(limits::check(facts, &live));
     reasons.extend(partitions::check(facts, &live));
     reasons.extend(key_service::check(facts, &live));

@@ -105,6 +105,11 @@ pub struct Device {
     pub fill: Option<f64>,
     /// Null while it is down, and on a host of an older release.
     pub load: Option<crate::load::DeviceLoad>,
+    /// Of `device_hung`, `device_slow` and `device_read_errors`.
+    #[serde(default)]
+    pub faults: Vec<String>,
+    /// Failed and damaged reads that were not acknowledged.
+    pub read_errors: Option<u64>,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]

@@ -61,7 +61,7 @@ pub(super) fn archived_until_ms(survey: &Survey, heartbeats: &HealthNow) -> u64 
     times.fold(heartbeats.archived_until_ms, u64::min)
 }
 
-/// A partition's voters, each with whether its member runs.
+/// A partition's voters, each with whether it counts towards the quorum.
 pub fn voters(
     id: PartitionId,
     record: &Partition,
@@ -73,12 +73,7 @@ pub fn voters(
         Some((_, member)) => member.voters.iter().copied().map(HostId).collect(),
         None => record.enrolled.clone(),
     };
-    let runs = |host| {
-        let mut members = live.host_facts(host).into_iter().flat_map(|facts| &facts.partitions);
-        live.is_member_up(host)
-            && (id.is_root() || members.any(|member| member.partition == id.number() && !member.lost))
-    };
-    hosts.into_iter().map(|host| (host, runs(host))).collect()
+    hosts.into_iter().map(|host| (host, live.counts_in(host, id))).collect()
 }
 
 fn waiting_for(phase: PartitionPhase, has_members: bool, is_archived: bool) -> Option<&'static str> {
@@ -99,7 +94,7 @@ pub fn list(survey: &Survey, heartbeats: &HealthNow, live: &Liveness<'_>) -> Vec
         let down: Vec<String> =
             voters.iter().filter(|(_, runs)| !**runs).map(|(host, _)| live.host_name(*host)).collect();
         let leader =
-            newest(heartbeats, *id).filter(|(host, member)| member.leads && live.is_member_up(*host));
+            newest(heartbeats, *id).filter(|(host, member)| member.leads && live.counts_in(*host, *id));
         let state = match record.phase {
             PartitionPhase::Planned | PartitionPhase::Founding | PartitionPhase::Joining => "starting",
             PartitionPhase::Abandoned => "abandoned",

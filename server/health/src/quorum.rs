@@ -73,11 +73,22 @@ pub async fn unless_lost<T>(
 async fn probe(tls: &Tls, address: &str) -> Result<HealthNow, String> {
     let remote = Remote::new(tls.clone(), Target::Any(Role::Meta), address.to_owned(), BufferPool::new(0));
     match remote.call(Method::Health(proto::Health::default()), Bytes::new(), PROBE).await {
-        Ok((reply::Result::Health(health), _)) => Ok(health),
+        Ok((reply::Result::Health(health), _)) => match hung_disk(&health, address) {
+            Some(path) => Err(format!("its metadata disk at {path} does not answer")),
+            None => Ok(health),
+        },
         Ok(_) => Err("unexpected answer".to_owned()),
         Err(NetError::Failed(failure)) => Err(failure.message),
+        Err(NetError::Unreachable { reason, .. }) => Err(reason),
         Err(_) => Err("no answer".to_owned()),
     }
+}
+
+/// The metadata directory of the host at `address`, if the thread of its root member is blocked.
+fn hung_disk<'a>(view: &'a HealthNow, address: &str) -> Option<&'a str> {
+    let heard = view.hosts.iter().filter(|host| host.silent_ms.is_some_and(|ms| ms < SILENT_MS));
+    let facts = heard.filter_map(|host| host.facts.as_ref()).find(|facts| facts.address == address)?;
+    facts.partitions.iter().any(|member| member.partition == 0 && member.hung).then_some(&facts.meta_path)
 }
 
 /// The outage, and how long it must last to be reported. `None` if a leader has a quorum.

@@ -25,7 +25,7 @@ use holdfast_server_config::{
     host_identity::{HostIdentity, members_of},
 };
 use holdfast_server_health::{
-    Code, Facts, Health, Level, assess,
+    Code, Facts, Health, Level, Reason, assess,
     quorum::{self, Outage},
 };
 use prometheus::Registry;
@@ -83,6 +83,7 @@ pub struct Monitor {
     own: ArcSwap<HostFacts>,
     sync_connections: OnceLock<ConnectionLimit>,
     acme: OnceLock<Acme>,
+    jump: clock::JumpDetector,
 }
 
 impl Monitor {
@@ -98,6 +99,7 @@ impl Monitor {
             out_after_ms: config.out_after.as_millis() as u64,
             scrub_period_ms: config.scrub_period.as_millis() as u64,
             has_key_service: config.vault.is_some(),
+            meta_path: config.data.join("meta").display().to_string(),
             ..HostFacts::default()
         };
         let monitor = Arc::new(Self {
@@ -109,6 +111,7 @@ impl Monitor {
             own: ArcSwap::from_pointee(own),
             sync_connections: OnceLock::new(),
             acme: OnceLock::new(),
+            jump: clock::JumpDetector::new(&config.data),
         });
         metrics::register(monitor.clone(), registry)?;
         Ok(monitor)
@@ -152,7 +155,13 @@ impl Monitor {
         if let Some(Validity { not_before, not_after }) = self.acme.get().and_then(Acme::validity) {
             facts.certificates.push(CertificateLife { kind: "acme".to_owned(), not_before, not_after });
         }
-        HostFacts { sync_connections, sync_connections_max, load, ..facts }
+        HostFacts {
+            sync_connections,
+            sync_connections_max,
+            load,
+            clock_jumped: self.jump.has_jumped(),
+            ..facts
+        }
     }
 
     /// The last assessment.
@@ -185,6 +194,14 @@ impl Monitor {
         }
         let blocking = [Code::NoQuorum, Code::MetadataUnavailable, Code::NoPool, Code::BackupSuperseded];
         if let Some(reason) = blocking.into_iter().find_map(|code| snapshot?.health.find(code)) {
+            return Some((reason.code.name(), reason.message.clone()));
+        }
+        // A rolling update counts the ready hosts, so a stalled voter must not be one.
+        let is_own_stall = |reason: &&Reason| {
+            reason.code == Code::MemberStalled && reason.host.as_ref() == Some(&self.own.load().name)
+        };
+        if let Some(reason) = snapshot.and_then(|snapshot| snapshot.health.reasons.iter().find(is_own_stall))
+        {
             return Some((reason.code.name(), reason.message.clone()));
         }
         if let Some(reason) = self.rejoining.load_full() {
@@ -240,6 +257,9 @@ impl Monitor {
                 Ok(Err(error)) => outage(Outage::other(&error)),
                 Err(lost) => outage(*lost),
             };
+            if let Some(facts) = &snapshot.facts {
+                self.jump.follow(facts, &snapshot.health);
+            }
             // One host logs for the cluster. Without metadata, each logs for itself.
             let snapshot = Arc::new(snapshot);
             // A host that is stopping would report its own disks as lost.

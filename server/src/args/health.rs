@@ -27,6 +27,18 @@ pub enum HealthCommand {
     Object(ObjectCommand),
     /// Show the number and size of the objects in each bucket
     Usage(PageArgs),
+    /// Confirm the time after a clock jump or a long stop
+    #[command(subcommand)]
+    Time(TimeCommand),
+}
+
+#[derive(Debug, Subcommand)]
+pub enum TimeCommand {
+    /// Confirm that the time in "holdfast status" is right
+    ///
+    /// Locks that have ended by that time no longer protect, and lifecycle rules delete the data that has
+    /// expired by it. This cannot be undone. If the time is wrong, correct the clocks instead.
+    Confirm,
 }
 
 #[derive(Debug, Subcommand)]

@@ -1,10 +1,10 @@
-//! `holdfast status`, `durability`, `ok-to-stop`, `what-if`, `maintenance`, `object damaged` and `usage`.
+//! `holdfast status`, `durability`, `ok-to-stop`, `what-if`, `maintenance`, `time`, `object damaged` and `usage`.
 
 use super::{
     Connection,
     show::{rows_of, say, say_json},
 };
-use crate::args::{HealthCommand, MaintenanceCommand, ObjectCommand, PageArgs};
+use crate::args::{HealthCommand, MaintenanceCommand, ObjectCommand, PageArgs, TimeCommand};
 use holdfast_core::text::in_one_line;
 use holdfast_server_admin::{
     client::{TargetOptions, encoded, with_query},
@@ -134,6 +134,9 @@ impl Connection {
                 }
                 let columns = ["bucket", "key", "version_id", "latest", "state", "size", "unreadable_bytes"];
                 self.show_page(&found, &columns, &found.objects, found.next.as_deref());
+            }
+            HealthCommand::Time(TimeCommand::Confirm) => {
+                self.change(Method::POST, "/v1/time/confirm", &()).await?;
             }
             HealthCommand::Usage(page) => {
                 let found: UsagePage = self.client.get(&page_path("/v1/usage", None, &page)).await?;

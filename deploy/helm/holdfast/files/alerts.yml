@@ -91,12 +91,20 @@ groups:
           runbook_url: docs/operations/runbook.md#holdfastpartitiondegraded
 
       - alert: HoldfastDeviceDown
-        expr: max by (job) (holdfast_health_reasons{job=~"holdfast.*", code="device_down"}) > 0
+        expr: max by (job) (holdfast_health_reasons{job=~"holdfast.*", code=~"device_down|device_hung"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: A disk is out of service on a host that is up.
           runbook_url: docs/operations/runbook.md#holdfastdevicedown
+
+      - alert: HoldfastDeviceSick
+        expr: max by (job, code, host, path) (holdfast_device_fault{job=~"holdfast.*", code=~"device_slow|device_read_errors"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk {{ $labels.host }}:{{ $labels.path }} is sick: {{ $labels.code }}."
+          runbook_url: docs/operations/runbook.md#holdfastdevicesick
 
       - alert: HoldfastRedundancyLow
         expr: max by (job) (holdfast_health_reasons{job=~"holdfast.*", code=~"groups_at_risk|groups_degraded|packs_degraded|placement_stuck"}) > 0
@@ -198,6 +206,22 @@ groups:
         annotations:
           summary: A host's clock differs from the others by more than 30 seconds.
           runbook_url: docs/operations/runbook.md#holdfastclockskew
+
+      - alert: HoldfastClockJump
+        expr: max by (job) (holdfast_health_reasons{job=~"holdfast.*", code="clock_jump"}) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: The time has jumped, and will be accepted unless it is corrected.
+          runbook_url: docs/operations/runbook.md#holdfastclockjump
+
+      - alert: HoldfastMemberSick
+        expr: max by (job) (holdfast_health_reasons{job=~"holdfast.*", code=~"member_stalled|metadata_disk_slow"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A metadata member's log does not advance, or its disk is slow.
+          runbook_url: docs/operations/runbook.md#holdfastmembersick
 
       - alert: HoldfastCertificateExpiring
         expr: max by (job) (holdfast_health_reasons{job=~"holdfast.*", code=~"certificate_expiring|certificate_expired|acme_failing|acme_overdue"}) > 0

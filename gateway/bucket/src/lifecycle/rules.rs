@@ -442,6 +442,12 @@ mod tests {
     }
 
     #[test]
+    fn the_last_version_before_a_clock_was_set_back_is_not_thinned() {
+        let history = [shown(3, 5000, false), shown(2, 900_010, false), shown(1, 900_000, false)];
+        assert_eq!(thin::crowded(&history, 100, &BTreeSet::new()), BTreeSet::new());
+    }
+
+    #[test]
     fn versions_move_to_the_coldest_class_that_is_due_and_never_back() {
         let rules = [Rule {
             moves: vec![(When::Days(1), "STANDARD_IA".into()), (When::Days(3), "GLACIER".into())],

@@ -14,8 +14,9 @@ fn is_last(history: &[VersionShown], at: usize) -> bool {
 pub fn crowded(history: &[VersionShown], spacing_ms: u64, pinned: &BTreeSet<VersionId>) -> BTreeSet<usize> {
     let (mut crowded, mut before) = (BTreeSet::new(), None);
     for (at, version) in history.iter().enumerate().skip(1).rev() {
-        let is_near = before.is_some_and(|before| version.modified_ms < before + spacing_ms);
-        let stood = history[at - 1].modified_ms.saturating_sub(version.modified_ms) >= spacing_ms;
+        // After a clock was corrected, a version can have an earlier time than the one before it.
+        let is_near = before.is_some_and(|before| version.modified_ms.abs_diff(before) < spacing_ms);
+        let stood = history[at - 1].modified_ms.abs_diff(version.modified_ms) >= spacing_ms;
         let stays = stood || version.marker || is_last(history, at) || pinned.contains(&version.id);
         if is_near && !stays {
             crowded.insert(at);
@@ -41,7 +42,7 @@ pub fn outnumbered(
     let gap = |left: &BTreeSet<usize>, at: usize| {
         let Some(before) = left.range(at + 1..).next() else { return u64::MAX };
         let next = left.range(..at).next_back().copied().unwrap_or_default();
-        let gap = history[next].modified_ms.saturating_sub(history[*before].modified_ms);
+        let gap = history[next].modified_ms.abs_diff(history[*before].modified_ms);
         gap.saturating_mul(1_000_000) / now_ms.saturating_sub(history[at].modified_ms).max(1)
     };
     let may_go = left.iter().copied().filter(|at| !is_last(history, *at) && may_go(*at));

@@ -113,10 +113,18 @@ fn changes_anything(records: &Records, before: &Identities) -> bool {
 
 /// A check that has read the directory.
 pub struct Findings<'a> {
-    /// The identities from before the directory was read, and the time then.
+    /// The identities from before the directory was read.
     pub identities: &'a Identities,
-    pub started_ms: u64,
     pub users: Vec<(String, Finding)>,
+}
+
+/// Whether a finding still holds. A sign-in since `checked` has read the directory later than the check.
+pub(super) fn is_current(checked: &Identities, now: &Identities, user: &str) -> bool {
+    let state = |identities: &Identities| {
+        let status = Status::of(&identities.records, user);
+        (status.signed_in_ms, status.removed)
+    };
+    now.has_user(user) && state(now) == state(checked)
 }
 
 /// Applies the findings, each as an audited change by `actor`. Implausible losses are applied only with `force`.
@@ -152,10 +160,7 @@ pub async fn apply(
                     "the sign-on settings changed during the check: run it again",
                 ));
             }
-            // A sign-in since then has read the directory later than this check.
-            let is_current = before.has_user(user.as_str())
-                && Status::of(records, user).signed_in_ms <= findings.started_ms
-                && status::removal(before, user) == status::removal(checked, user);
+            let is_current = is_current(checked, before, user);
             if is_current {
                 follow(records, before, user, finding, now_ms)?;
             }

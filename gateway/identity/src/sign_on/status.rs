@@ -117,25 +117,30 @@ impl Status {
         self.delete_at_ms.is_some_and(|due_ms| due_ms <= now_ms)
     }
 
-    /// Deletes the credentials if that is due. With more keys than one commit can delete, it stays due.
-    fn delete_if_due(&mut self, records: &mut Records, user: &str, now_ms: u64) -> Result<(), IdentityError> {
-        if let Some(reason) = self.removed.filter(|_| self.is_deletion_due(now_ms)) {
+    /// Deletes the credentials, unless that is done. With more keys than one commit can delete, it stays due at any time.
+    fn delete_credentials(
+        &mut self,
+        records: &mut Records,
+        user: &str,
+        now_ms: u64,
+    ) -> Result<(), IdentityError> {
+        if let Some(reason) = self.removed.filter(|_| self.delete_at_ms.is_some()) {
             add_detail("removed", format_args!("{user} ({reason:?})"));
-            if revocation::end_credentials(records, user, now_ms)? {
-                self.delete_at_ms = None;
-            }
+            self.delete_at_ms = (!revocation::end_credentials(records, user, now_ms)?).then_some(0);
         }
         Ok(())
     }
 
-    /// Lifts a suspension or a removal. Credentials whose deletion is overdue do not return.
+    /// Lifts a suspension or a removal. A deletion that has begun goes on. Only [`remove_long_suspended`] begins one by time.
     pub(super) fn lift(
         &mut self,
         records: &mut Records,
         user: &str,
         now_ms: u64,
     ) -> Result<(), IdentityError> {
-        self.delete_if_due(records, user, now_ms)?;
+        if self.is_deletion_due(0) || self.removed.is_some_and(Removal::is_explicit) {
+            self.delete_credentials(records, user, now_ms)?;
+        }
         (self.removed, self.delete_at_ms) = (None, None);
         Ok(())
     }
@@ -251,7 +256,9 @@ pub(super) fn end_suspension(
         return Ok(());
     }
     let mut status = Status::of(records, user);
-    status.delete_if_due(records, user, now_ms)?;
+    if status.is_deletion_due(now_ms) {
+        status.delete_credentials(records, user, now_ms)?;
+    }
     status.store(records, user)
 }
 
@@ -337,8 +344,7 @@ pub(super) fn remove(
     status.removed = Some(reason);
     status.groups = Some(BTreeSet::new());
     if reason.is_explicit() {
-        status.delete_at_ms = status.delete_at_ms.map(|_| now_ms);
-        status.delete_if_due(records, user, now_ms)?;
+        status.delete_credentials(records, user, now_ms)?;
     }
     status.store(records, user)
 }

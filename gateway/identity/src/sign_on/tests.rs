@@ -214,7 +214,10 @@ fn an_unknown_domain_suspends_and_credentials_return_only_within_a_week() {
             assert_eq!(enter(&mut identities, &unverified, now_ms), Err(Barred::WrongDomain));
             assert_eq!(state(&identities, now_ms), (Some(ProviderState::Suspended), 1));
         }
-        enter(&mut identities, &verified, back_ms).expect("admitted again");
+        // The leader's job decides by the trusted time. The gateway's clock is a year ahead.
+        commit(&mut identities, |records, before| status::end_suspension(records, before, "ann", back_ms))
+            .expect("no failure");
+        enter(&mut identities, &verified, back_ms + 365 * DAY_MS).expect("admitted again");
         assert_eq!(state(&identities, back_ms), (None, keys));
     }
 }
@@ -298,4 +301,14 @@ fn guessed_groups_do_not_keep_what_a_scim_removal_takes_away() {
     assert!(identities.role_of("ann").is_some());
     set_member(&mut identities, &ann, "staff", false);
     assert_eq!((identities.role_of("ann"), state(&identities, 3).0), (None, Some(ProviderState::Suspended)));
+}
+
+#[test]
+fn only_a_sign_in_during_the_directory_check_outdates_it_whatever_the_clocks_say() {
+    let mut checked = staff_only();
+    enter(&mut checked, &person(LDAP, "1", "ann"), 99_000 * DAY_MS).expect("admitted");
+    let mut now = checked.clone();
+    assert!(directory_check::is_current(&checked, &now, "ann"));
+    enter(&mut now, &person(LDAP, "1", "ann"), 1).expect("admitted");
+    assert!(!directory_check::is_current(&checked, &now, "ann"));
 }

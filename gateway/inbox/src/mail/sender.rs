@@ -24,6 +24,9 @@ const LEASE_MS: u64 = 3 * SEND_TIMEOUT.as_millis() as u64;
 
 const FIRST_RETRY_MS: u64 = 2000;
 
+/// No mail is delayed this long, unless it was queued with a wrong clock.
+const DELAY_MS_MAX: u64 = 2 * DAY_MS;
+
 /// The longest pause between attempts to reach a server that is down.
 const RECONNECT_MS_MAX: u64 = 60_000;
 
@@ -185,7 +188,7 @@ async fn round(meta: &Meta, outage: &mut Option<Outage>) -> Result<Duration, Ide
     }
     let (now_ms, mut due, mut pause) = (unix_ms(), Vec::new(), POLL);
     for queued in first {
-        if queued.due_ms > now_ms {
+        if (now_ms + 1..now_ms + DELAY_MS_MAX).contains(&queued.due_ms) {
             pause = pause.min(Duration::from_millis(queued.due_ms - now_ms));
         } else if is_obsolete(&queued.job, &identities, now_ms) {
             queued.remove(meta).await?;

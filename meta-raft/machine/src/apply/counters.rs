@@ -45,7 +45,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         if self.header.cluster_version < cluster_version::UNIQUE_IDS_AFTER_RECOVERY {
             return Ok(());
         }
-        let (partition, wall_ms, header) = (self.header.partition(), self.wall_ms, &mut self.header);
+        let (partition, wall_ms, header) = (self.header.partition(), self.stamp_ms, &mut self.header);
         // File shares take their numbers from the version counter.
         for counter in [&mut header.next_bucket, &mut header.next_node, &mut header.next_version] {
             *counter = if partition.is_root() {

@@ -51,7 +51,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
             if crate::trash::is_suspended(&known.path) {
                 suspended = Some(key.clone());
             }
-            match known.until_ms.is_some_and(|until| until <= self.wall_ms) {
+            match known.until_ms.is_some_and(|until| until <= self.expiry_ms) {
                 // Nobody can tell one that has ended from one that never was.
                 true => self.kv.delete(key),
                 false => count += 1,

@@ -178,6 +178,7 @@ impl Command {
             Self::EditLink(_) => cluster_version::LINK_SETTINGS,
             Self::Backup(_) => cluster_version::BACKUP,
             Self::Directory(_) | Self::Partition(_) => cluster_version::PARTITIONS,
+            Self::ConfirmTime { .. } | Self::SettleTime => cluster_version::TRUSTED_TIME,
             Self::BackfillNodes(_) => cluster_version::NODE_INDEX,
             Self::SetCaps { .. } => cluster_version::BUCKET_QUOTAS,
             Self::ConfigureBucket { change: ConfigChange::Document(name, Some(_)), .. } if name == QUOTA => {

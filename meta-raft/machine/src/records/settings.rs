@@ -96,6 +96,11 @@ pub struct Maintenance {
 record!(Maintenance, "a maintenance window");
 
 impl Maintenance {
+    /// A window that ends much later than any can was started with a wrong clock, and must not hold off rebuilds.
+    pub fn is_open(&self, now_ms: u64) -> bool {
+        now_ms < self.until_ms && self.until_ms - now_ms <= Self::MAX_MS + 2 * crate::time::TOLERANCE_MS
+    }
+
     /// The longest window: seven days.
     pub const MAX_MS: u64 = 7 * 24 * 60 * 60 * 1000;
     /// The longest note, in bytes.

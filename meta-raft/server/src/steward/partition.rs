@@ -66,6 +66,7 @@ impl PartitionSteward {
         let meta = self.steward.meta.clone();
         let (id, all) = (meta.partition(), meta.ask(PartitionsNow {}).await?);
         let Some(record) = all.get(&id).filter(|record| record.is_running()) else { return Ok(()) };
+        self.steward.hand_over_if_unfit()?;
         // This begins with a linearizable read, so the raft configuration is at least as new as the record.
         self.follow_root(record).await?;
         self.steward.plan(&meta.local_topology()?, &mut self.planned).await?;
@@ -74,6 +75,7 @@ impl PartitionSteward {
         if let Some(preferred) = preferred_leaders(&all).get(&id).map(|host| MemberId(host.0))
             && status.leader != Some(preferred)
             && status.voters.contains(&preferred.0)
+            && self.steward.may_lead(HostId(preferred.0))
             && self.all_up_since.max(self.balanced_at).elapsed() > BALANCE_AFTER
         {
             self.balanced_at = Instant::now();

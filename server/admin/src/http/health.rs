@@ -1,4 +1,4 @@
-//! The routes for maintenance mode, simulated losses, damaged objects and usage.
+//! The routes for maintenance mode, simulated losses, confirming the time, damaged objects and usage.
 
 use super::{Answer, Problem};
 use crate::{
@@ -19,6 +19,7 @@ pub fn routes() -> OpenApiRouter<Admin> {
     OpenApiRouter::new()
         .routes(routes!(ok_to_stop))
         .routes(routes!(what_if))
+        .routes(routes!(confirm_time))
         .routes(routes!(maintenance))
         .routes(routes!(start_maintenance, stop_maintenance))
         .routes(routes!(damaged_objects))
@@ -45,6 +46,12 @@ struct Lose {
 async fn what_if(State(admin): State<Admin>, Query(wanted): Query<Lose>) -> Answer<Impact> {
     let names: Vec<String> = wanted.lose.split(',').map(str::to_owned).collect();
     Ok(Json(admin.look().await?.what_if(&names).await?))
+}
+
+/// Confirms that the hosts' clocks are right after a jump. Data that has expired by them is then deleted.
+#[utoipa::path(post, path = "/v1/time/confirm", responses((status = 200, body = Said), (status = 409, body = Problem)))]
+async fn confirm_time(State(admin): State<Admin>) -> Answer<Said> {
+    Ok(Json(Said { message: admin.look().await?.confirm_time().await? }))
 }
 
 /// Hosts in maintenance mode.

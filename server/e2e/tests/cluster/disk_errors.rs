@@ -6,12 +6,17 @@ use std::{
     process::Command,
 };
 
-fn can_inject() -> bool {
+pub fn can_inject() -> bool {
     can("injecting errors with strace", || succeeds("strace", &["-qq", "true"]))
 }
 
 /// Starts a server in which `call` fails on `paths`, as strace's `fault` says.
-fn start_failing(data: &Path, call: &str, fault: &str, paths: impl IntoIterator<Item = PathBuf>) -> Server {
+pub fn start_failing(
+    data: &Path,
+    call: &str,
+    fault: &str,
+    paths: impl IntoIterator<Item = PathBuf>,
+) -> Server {
     let dev = command(data, &[]);
     let mut traced = Command::new("strace");
     // With -D the server itself is the child process, so that dropping it ends both.
@@ -26,7 +31,7 @@ fn start_failing(data: &Path, call: &str, fault: &str, paths: impl IntoIterator<
 }
 
 /// A stopped server with one object.
-fn prepared() -> (tempfile::TempDir, PathBuf) {
+pub fn prepared() -> (tempfile::TempDir, PathBuf) {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let data = dir.path().canonicalize().expect("a path").join("data");
     let server = Server::start(&data, &[]);
@@ -36,18 +41,18 @@ fn prepared() -> (tempfile::TempDir, PathBuf) {
     (dir, data)
 }
 
-fn put(server: &Server, n: u64) {
+pub fn put(server: &Server, n: u64) {
     server.client().put(&format!("/box/{n}"), &noise(n, 70_000));
 }
 
-fn check(server: &Server, objects: impl IntoIterator<Item = u64>) {
+pub fn check(server: &Server, objects: impl IntoIterator<Item = u64>) {
     for n in objects {
         assert!(server.client().get(&format!("/box/{n}")) == noise(n, 70_000), "object {n}");
     }
 }
 
 /// The first disk's segment files, present and future.
-fn segments(data: &Path) -> impl Iterator<Item = PathBuf> {
+pub fn segments(data: &Path) -> impl Iterator<Item = PathBuf> {
     (0..32).map(move |number| data.join(format!("devices/dev-0/segments/segment-{number:08x}")))
 }
 
@@ -140,4 +145,14 @@ fn a_disk_that_refuses_direct_writes_stays_in_service() {
     put(&server, 2);
     check(&server, 0..3);
     assert_eq!(out_of_service(&data), [""; 0]);
+}
+
+#[test]
+fn metadata_that_another_process_has_locked_is_not_called_damaged() {
+    let (_dir, data) = prepared();
+    let lock = std::fs::File::create(data.join("meta/db/LOCK")).expect("the lock file");
+    rustix::fs::fcntl_lock(&lock, rustix::fs::FlockOperation::LockExclusive).expect("a lock");
+    let output = command(&data, &[]).output().expect("the program runs");
+    let said = String::from_utf8_lossy(&output.stderr);
+    assert!(said.contains("another process still has") && !said.contains("damaged"), "{said}");
 }

@@ -98,3 +98,20 @@ fn a_hung_disk_blocks_no_start_no_drain_and_no_stop() {
     check(&server, 0..2);
     assert_eq!(server.stop(), Some(0));
 }
+
+#[test]
+fn a_hung_disk_holds_up_no_write_that_another_group_can_take() {
+    if !can_inject() {
+        return;
+    }
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let data = dir.path().canonicalize().expect("a path").join("data");
+    // With 2+1, a write needs every disk of its group.
+    let server = Server::start(&data, &["--ec", "2+1"]);
+    server.client().create_bucket("box");
+    assert_eq!(server.stop(), Some(0));
+    let server = start_failing(&data, "fdatasync", "delay_enter=28s", segments(&data));
+    (0..10).for_each(|n| put(&server, n));
+    assert_eq!(bytes_written_to_first_disk(&server), 0, "a write waited for the disk");
+    check(&server, 0..10);
+}

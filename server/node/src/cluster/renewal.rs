@@ -35,7 +35,8 @@ pub async fn renew_for_ever(
                 tracing::warn!(%error, "cannot save the metadata members' addresses; will retry");
             }
         }
-        if now().saturating_sub(identity.issued) < authority::RENEWED_AFTER.as_secs() {
+        // A certificate from the future was issued with a wrong clock.
+        if now().abs_diff(identity.issued) < authority::RENEWED_AFTER.as_secs() {
             continue;
         }
         let (key, request) = authority::request()?;

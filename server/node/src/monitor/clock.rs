@@ -1,9 +1,59 @@
-//! Reports this host's own clock offset in its log and its metrics.
+//! Reports this host's own clock offset in its log and its metrics, and notices when its clock jumps.
 
 use holdfast_core::{ids::HostId, text::in_one_line};
+use holdfast_gateway_common::clock::unix_ms;
+use holdfast_kv::durable;
+use holdfast_meta_raft_machine::time::TOLERANCE_MS;
 use holdfast_proto::HostFacts;
-use holdfast_server_health::{Code, Facts, Health, Reason, clocks::offsets};
+use holdfast_server_health::{
+    Code, Facts, Health, Reason,
+    clocks::{agreed_ms, offsets},
+};
 use prometheus::{Gauge, core::Collector, proto::MetricFamily};
+use std::{
+    path::{Path, PathBuf},
+    sync::atomic::{AtomicBool, Ordering},
+    time::Instant,
+};
+
+/// Whether this host knows of a jump. A restart must not make one look like a harmless stop, so a file marks it.
+pub(super) struct JumpDetector {
+    started: Instant,
+    started_ms: u64,
+    marker: PathBuf,
+    is_marked: AtomicBool,
+}
+
+impl JumpDetector {
+    pub fn new(data: &Path) -> Self {
+        let marker = data.join("clock-jump");
+        Self { started: Instant::now(), started_ms: unix_ms(), is_marked: marker.exists().into(), marker }
+    }
+
+    pub fn has_jumped(&self) -> bool {
+        self.is_marked.load(Ordering::Relaxed)
+            || unix_ms().abs_diff(self.started_ms + self.started.elapsed().as_millis() as u64) > TOLERANCE_MS
+    }
+
+    /// Sets the marker when the health warns of a jump, and removes it when the time is trusted again.
+    pub fn follow(&self, facts: &Facts, health: &Health) {
+        let warns = health.find(Code::ClockJump).is_some();
+        let is_over =
+            || health.find(Code::ClockGap).is_none() && agreed_ms(facts, &facts.liveness()).is_some();
+        if warns == self.is_marked.load(Ordering::Relaxed) || !(warns || is_over()) {
+            return;
+        }
+        self.is_marked.store(warns, Ordering::Relaxed);
+        let marker = self.marker.clone();
+        tokio::task::spawn_blocking(move || {
+            let changed =
+                if warns { durable::replace(&marker, b"", 0o600) } else { std::fs::remove_file(&marker) };
+            if let Err(error) = changed {
+                tracing::warn!(path = %marker.display(), %error, "cannot update the marker of a clock jump");
+            }
+        });
+    }
+}
 
 fn own_warning<'a>(health: &'a Health, name: &str) -> Option<&'a Reason> {
     let is_own = |reason: &Reason| reason.host.as_deref().is_none_or(|host| host == name);

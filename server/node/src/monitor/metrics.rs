@@ -4,7 +4,7 @@ use super::Monitor;
 use holdfast_meta_raft_machine::{CLUSTER_VERSION, records::Duty};
 use holdfast_meta_raft_server::delivery::DeliveryKind;
 use holdfast_server_health::{
-    Code, Facts,
+    Code, Facts, Health,
     backup::{BackupState, BackupStatus},
     capacity::Capacity,
     partitions::PartitionStatus,
@@ -81,6 +81,7 @@ impl Collector for HealthMetrics {
         let count = |code: &Code| health.reasons.iter().filter(|reason| reason.code == *code).count() as u64;
         let reasons = Code::ALL.iter().map(|code| (code.name(), count(code)));
         page.by(("holdfast_health_reasons", "code"), "Current health reasons with each code", reasons);
+        device_faults(&mut page, health);
         let help = "1 if this host can read the metadata through a quorum";
         page.one("holdfast_cluster_quorum", help, snapshot.facts.is_some().into());
         if let Some(facts) = &snapshot.facts {
@@ -91,6 +92,17 @@ impl Collector for HealthMetrics {
         }
         page.0
     }
+}
+
+fn device_faults(page: &mut Page, health: &Health) {
+    let options = Opts::new("holdfast_device_fault", "1 for each health reason that names a device");
+    let Ok(gauges) = GaugeVec::new(options, &["code", "device", "host", "path"]) else { return };
+    for reason in &health.reasons {
+        let (Some(device), Some(host)) = (reason.device, &reason.host) else { continue };
+        let path = reason.path.as_deref().unwrap_or_default();
+        gauges.with_label_values(&[reason.code.name(), &device.to_string(), host, path]).set(1.0);
+    }
+    page.0.extend(gauges.collect());
 }
 
 fn backup(page: &mut Page, status: &BackupStatus) {

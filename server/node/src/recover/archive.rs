@@ -5,7 +5,7 @@ use bytes::Bytes;
 use futures::{Stream, StreamExt, TryStreamExt};
 use holdfast_core::{
     buffer::BufferPool,
-    ids::{DeviceId, HostId, Incarnation, PartitionId, PgId},
+    ids::{DeviceId, Incarnation, PartitionId, PgId},
     roles::{Role, Roles},
 };
 use holdfast_meta_raft_archive::{
@@ -193,10 +193,8 @@ impl Sources {
         let (key, request) = authority::request()?;
         let signed = authority::Signed { certificate: signer.certificate.clone(), key: signer.key.clone() };
         let roles = Roles::NONE.with(Role::Meta);
-        // A number that no host has.
-        let nobody = HostId(u64::MAX);
         let day = Duration::from_secs(24 * 60 * 60);
-        let certificate = authority::sign(&signed, &request, nobody, roles, day)?;
+        let certificate = authority::sign(&signed, &request, authority::TEMPORARY_HOST, roles, day)?;
         let transport =
             self.operator.as_ref().map_or(self.transport.as_str(), |operator| operator.transport.as_str());
         let transport = transport::named(transport).map_err(SystemError::Cluster)?;

@@ -22,10 +22,17 @@ use holdfast_server_admin::{http as admin, http::local};
 use holdfast_server_config::{host::HostConfig, host_identity::HostIdentity, resources::Budgets};
 use holdfast_storage_node_maintenance::Archivist;
 use prometheus::Registry;
-use std::{path::Path, sync::Arc, time::Duration};
+use std::{
+    path::Path,
+    sync::{Arc, mpsc},
+    time::Duration,
+};
 use tokio::net::TcpListener;
 
 pub(super) const AUDIT_EVERY: Duration = Duration::from_secs(60 * 60);
+
+/// How often the log says that the metadata is not open yet.
+const SLOW_OPEN: Duration = Duration::from_secs(10);
 
 /// Starts the metadata member and what its leader does.
 pub(super) fn start(
@@ -41,7 +48,7 @@ pub(super) fn start(
     let mut meta_config = MetaConfig::new(config.data.join("meta"), member, false, rand::random());
     meta_config.tuning.block_cache_bytes = budgets.metadata_cache as usize;
     meta_config.log_bytes = budgets.metadata_log;
-    let node = MetaNode::start(&meta_config, peers.clone(), MetaMetrics::new(registry)?)?;
+    let node = open(&meta_config, peers.clone(), MetaMetrics::new(registry)?)?;
     let handle = node.handle();
     service.open(handle.clone());
     let steward_config = StewardConfig { out_after: config.out_after };
@@ -51,6 +58,24 @@ pub(super) fn start(
     let collector = Collector::new(handle, collector_config);
     duties.spawn(async move { collector.run().await.map_err(SystemError::from) });
     Ok(node)
+}
+
+/// Opens the member, and names its directory in the log while that takes long.
+fn open(config: &MetaConfig, peers: Arc<NetPeers>, metrics: MetaMetrics) -> Result<MetaNode, SystemError> {
+    let ((_opening, opened), dir) = (mpsc::sync_channel::<()>(0), config.dir.clone());
+    tokio::task::spawn_blocking(move || {
+        while opened.recv_timeout(SLOW_OPEN) == Err(mpsc::RecvTimeoutError::Timeout) {
+            tracing::warn!(path = %dir.display(), "still opening the metadata: if this lasts, check its disk");
+        }
+    });
+    match MetaNode::start(config, peers, metrics) {
+        // RocksDB reports its lock only as text. The advice for a damaged store would destroy a sound one.
+        Err(error) if error.to_string().contains("While lock file") => refuse(format!(
+            "another process still has {} open, perhaps because the disk hangs: start again when it has ended",
+            config.dir.display()
+        )),
+        started => Ok(started?),
+    }
 }
 
 /// Checks that other hosts can reach the member, upgrades a cluster of one host, and records that the member has started.

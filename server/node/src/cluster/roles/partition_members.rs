@@ -4,10 +4,9 @@ use super::{Duties, Host};
 use crate::system::{SystemError, io_at, panicked, refuse};
 use futures::FutureExt;
 use holdfast_core::ids::PartitionId;
-use holdfast_gateway_common::clock::unix_ms;
 use holdfast_kv::durable;
 use holdfast_meta_raft_machine::{
-    ask::PartitionsNow,
+    ask::{PartitionsNow, TimeNow},
     records::{Partition, PartitionPhase},
 };
 use holdfast_meta_raft_server::{
@@ -23,7 +22,7 @@ use std::{
     sync::{Arc, Mutex, PoisonError},
     time::{Duration, Instant},
 };
-use tokio::task::JoinSet;
+use tokio::{task::JoinSet, time::timeout};
 
 const PACE: Duration = Duration::from_millis(500);
 
@@ -32,6 +31,9 @@ const RETRY_PAUSE: Duration = Duration::from_secs(15);
 
 /// The period over which a member's load is measured, and after which its size is read again.
 const MEASURED: Duration = Duration::from_secs(60);
+
+/// How long the report waits for that size.
+const SIZE_WAIT: Duration = Duration::from_secs(2);
 
 /// Table files that each member keeps open. All members of a host share the process's limit.
 const OPEN_FILES: i32 = 2048;
@@ -137,7 +139,7 @@ impl Members {
         let (root, peers) = (self.root.clone(), Arc::new(self.peers.of_partition(id)));
         let start = move || {
             if founds {
-                found(&config, id, root.cluster_version())?;
+                found(&config, id, &root)?;
             } else if config.dir.exists() && !config.dir.join("db").join("CURRENT").exists() {
                 return refuse("its directory has no database: restore the mount, or remove the directory");
             }
@@ -178,9 +180,11 @@ fn rename(from: &Path, to: &Path) -> io::Result<()> {
     durable::sync_dir(to.parent().unwrap_or(to))
 }
 
-fn found(config: &MetaConfig, id: PartitionId, version: u32) -> Result<(), SystemError> {
+fn found(config: &MetaConfig, id: PartitionId, root: &MetaHandle) -> Result<(), SystemError> {
     let dir = scratch(&config.dir).map_err(io_at(&config.dir))?;
-    found_partition(&MetaConfig { dir: dir.clone(), ..config.clone() }, id, version, unix_ms())?;
+    // A jump of the clocks that the root has not accepted is then a jump here too.
+    let (version, now_ms) = (root.cluster_version(), root.glance(&TimeNow {})?.running_ms());
+    found_partition(&MetaConfig { dir: dir.clone(), ..config.clone() }, id, version, now_ms)?;
     rename(&dir, &config.dir).map_err(io_at(&config.dir))
 }
 
@@ -202,7 +206,9 @@ async fn measure(member: Arc<MetaHandle>, before: Option<&Measured>) -> Measured
     let busy = member.busy_time();
     let share =
         before.map_or(0.0, |before| busy.saturating_sub(before.busy).div_duration_f64(before.at.elapsed()));
-    let bytes = tokio::task::spawn_blocking(move || member.stored_bytes()).await.unwrap_or(0);
+    // A hung disk must not hold up the report that it hangs.
+    let bytes = timeout(SIZE_WAIT, tokio::task::spawn_blocking(move || member.stored_bytes())).await;
+    let bytes = bytes.ok().and_then(Result::ok).unwrap_or(before.map_or(0, |before| before.bytes));
     Measured { at: Instant::now(), busy, busy_percent: (share * 100.0) as u32, bytes }
 }
 
@@ -211,8 +217,9 @@ async fn report(host: Host, lost: Lost) {
     loop {
         let mut reports = Vec::new();
         for member in host.remote.local_members().all() {
-            let (id, GroupStatus { leads, term, voters, .. }) = (member.partition(), member.status());
-            if measured.get(&id).is_none_or(|last| last.at.elapsed() >= MEASURED) {
+            let (id, GroupStatus { leads, term, voters, progress, .. }) =
+                (member.partition(), member.status());
+            if measured.get(&id).is_none_or(|last| last.at.elapsed() >= MEASURED && !progress.is_hung()) {
                 measured.insert(id, measure(member.clone(), measured.get(&id)).await);
             }
             let Measured { busy_percent, bytes, .. } = measured[&id];
@@ -226,6 +233,9 @@ async fn report(host: Host, lost: Lost) {
                 bytes,
                 busy_percent,
                 archived_until_ms,
+                behind: progress.is_behind(),
+                hung: progress.is_hung(),
+                slow_disk: progress.has_slow_disk(),
             });
         }
         let missing = |id: &PartitionId| PartitionMember {

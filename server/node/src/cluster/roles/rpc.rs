@@ -51,6 +51,7 @@ impl Handler for Services {
                 | Method::WriteRoot(_)
                 | Method::WritePartitionRoot(_)
                 | Method::ReadRoot(_)
+                | Method::AcknowledgeReadErrors(_)
         );
         // The certificate's roles count here, because the topology may not show a new role yet.
         if (for_shards || matches!(method, Method::AddDisk(_)))
@@ -165,6 +166,7 @@ dir = "{0}/disk"
             admin.clone(),
             Method::Health(proto::Health::default()),
             Method::AddDisk(proto::AddDisk::default()),
+            Method::AcknowledgeReadErrors(proto::AcknowledgeReadErrors::default()),
             Method::PutShard(proto::PutShard::default()),
             Method::ReadShard(proto::ReadShard::default()),
             Method::DeleteShards(proto::DeleteShards::default()),

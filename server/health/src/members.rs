@@ -1,0 +1,94 @@
+//! Names the metadata members that run but are sick: their log does not advance, or their disk is slow.
+
+use crate::{Code, Facts, Liveness, Reason, some_of};
+use holdfast_core::ids::{HostId, PartitionId};
+
+pub(super) fn check(facts: &Facts, live: &Liveness<'_>) -> Vec<Reason> {
+    let hosts = facts.topology.hosts.iter().filter(|(_, host)| !host.revoked);
+    let mut reasons: Vec<Reason> = hosts.filter_map(|(id, _)| check_host(*id, live)).collect();
+    // A sole voter answers reads from memory while its disk hangs.
+    if let [only] = facts.heartbeats.voters[..]
+        && live.is_stalled(HostId(only), PartitionId::ROOT)
+    {
+        let message = "no quorum: the log of the only metadata member does not advance";
+        reasons.push(Reason::new(Code::NoQuorum, message, "check its metadata disk and the kernel log"));
+    }
+    reasons
+}
+
+fn check_host(id: HostId, live: &Liveness<'_>) -> Option<Reason> {
+    let (name, path) = (live.host_name(id), &live.host_facts(id)?.meta_path);
+    let members = PartitionId::all().filter_map(|partition| Some((partition, live.member(id, partition)?)));
+    let voting: Vec<_> = members.filter(|(_, member)| member.voters.contains(&id.0)).collect();
+    let stalled: Vec<_> = voting.iter().filter(|(partition, _)| live.is_stalled(id, *partition)).collect();
+    let replace = match voting.iter().all(|(_, member)| member.voters.len() > 2) {
+        true => format!("to replace the disk, stop the host and run `holdfast node rejoin {name}`"),
+        false => "to replace the disk, stop the host and copy its data directory".to_owned(),
+    };
+    let check_disk = format!("check the disk, its other load and the kernel log; {replace}");
+    let stall = |cause: &str, action: &str| {
+        let partitions = some_of(stalled.iter().map(|(partition, _)| partition.to_string()));
+        let message = format!("host {name} does not count as a voter in partition {partitions}: {cause}");
+        Reason::new(Code::MemberStalled, message, action)
+    };
+    let reason = if stalled.iter().any(|(_, member)| member.hung) {
+        stall(&format!("its metadata disk ({name}:{path}) does not answer"), &check_disk)
+    } else if !stalled.is_empty() {
+        stall(
+            "its log does not keep up with the leader's",
+            "after a start, wait until it has caught up; otherwise check its metadata disk, and that the leader can connect to the host",
+        )
+    } else if voting.iter().any(|(_, member)| member.slow_disk) {
+        Reason::new(Code::MetadataDiskSlow, format!("the metadata disk {name}:{path} is slow"), check_disk)
+    } else {
+        return None;
+    };
+    Some(Reason { path: (!path.is_empty()).then(|| path.clone()), ..reason.on_host(&name) })
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::{
+        Code, assess,
+        impact::{Impact, Loss},
+        tests::cluster,
+    };
+    use holdfast_core::{
+        ids::{HostId, PartitionId},
+        topology::FailureDomain,
+    };
+    use holdfast_meta_raft_machine::records::{Partition, PartitionPhase};
+    use holdfast_proto::PartitionMember;
+    use std::sync::Arc;
+
+    #[test]
+    fn a_stalled_voter_of_any_partition_is_named_and_only_it_may_stop() {
+        for (sick, hung) in [(0, true), (0, false), (1, true), (1, false)] {
+            let mut facts = cluster(3, 2, "2+1", FailureDomain::Node);
+            let ready = Partition { phase: PartitionPhase::Ready, ..Partition::default() };
+            facts.partitions.records =
+                Arc::new(PartitionId::all().take(2).map(|id| (id, ready.clone())).collect());
+            facts.heartbeats.voters = vec![1, 2, 3];
+            for host in &mut facts.heartbeats.hosts {
+                let member = |partition| {
+                    let (behind, leads) = (host.host == 3 && partition == sick, host.host == 1);
+                    let (voters, hung) = (vec![1, 2, 3], behind && hung);
+                    PartitionMember { partition, voters, leads, behind, hung, ..PartitionMember::default() }
+                };
+                host.facts.get_or_insert_default().partitions = vec![member(0), member(1)];
+            }
+            let health = assess(&facts);
+            assert_eq!(
+                health.find(Code::MemberStalled).and_then(|reason| reason.host.as_deref()),
+                Some("h3")
+            );
+            let keeps_quorum = [1, 2, 3].map(|host| {
+                let (mut facts, mut loss) = (facts.clone(), Loss::default());
+                loss.add_host(&facts.topology, HostId(host));
+                loss.apply(&mut facts);
+                Impact::of(&facts, &loss).quorum
+            });
+            assert_eq!(keeps_quorum, [false, false, true], "partition {sick}, hung: {hung}");
+        }
+    }
+}
