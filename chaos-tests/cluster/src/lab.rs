@@ -232,7 +232,8 @@ impl Lab {
             role.name()
         );
         if self.lasting {
-            text.push_str(&format!("lifecycle_day = {LIFECYCLE_DAY}\ngc_grace = \"5s\"\n"));
+            // With a shorter grace, the polling for garbage overloads a debug build.
+            text.push_str(&format!("lifecycle_day = {LIFECYCLE_DAY}\ngc_grace = \"24s\"\n"));
         }
         match role {
             Role::Storage => text.push_str(&format!("[[device]]\ndir = \"{shown}/disk\"\n")),

@@ -272,11 +272,18 @@ impl Scenario<'_> {
         let (client, base) = (self.lab.client(0), u64::from(self.random.random::<u32>()) << 32);
         let ballast =
             || (base..base + BALLAST_OBJECTS).map(|seed| (seed, format!("/objects-0/ballast-{seed}")));
+        // Random bytes are slow in a debug build. A stamp in every chunk prevents deduplication as well.
+        let noise = object_body(base, BALLAST_BYTES);
+        let body = |seed: u64| {
+            let mut body = noise.clone();
+            body.chunks_exact_mut(1000).for_each(|part| part[..8].copy_from_slice(&seed.to_le_bytes()));
+            body
+        };
         // A write that is acknowledged with five shards would not survive the loss of two.
         let fillers: Vec<PathBuf> = self.load.paused(|| {
             let devices = hosts.map(|at| self.lab.device(at).unwrap_or_default());
             for (seed, key) in ballast() {
-                let body = object_body(seed, BALLAST_BYTES);
+                let body = body(seed);
                 put(&client, &key, &[], &[], &body)?;
                 put(&client, &format!("{key}-start"), &[], &[], &body[..SHARED_BYTES])?;
             }
@@ -312,7 +319,7 @@ impl Scenario<'_> {
         self.load.paused(|| self.until_recovered(&["writes_refused", "packs_degraded"]))?;
         for (seed, key) in ballast() {
             let answer = client.try_request("GET", &format!("{key}-start"), &[], &[], b"");
-            if !answer.is_ok_and(|answer| answer.body == object_body(seed, SHARED_BYTES)) {
+            if !answer.is_ok_and(|answer| answer.body == body(seed)[..SHARED_BYTES]) {
                 return Err(format!("{key}-start cannot be read after the compaction"));
             }
         }
