@@ -66,6 +66,10 @@ impl Loss {
     pub fn apply(&self, facts: &mut Facts) {
         for host in &mut facts.heartbeats.hosts {
             host.stopped |= self.hosts.contains(&HostId(host.host));
+            // A slow sync outlasts the election timeout, so a quorum that needs this voter keeps no leader.
+            for member in host.facts.iter_mut().flat_map(|facts| &mut facts.partitions) {
+                member.hung |= member.slow_disk && member.voters.len() > 1;
+            }
         }
         for device in &mut facts.heartbeats.devices {
             device.stopped |=

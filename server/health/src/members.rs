@@ -62,8 +62,9 @@ mod tests {
     use std::sync::Arc;
 
     #[test]
-    fn a_stalled_voter_of_any_partition_is_named_and_only_it_may_stop() {
-        for (sick, hung) in [(0, true), (0, false), (1, true), (1, false)] {
+    fn a_sick_voter_of_any_partition_is_named_and_only_it_may_stop() {
+        for (sick, fault) in ["hung", "behind", "slow"].into_iter().flat_map(|fault| [(0, fault), (1, fault)])
+        {
             let mut facts = cluster(3, 2, "2+1", FailureDomain::Node);
             let ready = Partition { phase: PartitionPhase::Ready, ..Partition::default() };
             facts.partitions.records =
@@ -71,24 +72,29 @@ mod tests {
             facts.heartbeats.voters = vec![1, 2, 3];
             for host in &mut facts.heartbeats.hosts {
                 let member = |partition| {
-                    let (behind, leads) = (host.host == 3 && partition == sick, host.host == 1);
-                    let (voters, hung) = (vec![1, 2, 3], behind && hung);
-                    PartitionMember { partition, voters, leads, behind, hung, ..PartitionMember::default() }
+                    let has = |kind| host.host == 3 && partition == sick && fault == kind;
+                    PartitionMember {
+                        partition,
+                        voters: vec![1, 2, 3],
+                        leads: host.host == 1,
+                        behind: has("behind"),
+                        hung: has("hung"),
+                        slow_disk: has("slow"),
+                        ..PartitionMember::default()
+                    }
                 };
                 host.facts.get_or_insert_default().partitions = vec![member(0), member(1)];
             }
             let health = assess(&facts);
-            assert_eq!(
-                health.find(Code::MemberStalled).and_then(|reason| reason.host.as_deref()),
-                Some("h3")
-            );
+            let code = if fault == "slow" { Code::MetadataDiskSlow } else { Code::MemberStalled };
+            assert_eq!(health.find(code).and_then(|reason| reason.host.as_deref()), Some("h3"));
             let keeps_quorum = [1, 2, 3].map(|host| {
                 let (mut facts, mut loss) = (facts.clone(), Loss::default());
                 loss.add_host(&facts.topology, HostId(host));
                 loss.apply(&mut facts);
                 Impact::of(&facts, &loss).quorum
             });
-            assert_eq!(keeps_quorum, [false, false, true], "partition {sick}, hung: {hung}");
+            assert_eq!(keeps_quorum, [false, false, true], "partition {sick}, {fault}");
         }
     }
 }

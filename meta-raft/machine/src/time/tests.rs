@@ -86,13 +86,17 @@ fn the_upgrade_does_not_revive_the_wrong_clock_that_founded_the_cluster() {
     let store = MemStore::default();
     let steps = [(START + 365 * DAY, TRUSTED_TIME - 1), (START, TRUSTED_TIME - 1), (START, TRUSTED_TIME)];
     for (index, (stamp_ms, version)) in (1..).zip(steps) {
-        assert_eq!(store.get(&keys::time()).unwrap(), None, "older members write no such record");
+        assert_eq!(
+            store.get(&keys::time()).expect("memory works"),
+            None,
+            "older members write no such record"
+        );
         let requests = vec![Request::idempotent(Command::RaiseClusterVersion { version })];
-        let applied =
-            crate::apply(&store, index, Some(LogEntry { stamp_ms, elapsed_ms: 0, requests })).unwrap();
-        store.write(&applied.batch, Durability::Buffered).unwrap();
+        let applied = crate::apply(&store, index, Some(LogEntry { stamp_ms, elapsed_ms: 0, requests }))
+            .expect("memory works");
+        store.write(&applied.batch, Durability::Buffered).expect("memory works");
     }
-    assert_eq!(TrustedTime::read(&store).unwrap().range(START).latest_ms, START);
+    assert_eq!(TrustedTime::read(&store).expect("memory works").range(START).latest_ms, START);
 }
 
 #[test]
