@@ -3,8 +3,8 @@
 use super::{
     IdentityError, User,
     change::{Records, change, invalid, random_text, read, write},
+    revocation::{PASSWORD_SESSIONS, cut_off_of, is_cut_off},
 };
-use crate::revocation::{PASSWORD_SESSIONS, cut_off_of, is_cut_off};
 use holdfast_gateway_common::clock::is_from_future;
 use holdfast_meta_raft_server::{Meta, audit_log::add_detail};
 use serde::{Deserialize, Serialize};

@@ -92,9 +92,12 @@ fn numbers(done: &JobBytes) -> [u64; 4] {
 }
 
 impl HostBeat {
+    fn is_up(&self) -> bool {
+        !self.stopped && self.at.elapsed() < crate::steward::UP
+    }
+
     fn member(&self, partition: PartitionId) -> Option<&PartitionMember> {
-        let facts =
-            self.facts.as_ref().filter(|_| !self.stopped && self.at.elapsed() < crate::steward::UP)?;
+        let facts = self.facts.as_ref().filter(|_| self.is_up())?;
         facts.partitions.iter().find(|member| member.partition == partition.number())
     }
 
@@ -176,6 +179,11 @@ impl Beats {
     /// How long a host has been silent.
     pub fn host(&self, id: HostId) -> Duration {
         self.table().hosts.get(&id).map_or_else(|| self.since.elapsed(), |host| host.at.elapsed())
+    }
+
+    /// Whether a host sends heartbeats and has not announced a stop.
+    pub(crate) fn is_up(&self, id: HostId) -> bool {
+        self.table().hosts.get(&id).is_some_and(HostBeat::is_up)
     }
 
     /// The newest cluster version that a host said it understands.
@@ -311,9 +319,11 @@ mod tests {
         assert_eq!(told(&beats), (false, false));
         beats.heard(HostId(1), Beat { stops: true, ..Beat::default() });
         assert_eq!(told(&beats), (true, true));
+        assert!(!beats.is_up(HostId(1)));
         // It is not silent for longer than it is: its data is not made anew elsewhere because of a restart.
         assert!(beats.device(DeviceId(7)).0 < Duration::from_secs(60));
         beats.heard(HostId(1), alive);
+        assert!(beats.is_up(HostId(1)));
         assert_eq!(told(&beats), (false, false));
     }
 }

@@ -71,7 +71,6 @@ impl Readings {
         time.stamp(self.own_ms, &self.times(), self.hosts)
     }
 
-    /// Whether a majority disagrees with the host's clock.
     pub fn is_wrong(&self, host: HostId) -> bool {
         self.by_host.get(&host).zip(self.majority()).is_some_and(|(own, agreed)| !agree(*own, agreed))
     }
@@ -80,6 +79,11 @@ impl Readings {
 impl MetaHandle {
     pub(crate) fn readings(&self) -> Readings {
         self.clocks().read(&self.status().voters)
+    }
+
+    /// Whether a majority disagrees with the host's clock.
+    pub fn has_wrong_clock(&self, host: HostId) -> bool {
+        self.readings().is_wrong(host)
     }
 
     /// The trusted time, as this member knows it.

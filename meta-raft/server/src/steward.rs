@@ -128,12 +128,12 @@ impl Steward {
         let partition = self.meta.partition();
         match self.beats.member(host, partition) {
             Some(member) => !member.lost && !member.behind,
-            None => partition.is_root() && self.beats.host(host) < UP,
+            None => partition.is_root() && self.beats.is_up(host),
         }
     }
 
     fn is_unfit_to_lead(&self, host: HostId) -> bool {
-        self.meta.readings().is_wrong(host)
+        self.meta.has_wrong_clock(host)
             || self.beats.member(host, self.meta.partition()).is_some_and(|member| member.slow_disk)
     }
 

@@ -3,6 +3,7 @@
 use super::Host;
 use crate::{monitor::Phase, system::told_to_stop};
 use futures::future::join_all;
+use holdfast_core::ids::HostId;
 use holdfast_meta_raft_server::{MemberId, MetaHandle};
 use std::{sync::atomic::Ordering, time::Duration};
 use tokio::time::{sleep, timeout};
@@ -41,7 +42,8 @@ async fn hand_over(host: &Host, member: &MetaHandle) {
     let (voters, (others, _)) = (member.status().voters, beats.report());
     for other in others {
         let is_up = !other.stopped && other.silent_ms.is_some_and(|ms| ms < SILENT_MS);
-        if other.host == host.id.0 || !is_up || !voters.contains(&other.host) {
+        let may_lead = voters.contains(&other.host) && !member.has_wrong_clock(HostId(other.host));
+        if other.host == host.id.0 || !is_up || !may_lead {
             continue;
         }
         if !member.leads() || member.transfer_leader(MemberId(other.host)).is_err() {
