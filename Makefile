@@ -149,9 +149,9 @@ lint-web: web/node_modules/.package-lock.json
 
 lint-scripts: setup-test
 	@shellcheck --external-sources $(SHELL_SCRIPTS)
-	@export PYTHONPATH="$(PYTHON_TOOLS)" && "$(PYTHON_TOOLS)/bin/ruff" check --no-cache --quiet deploy/tests server/e2e/fixtures chaos-tests/peers && \
+	@export PYTHONPATH="$(PYTHON_TOOLS)" && "$(PYTHON_TOOLS)/bin/ruff" check --no-cache --quiet deploy/tests chaos-tests/e2e/fixtures chaos-tests/peers && \
 		python3 -m mypy --strict --no-error-summary --cache-dir target/mypy deploy/tests && \
-		python3 -m mypy --strict --no-error-summary --ignore-missing-imports --cache-dir target/mypy-fixtures server/e2e/fixtures
+		python3 -m mypy --strict --no-error-summary --ignore-missing-imports --cache-dir target/mypy-fixtures chaos-tests/e2e/fixtures
 
 check-cross: ## Run clippy on hf for Windows and macOS
 	@deploy/cross.sh lint-windows

@@ -61,7 +61,7 @@ const WRITES: [&str; 5] = [
     "Command::StartUpload",
     "TreeChange::Put",
 ];
-const WRITER: &str = "gateway/bucket/src/write.rs";
+const WRITER: &str = "gateway/service/bucket/src/write.rs";
 
 fn layer_of(package: &str) -> Option<(&'static str, &'static [&'static str])> {
     let name = package.strip_prefix("holdfast-gateway-").or(package.strip_prefix("holdfast-storage-node-"))?;

@@ -1,7 +1,7 @@
 //! The framing of `aws-chunked` request bodies. The result must not depend on how the network splits a body.
 #![no_main]
 
-#[path = "../../../gateway/s3-wire/src/aws_chunked.rs"]
+#[path = "../../../gateway/api/s3/src/aws_chunked.rs"]
 mod aws_chunked;
 
 use bytes::Bytes;

@@ -4,9 +4,9 @@
 // What the included files import from their crates.
 extern crate self as holdfast_gateway_files;
 
-#[path = "../../../gateway/nextcloud/src/search/like.rs"]
+#[path = "../../../gateway/api/nextcloud/src/search/like.rs"]
 mod like;
-#[path = "../../../gateway/nextcloud/src/search/query.rs"]
+#[path = "../../../gateway/api/nextcloud/src/search/query.rs"]
 mod query;
 
 use like::Pattern;

@@ -3,9 +3,9 @@
 
 use std::io::Write;
 
-#[path = "../../../gateway/convert/src/format.rs"]
+#[path = "../../../gateway/content/convert/src/format.rs"]
 mod format;
-#[path = "../../../gateway/convert/src/text/mod.rs"]
+#[path = "../../../gateway/content/convert/src/text/mod.rs"]
 mod text;
 
 use format::Format;

@@ -3,7 +3,7 @@
 
 extern crate self as s3s;
 
-#[path = "../../../gateway/s3-wire/src/forms/policy.rs"]
+#[path = "../../../gateway/api/s3/src/forms/policy.rs"]
 mod policy;
 mod s3_types;
 

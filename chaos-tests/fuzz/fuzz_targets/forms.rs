@@ -3,7 +3,7 @@
 
 extern crate self as s3s;
 
-#[path = "../../../gateway/s3-wire/src/forms/reading.rs"]
+#[path = "../../../gateway/api/s3/src/forms/reading.rs"]
 mod reading;
 mod s3_types;
 

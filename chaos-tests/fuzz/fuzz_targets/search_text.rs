@@ -1,7 +1,7 @@
 //! The text of a search, then a line break, then a file's name or content.
 #![no_main]
 
-#[path = "../../../gateway/search/src"]
+#[path = "../../../gateway/content/search/src"]
 mod search {
     pub mod kind;
     pub mod passage;

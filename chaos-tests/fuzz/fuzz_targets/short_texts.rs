@@ -7,13 +7,13 @@ extern crate url as reqwest;
 
 #[path = "../../../gateway/common/src/base_path.rs"]
 mod base_path;
-#[path = "../../../gateway/files/src/chunk_names.rs"]
+#[path = "../../../gateway/service/files/src/uploads/chunk_names.rs"]
 mod chunk_names;
-#[path = "../../../gateway/inbox/src/language.rs"]
+#[path = "../../../gateway/service/inbox/src/language.rs"]
 mod language;
-#[path = "../../../gateway/backup/src/store/location.rs"]
+#[path = "../../../jobs/backup/src/store/location.rs"]
 mod location;
-#[path = "../../../gateway/teamwork/src/mentions.rs"]
+#[path = "../../../gateway/service/teamwork/src/mentions.rs"]
 mod mentions;
 
 use base_path::BasePath;

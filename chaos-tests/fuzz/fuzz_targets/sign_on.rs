@@ -1,9 +1,9 @@
 //! Text from identity providers: distinguished names, and SCIM filters and paths.
 #![no_main]
 
-#[path = "../../../gateway/signon/src/scim/filter.rs"]
+#[path = "../../../gateway/auth/signon/src/scim/filter.rs"]
 mod filter;
-#[path = "../../../gateway/identity/src/sign_on/names.rs"]
+#[path = "../../../gateway/auth/identity/src/sign_on/names.rs"]
 mod names;
 
 use serde_json::{Value, json};

@@ -1,4 +1,4 @@
-// The data of a link page, as gateway/web/src/links/model.rs writes it. URLs are encoded and have the base path.
+// The data of a link page, as gateway/api/web/src/links/model.rs writes it. URLs are encoded and have the base path.
 
 export interface LinkFacts {
   url: string;

@@ -1,4 +1,4 @@
-// The protocol of upload links (gateway/web/src/links/upload.rs), behind the app's upload queue.
+// The protocol of upload links (gateway/api/web/src/links/upload.rs), behind the app's upload queue.
 import { ApiError, isApiError } from '../api';
 import { withConnection } from '../features/uploads/connections';
 import { isFinished, type Item, type Picked } from '../features/uploads/item';

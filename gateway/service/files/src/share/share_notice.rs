@@ -1,0 +1,45 @@
+//! Notifies the recipients of a new share.
+
+use crate::{Role, Space, display_name_of, tree::paths::split};
+use holdfast_core::ids::NodeId;
+use holdfast_gateway_bucket::Result;
+use holdfast_gateway_inbox::{Event, Target, notify};
+
+impl Space {
+    /// The target of a notification for sharing `path`, whose key is `key`. `None` if the user already has that share.
+    pub(crate) async fn new_share_target(
+        &self,
+        path: &[u8],
+        key: &[u8],
+        user: &str,
+    ) -> Result<Option<Target>> {
+        let (id, bucket) = (self.bucket.bucket.id, self.bucket.bucket.name.clone());
+        let is_folder = key.is_empty() || key.ends_with(b"/");
+        let exists = if is_folder {
+            self.files.shares_for(id, user.to_owned()).await?.0.iter().any(|share| share.path == key)
+        } else {
+            self.files.file_shares(Some(id), Some(user)).await?.iter().any(|(_, _, share)| share.path == key)
+        };
+        if exists {
+            return Ok(None);
+        }
+        if key.is_empty() {
+            let name = display_name_of(&bucket, &self.bucket.config);
+            return Ok(Some(Target { node: 0, bucket, name, is_folder }));
+        }
+        let node = if is_folder {
+            self.files.directory_node(id, key).await?
+        } else {
+            self.node_at(path).await?.map(|node| node.entry(path).node)
+        };
+        let name = String::from_utf8_lossy(split(key.strip_suffix(b"/").unwrap_or(key)).1).into_owned();
+        Ok(node.map(|NodeId(node)| Target { node, bucket, name, is_folder }))
+    }
+
+    pub(crate) async fn notify_of_share(&self, target: Option<Target>, user: &str, role: Role) {
+        let Some(target) = target else { return };
+        let identities = self.gateway().identities.directory.now();
+        let event = Event::Shared { by: self.caller.user.clone(), target, can_edit: role == Role::Editor };
+        notify(self.gateway().meta(), &identities, &[user.to_owned()], event).await;
+    }
+}

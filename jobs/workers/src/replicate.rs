@@ -1,0 +1,644 @@
+//! Buckets copied to other clusters and other S3 stores.
+//!
+//! What was written, and says of itself that it is to be copied, is sent as the bucket's journal tells of it, to each
+//! destination from a cursor of its own: one that is away holds up no other. Each says of a version what became of it there.
+//! Where a member stops in between, what it sent last is sent again, but for what the other cluster has already: a copy names
+//! the version that it is of. The versions of a key go one after another.
+
+mod copy;
+mod existing;
+
+use crate::{
+    journal::{
+        Ahead, Entry, Follower, Follows, Moved, Page, Part, Progress, Renamed, Taken, Work, lanes, leads,
+        parts,
+    },
+    pause::is_paused,
+};
+use copy::Outgoing;
+use existing::{Present, Scan, has_etag};
+use futures::future::join_all;
+use holdfast_gateway_bucket::{
+    BucketView, Gateway,
+    encryption::Encryption,
+    remote::{Fault, RemoteBucket, is_from_holdfast},
+    replication::{
+        AMENDED, COMPLETED, CURSOR, DOCUMENT, Destination, FAILED, OUTDATED, PENDING, REPLICA, Rule, SINCE,
+        SOURCE_HEADER, STATUS, STATUS_HEADER, amendments, hidden_source, hidden_version, is_to_give_away,
+        rules_for,
+    },
+    versions::{name_of, version_id},
+};
+use holdfast_gateway_identity::targets::{BACKUP_BUCKET_REFUSAL, Remote, holds_backup};
+use holdfast_meta_raft_machine::{
+    ask::CursorOf,
+    command::{Command, Request, VersionChange},
+    records::{Bucket, BucketConfig, Change, EXPIRED, Extra, JournalRecord, Version},
+};
+use holdfast_meta_raft_server::{Meta, MetaError, MetaHandle, delivery::DeliveryKind};
+use reqwest::{Body, Method, header::HeaderMap};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::{
+        Arc,
+        atomic::{AtomicU16, Ordering},
+    },
+};
+use tokio::time::Instant;
+
+/// Records that are read at once.
+const BATCH: u32 = 64;
+
+/// So often an object is tried that is not taken though all else is well, and all devices here are there.
+const TRIES_MAX: u32 = 10;
+
+/// Copies buckets to other clusters.
+pub struct Replicator {
+    meta: MetaHandle,
+    gateway: Gateway,
+    cluster: String,
+}
+
+/// Copies what one bucket's journal tells of to one destination.
+struct Copier {
+    meta: MetaHandle,
+    gateway: Gateway,
+    bucket: Arc<BucketView>,
+    to: Destination,
+    cursor: String,
+    /// The destination, as the remotes were at this change of identities; `None` where there is no such remote for the
+    /// bucket's owner.
+    target: (u64, Option<Arc<RemoteBucket>>),
+    /// Names that were changed since then.
+    ahead: Ahead,
+    /// Something may have been sent of which nobody knows.
+    unsure: bool,
+    /// How often records were tried in vain.
+    tries: BTreeMap<u64, u32>,
+    /// As what objects were refused lately that were given up: others are not tried as often for the same. 0 for nothing.
+    given_up: AtomicU16,
+    /// Where the journal was when there were rules last after there had been none; `None` before that is asked.
+    since: Option<u64>,
+    cluster: String,
+    /// The remote's URL, while there is a `target`.
+    url: String,
+    /// The destination is the bucket of the cluster's backup, so nothing is sent.
+    is_backup: bool,
+    scan: Option<Scan>,
+    progress: Progress,
+}
+
+/// What a record of the journal asks for.
+struct Task<'a> {
+    number: u64,
+    record: &'a JournalRecord,
+    version: &'a Version,
+    extra: &'a Extra,
+}
+
+impl<'a> Task<'a> {
+    /// With its key; `None` where the version is gone.
+    fn of(entry: &Entry<'a>) -> Option<(&'a [u8], Self)> {
+        let Entry { number, record, version, .. } = *entry;
+        let (version, extra) = version?;
+        Some((record.key.as_slice(), Self { number, record, version, extra }))
+    }
+
+    /// Whether it comes from the scan of existing objects, and not from the journal.
+    fn is_existing(&self) -> bool {
+        self.number == existing::NUMBER
+    }
+
+    /// Whether a key has nothing any more, there as here.
+    fn goes_away(&self) -> bool {
+        self.record.change == Change::Delete
+    }
+
+    /// Whether the version is what it was, but for its tags and locks.
+    fn is_amended(&self) -> bool {
+        self.record.change == Change::Describe
+    }
+}
+
+/// Whether a task was carried out.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Copied {
+    /// It is not about anything that is copied.
+    Never,
+    /// No rule asks for it any more.
+    NoMore,
+    Done,
+}
+
+/// Whether what was not taken may be yet.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Hope {
+    All,
+    /// It was tried once more in vain.
+    Less,
+    None,
+}
+
+/// What became of tasks.
+#[derive(Default)]
+struct Done {
+    /// What is told of versions from now on.
+    told: Vec<Request>,
+    /// Records that have to wait.
+    refused: Vec<u64>,
+    /// Those of them that were not taken though all is well where they go.
+    tried: Vec<u64>,
+    /// Versions that were given up.
+    failed: u64,
+}
+
+impl Done {
+    fn add(&mut self, more: Self) {
+        self.told.extend(more.told);
+        self.refused.extend(more.refused);
+        self.tried.extend(more.tried);
+        self.failed += more.failed;
+    }
+}
+
+impl Replicator {
+    /// `gateway` reads what is copied; copies say that they are of this `cluster`.
+    pub fn new(meta: MetaHandle, gateway: Gateway, cluster: String) -> Self {
+        Self { meta, gateway, cluster }
+    }
+}
+
+impl Follows for Replicator {
+    fn followers(&self, bucket: &Bucket, config: &BucketConfig) -> Vec<Box<dyn Follower>> {
+        if !config.documents.contains_key(DOCUMENT) {
+            return Vec::new();
+        }
+        let bucket = Arc::new(BucketView::new(bucket.clone(), config.clone()));
+        let destinations: BTreeSet<&Destination> = bucket.replication.iter().map(|rule| &rule.to).collect();
+        let copier = |to: &Destination| Copier {
+            meta: self.meta.clone(),
+            gateway: self.gateway.clone(),
+            bucket: bucket.clone(),
+            to: to.clone(),
+            cursor: to.cursor(),
+            target: (0, None),
+            ahead: Ahead::default(),
+            unsure: true,
+            tries: BTreeMap::new(),
+            given_up: AtomicU16::new(0),
+            since: None,
+            cluster: self.cluster.clone(),
+            url: String::new(),
+            is_backup: false,
+            scan: Scan::resume(config, to),
+            progress: Progress::default(),
+        };
+        destinations.into_iter().map(|to| Box::new(copier(to)) as Box<dyn Follower>).collect()
+    }
+}
+
+#[async_trait::async_trait]
+impl Follower for Copier {
+    fn cursor(&self) -> &str {
+        &self.cursor
+    }
+
+    fn title(&self) -> String {
+        format!("remote {}", self.to)
+    }
+
+    fn kind(&self) -> DeliveryKind {
+        DeliveryKind::Replication
+    }
+
+    fn progress(&self) -> &Progress {
+        &self.progress
+    }
+
+    async fn background(&mut self) -> Result<Option<Instant>, MetaError> {
+        if self.scan.is_none() {
+            self.progress.succeed(Work::Background);
+        }
+        self.scan_step().await
+    }
+
+    /// All destinations of a bucket had one cursor, before cluster version 12.
+    fn begins_at(&self) -> Option<&str> {
+        Some(CURSOR)
+    }
+
+    fn batch(&self) -> u32 {
+        BATCH
+    }
+
+    /// Copies what a few records tell of.
+    async fn take(&mut self, page: &Page) -> Result<Taken, MetaError> {
+        self.refresh_target(page.identities).await?;
+        self.check_backup().await?;
+        let since = match self.since {
+            Some(since) => since,
+            None => {
+                let bucket = self.bucket.bucket.id;
+                let mut since = self.meta.ask(CursorOf { bucket, name: self.to.since() }).await?;
+                if since.is_none() {
+                    since = self.meta.ask(CursorOf { bucket, name: SINCE.to_owned() }).await?;
+                }
+                *self.since.insert(since.unwrap_or_default())
+            }
+        };
+        // What was deleted and renamed while there were no rules stays as it is there.
+        let counts = |entry: &Entry<'_>| {
+            let takes_away = matches!(entry.record.change, Change::Delete | Change::Leave | Change::Move);
+            entry.number >= since || !takes_away
+        };
+        let entries: Vec<Entry<'_>> = page.entries().filter(counts).collect();
+        let (mut done, mut ahead) = (Done::default(), std::mem::take(&mut self.ahead));
+        for part in parts(&entries) {
+            done.add(match part {
+                Part::Renamed(old, line) => self.follow(&mut ahead, old, line).await?,
+                Part::Left(old) => Done { refused: vec![old.number], ..Done::default() },
+                Part::Others(part) => self.work_all(&lanes(part.iter().filter_map(Task::of))).await,
+            });
+            if !done.refused.is_empty() {
+                break;
+            }
+        }
+        self.ahead = ahead;
+        let refused = done.refused.iter().min().copied();
+        // What is in a directory has its line's number.
+        for number in done.tried.into_iter().collect::<BTreeSet<u64>>() {
+            *self.tries.entry(number).or_default() += 1;
+        }
+        self.tries = self.tries.split_off(&page.position(refused));
+        self.unsure = refused.is_some();
+        Ok(Taken { refused, before: done.told, ..Taken::default() })
+    }
+}
+
+/// How a copy names its version. Destinations order copies by it, so a null version is named by its ID too.
+fn source_name(version: &Version) -> String {
+    version_id(version.id)
+}
+
+impl Copier {
+    /// Reads the remotes again, where identities have changed.
+    async fn refresh_target(&mut self, identities: u64) -> Result<(), MetaError> {
+        if self.target.0 == identities {
+            return Ok(());
+        }
+        let Destination { remote: name, bucket } = &self.to;
+        let (number, remote) =
+            crate::journal::identity_record::<Remote>(&self.meta, Remote::path(name)).await?;
+        let is_kept = holdfast_gateway_bucket::root_access::keeps_destination(&self.bucket.config, &self.to);
+        let remote = remote.filter(|remote| is_kept || remote.serves(&self.bucket.config.owner));
+        self.url = remote.as_ref().map(|remote| remote.url.clone()).unwrap_or_default();
+        let target = remote.map(|remote| RemoteBucket::new(&remote, bucket));
+        let warn = |fault: &Fault| tracing::warn!(remote = name, %fault, "cannot use the replication remote");
+        self.target = (number, target.and_then(|target| target.inspect_err(warn).ok()).map(Arc::new));
+        Ok(())
+    }
+
+    /// The backup may have been enabled after the rule was saved.
+    async fn check_backup(&mut self) -> Result<(), MetaError> {
+        let meta = Meta::Local(self.meta.root().clone());
+        self.is_backup = holds_backup(&meta, &self.url, &self.to.bucket).await?;
+        Ok(())
+    }
+
+    /// Copies what is in a directory under its new name, and deletes the copies under the `old` one. Both lines are done, or
+    /// neither is.
+    async fn follow(
+        &self,
+        ahead: &mut Ahead,
+        old: Option<Entry<'_>>,
+        line: Entry<'_>,
+    ) -> Result<Done, MetaError> {
+        let number = old.map_or(line.number, |old| old.number);
+        let mut inside = Renamed::find((&self.meta, &self.bucket.bucket), ahead, old, line).await?;
+        let mut done = Done::default();
+        while let Some(moved) = inside.next().await? {
+            // A directory may have more than fits into one command.
+            let _outcomes = self.meta.submit(std::mem::take(&mut done.told)).await?;
+            // What rules delete stays where it was copied to.
+            let moved = moved.iter().filter(|moved| !moved.object.extra.documents.contains_key(EXPIRED));
+            let tasks = moved.flat_map(|Moved { records, object }| {
+                let (version, extra) = (&object.version, &object.extra);
+                let key = records.last().map(|record| record.key.as_slice()).unwrap_or_default();
+                records.iter().map(move |record| (key, Task { number, record, version, extra }))
+            });
+            done = self.work_all(&lanes(tasks)).await;
+            if !done.refused.is_empty() {
+                return Ok(done);
+            }
+        }
+        if inside.is_overtaken(ahead).await? {
+            done.refused.push(number);
+        }
+        Ok(done)
+    }
+
+    /// Does the tasks of all lanes.
+    async fn work_all(&self, lanes: &[Vec<Task<'_>>]) -> Done {
+        let mut all = Done::default();
+        join_all(lanes.iter().map(|lane| self.work(lane))).await.into_iter().for_each(|done| all.add(done));
+        all
+    }
+
+    /// Does tasks in order, up to the first that has to wait.
+    async fn work(&self, lane: &[Task<'_>]) -> Done {
+        let mut done = Done::default();
+        for task in lane {
+            if !leads(&self.meta).await || is_paused(&self.meta) {
+                done.refused.push(task.number);
+                return done;
+            }
+            let status = match self.copy(task).await {
+                Ok(Copied::Never) => continue,
+                Ok(Copied::NoMore) => None,
+                Ok(Copied::Done) => {
+                    self.given_up.store(0, Ordering::Relaxed);
+                    Some(COMPLETED)
+                }
+                Err(fault) => {
+                    let (bucket, key) = (&self.bucket.bucket.name, String::from_utf8_lossy(&task.record.key));
+                    tracing::warn!(bucket, %key, to = %self.to, %fault, "object replication failed");
+                    // A copy that may not be changed is one all the same.
+                    let is_denied = task.is_amended() && matches!(fault, Fault::Refused(403, _));
+                    if !fault.is_final() && !is_denied {
+                        let work = if task.is_existing() { Work::Background } else { Work::Journal };
+                        self.progress.fail(work, &fault.to_string());
+                        let hope = self.hope(task, &fault).await;
+                        if hope != Hope::None {
+                            done.refused.push(task.number);
+                            done.tried.extend((hope == Hope::Less).then_some(task.number));
+                            return done;
+                        }
+                    }
+                    if task.is_amended() {
+                        continue;
+                    }
+                    done.failed += 1;
+                    Some(FAILED)
+                }
+            };
+            done.told.extend(self.tell(task, status));
+        }
+        done
+    }
+
+    /// Whether what was not taken may be later. While something else is wrong with where it goes, that says nothing of it.
+    async fn hope(&self, task: &Task<'_>, fault: &Fault) -> Hope {
+        let shared = self.gateway.engine.of(self.bucket.bucket.id).shared;
+        let is_away = || shared.placement.awaits_devices() || shared.awaits_backup();
+        // What cannot be read while a device is away can be when it is back.
+        if fault.is_of_all() || matches!(fault, Fault::Source(_)) && is_away() {
+            return Hope::All;
+        }
+        let is_well = match &self.target.1 {
+            Some(target) if !self.is_backup => target.probe().await.is_ok_and(|found| found.takes_replicas()),
+            Some(_) | None => false,
+        };
+        if !is_well {
+            return Hope::All;
+        }
+        // What is said of one object, and not of whoever sends it or of the whole remote.
+        let refused =
+            if let Fault::Refused(status @ (400 | 411..=417 | 501), _) = fault { *status } else { 0 };
+        let again = refused != 0 && self.given_up.load(Ordering::Relaxed) == refused;
+        let enough = again || self.tries.get(&task.number).is_some_and(|tries| *tries >= TRIES_MAX);
+        if !enough {
+            return Hope::Less;
+        }
+        self.given_up.store(refused, Ordering::Relaxed);
+        Hope::None
+    }
+
+    /// What is told of a version from now on; of what goes away there is nothing.
+    fn tell(&self, task: &Task<'_>, status: Option<&str>) -> Vec<Request> {
+        if task.goes_away() {
+            return Vec::new();
+        }
+        let change = |document: String, text: Option<&str>| {
+            Request::idempotent(Command::ChangeVersion {
+                bucket: self.bucket.bucket.id,
+                key: task.record.key.clone(),
+                version: Some(name_of(task.version.id, task.extra)),
+                judged: task.version.id,
+                change: VersionChange::Document(document, text.map(str::to_owned)),
+            })
+        };
+        // Whoever wants to hear of failures hears of this document.
+        let event = (status == Some(FAILED)).then(|| change(STATUS.to_owned(), status));
+        let amended = task.is_amended().then(|| {
+            let all: Vec<String> = amendments(task.extra).map(|(_, change)| change).collect();
+            change(self.to.amended(), Some(&all.join(" ")))
+        });
+        [change(self.to.document(), status)].into_iter().chain(event).chain(amended).collect()
+    }
+
+    /// Copies what a task asks for, where a rule does.
+    async fn copy(&self, task: &Task<'_>) -> Result<Copied, Fault> {
+        // Keys that are no text came by another door, and S3 could not name them.
+        let Ok(key) = std::str::from_utf8(&task.record.key) else { return Ok(Copied::Never) };
+        let is_marker = task.extra.marker;
+        let is_replica = task.extra.documents.get(STATUS).is_some_and(|status| status == REPLICA);
+        let wanted = match task.record.change {
+            // The journal still has the versions that are pending.
+            Change::Put if task.is_existing() => {
+                let status = task.extra.documents.get(&self.to.document());
+                let is_pending = status.is_some_and(|status| status == PENDING);
+                !is_pending && !is_marker && !is_replica && is_to_give_away(&self.bucket, &task.extra.owner)
+            }
+            Change::Put => self.to.awaits(task.extra) && !is_marker,
+            // One that was deleted for good is not there any more: a version that is has got another key.
+            Change::Delete => is_marker || !is_replica,
+            Change::Move => !is_marker && !is_replica && is_to_give_away(&self.bucket, &task.extra.owner),
+            // What a file is beside its bytes is for those who sync it, but for what S3 says of it later.
+            Change::Describe => task.extra.documents.contains_key(AMENDED),
+            // As in S3, what rules do here they do not do there.
+            Change::Expire => false,
+            // Directories are no objects; and the rest is for those who are told of events.
+            Change::Make | Change::Vanish | Change::TouchDirectory | Change::Leave | Change::GiveWay => false,
+            Change::Remove | Change::Prune | Change::Tag | Change::Untag => false,
+            Change::Grant | Change::Transition | Change::Uncopied => false,
+        };
+        if !wanted {
+            return Ok(Copied::Never);
+        }
+        let nothing = if task.is_amended() || task.is_existing() { Copied::Never } else { Copied::NoMore };
+        let rules = rules_for(&self.bucket.replication, key, &task.extra.tags);
+        let Some(rule) = rules.into_iter().find(|rule| rule.to == self.to) else { return Ok(nothing) };
+        if task.is_existing() && !rule.existing && !self.scan.as_ref().is_some_and(|scan| scan.all_rules) {
+            return Ok(nothing);
+        }
+        let target = || {
+            if self.is_backup {
+                return Err(Fault::Setup(BACKUP_BUCKET_REFUSAL.to_owned()));
+            }
+            let missing = || {
+                format!(
+                    "remote {} does not exist, or the bucket's owner is not allowed to use it",
+                    self.to.remote
+                )
+            };
+            self.target.1.as_ref().ok_or_else(|| Fault::Setup(missing()))
+        };
+        if task.goes_away() {
+            return match rule.markers {
+                true => self.delete(task, key, rule, target()?).await.map(|()| Copied::Done),
+                false => Ok(nothing),
+            };
+        }
+        if Encryption::is_by_client(task.extra) {
+            return Ok(nothing);
+        }
+        let opening = Encryption::opened(&self.gateway, None, None, task.extra).await;
+        let opening = opening.map_err(|error| Fault::Source(error.to_string()))?;
+        if !opening.as_ref().is_none_or(|encryption| encryption.as_ref().may_be_copied(&self.bucket, rule)) {
+            return Ok(nothing);
+        }
+        if task.is_amended() {
+            return self.amend(task, key, target()?).await;
+        }
+        if task.is_existing() {
+            // A copy of an older version may have been written after the version that then failed.
+            let has_failed = task.extra.documents.get(&self.to.document()).is_some_and(|is| is == FAILED);
+            match self.present(task, key, target()?).await? {
+                Some(Present::Same) => return Ok(Copied::Done),
+                Some(Present::Newer) if !has_failed => return Ok(Copied::Never),
+                Some(Present::Newer | Present::Older) | None => {}
+            }
+        }
+        self.put(task, key, rule, target()?, opening.as_ref()).await.map(|()| Copied::Done)
+    }
+
+    /// What copies of this bucket's versions say of themselves, before the version.
+    fn origin(&self) -> String {
+        format!("{}/{}/", self.cluster, self.bucket.bucket.name)
+    }
+
+    /// Deletes a key there, if what it names is a copy of an older version of it, or what the deleted version here was a
+    /// copy of. Everything else was written later, or there: two clusters that copy each other must not hide it.
+    async fn delete(
+        &self,
+        task: &Task<'_>,
+        key: &str,
+        rule: &Rule,
+        target: &RemoteBucket,
+    ) -> Result<(), Fault> {
+        let Some(there) = target.head(key).await? else {
+            // A bucket that is missing looks the same.
+            return target.probe().await.map(drop);
+        };
+        if !is_from_holdfast(&there) {
+            // Other stores do not say which objects are replicas. With versioning, any deletion can be undone.
+            let is_wanted = rule.explicit_markers && self.has_deleted_etag(task, &there).await?;
+            if !is_wanted && !target.probe().await?.keeps_versions {
+                let bucket = &self.bucket.bucket.name;
+                tracing::info!(bucket, key, to = %self.to, "deletion not replicated: the destination has no versioning");
+                return Ok(());
+            }
+            return target.send(Method::DELETE, key, &[], Vec::new(), (Body::default(), 0)).await.map(drop);
+        }
+        let text = |name: &str| there.get(name).and_then(|value| value.to_str().ok());
+        let (origin, marker) = (self.origin(), source_name(task.version));
+        let copied = text(SOURCE_HEADER).and_then(|source| source.strip_prefix(&origin));
+        // It is the same where it has another key here now.
+        let is_older = copied.is_some_and(|version| version <= marker.as_str());
+        let source = match is_older {
+            true => None,
+            false => {
+                let marker = (task.record.node, name_of(task.version.id, task.extra));
+                let hidden =
+                    hidden_source(&self.gateway, self.bucket.bucket.id, &task.record.key, marker).await;
+                hidden.map_err(|error| Fault::Source(error.to_string()))?
+            }
+        };
+        let is_source = text("x-amz-version-id")
+            .zip(source)
+            .is_some_and(|(version, source)| source.ends_with(&format!("/{}/{version}", self.to.bucket)));
+        if !is_older && !is_source {
+            return Ok(());
+        }
+        let mut pairs = vec![(STATUS_HEADER.to_owned(), REPLICA.to_owned())];
+        // What was written there since stays.
+        pairs.extend(text("etag").map(|tag| ("if-match".to_owned(), tag.to_owned())));
+        match target.send(Method::DELETE, key, &[], pairs, (Body::default(), 0)).await {
+            Ok(_) | Err(Fault::Refused(404 | 412, _)) => Ok(()),
+            Err(fault) => Err(fault),
+        }
+    }
+
+    /// Whether the destination's object has the ETag of the version that was deleted or renamed here.
+    async fn has_deleted_etag(&self, task: &Task<'_>, there: &HeaderMap) -> Result<bool, Fault> {
+        if !task.extra.marker {
+            return Ok(has_etag(there, &task.version.etag));
+        }
+        let marker = name_of(task.version.id, task.extra);
+        let hidden = hidden_version(&self.gateway, self.bucket.bucket.id, &task.record.key, marker).await;
+        let hidden = hidden.map_err(|error| Fault::Source(error.to_string()))?;
+        Ok(hidden.is_some_and(|hidden| has_etag(there, &hidden.etag)))
+    }
+
+    /// Gives the copy of a version the tags and locks that the version has now, where there is one to be given them: what was
+    /// written or deleted there since is left alone.
+    async fn amend(&self, task: &Task<'_>, key: &str, target: &RemoteBucket) -> Result<Copied, Fault> {
+        let Some(there) = target.head(key).await? else { return Ok(Copied::Never) };
+        if is_from_holdfast(&there) {
+            let source = there.get(SOURCE_HEADER).and_then(|value| value.to_str().ok());
+            if source != Some(&(self.origin() + &source_name(task.version))) {
+                return Ok(Copied::Never);
+            }
+        } else if !has_etag(&there, &task.version.etag) {
+            return Err(Fault::UnknownCopy);
+        }
+        let lacks = self.to.lacks(task.extra);
+        copy::amend(target, key, (task.extra, &lacks), &there).await.map(|()| Copied::Done)
+    }
+
+    async fn put(
+        &self,
+        task: &Task<'_>,
+        key: &str,
+        rule: &Rule,
+        target: &RemoteBucket,
+        opening: Option<&Encryption>,
+    ) -> Result<(), Fault> {
+        let Task { version, extra, .. } = *task;
+        let (origin, name) = (self.origin(), source_name(version));
+        if self.unsure && !task.is_existing() {
+            let known = match target.head(key).await {
+                // Who may not look sends it again.
+                Err(Fault::Refused(403, _)) => None,
+                other => other?,
+            };
+            let source = known.as_ref().and_then(|headers| headers.get(SOURCE_HEADER)?.to_str().ok());
+            // Versions go in order: a later one there has this one below it. What comes from another key may be older.
+            let is_moved = task.record.change == Change::Move;
+            if source
+                .and_then(|source| source.strip_prefix(&origin))
+                .is_some_and(|there| there == name || !is_moved && there > name.as_str())
+            {
+                return Ok(());
+            }
+        }
+        let outgoing = Outgoing {
+            gateway: &self.gateway,
+            bucket: &self.bucket.bucket,
+            key,
+            version,
+            extra,
+            seal: opening.map(|encryption| encryption.seal.clone()),
+            source: origin + &name,
+            in_order: task.record.change != Change::Move,
+            storage_class: rule.storage_class.as_deref(),
+            encryption: opening.and_then(|encryption| encryption.asked_of(rule.kms_key.as_deref())),
+            unread: Arc::default(),
+        };
+        match outgoing.send(target).await {
+            // Somebody else has sent it, or a later one.
+            Err(Fault::Refused(412, refusal)) if refusal.code == OUTDATED => Ok(()),
+            sent => sent,
+        }
+    }
+}

@@ -1,0 +1,247 @@
+//! The operator's commands: each sends requests through the admin client, and prints tables for people or JSON for programs.
+
+mod apply;
+mod audit;
+mod health;
+pub mod limits;
+mod purging;
+mod quotas;
+mod sharing;
+mod show;
+mod sign_on;
+pub mod users;
+
+pub use health::check;
+
+use crate::{
+    args::{
+        AdminCommand, DeviceCommand, JobCommand, MetaCommand, NodeCommand, OperatorCommand, PgCommand,
+        PoolArgs, PoolCommand, PoolSetArgs, RepairCommand, ScrubCommand, TokenArgs,
+    },
+    partition,
+};
+use clap::ArgMatches;
+use holdfast_server_admin::{
+    client::{AdminClient, Fallback, Target, TargetOptions, encoded},
+    hosts::{JoinOrder, JoinToken, NewDevice, Rejoin},
+    tokens::{AdminTokenSecret, NewAdminToken},
+};
+use holdfast_server_health::model::{DeviceOrder, DutyOrder, PoolOrder, PoolSetOrder, Said};
+use holdfast_server_node::system::SystemError;
+use hyper::Method;
+use serde::Serialize;
+use serde_json::json;
+use show::{DEVICES, GROUPS, JOBS, say};
+
+/// The admin client and the output format of one command.
+pub struct Connection {
+    client: AdminClient,
+    json: bool,
+}
+
+fn text(value: Option<impl ToString>) -> Option<String> {
+    value.map(|value| value.to_string())
+}
+
+impl Connection {
+    /// # Errors
+    /// If the options name no server.
+    pub fn open(options: TargetOptions, json: bool) -> Result<Self, SystemError> {
+        Ok(Self { client: AdminClient::new(Target::find(options, Fallback::Identity)?)?, json })
+    }
+
+    /// Records changes under the words and arguments of the command line.
+    #[must_use]
+    pub fn audited(self, matches: &ArgMatches) -> Self {
+        Self { client: self.client.recorded_as(audit::command_line_action(matches)), ..self }
+    }
+
+    /// # Errors
+    /// If the cluster cannot be reached or refuses.
+    pub async fn run(&self, command: OperatorCommand) -> Result<(), SystemError> {
+        match command {
+            OperatorCommand::Status { check } => self.status(check).await,
+            OperatorCommand::Health(command) => self.health_command(command).await,
+            OperatorCommand::Device(command) => self.device(command).await,
+            OperatorCommand::Node(command) => self.node(command).await,
+            OperatorCommand::Pool(command) => self.pool(command).await,
+            OperatorCommand::Pg(PgCommand::List) => self.list("/v1/groups", &GROUPS).await,
+            OperatorCommand::Pg(PgCommand::Show { group }) => self.group(group).await,
+            OperatorCommand::Share(command) => self.share_command(command).await,
+            OperatorCommand::Limit(command) => self.limit_command(command).await,
+            OperatorCommand::Link(command) => self.link_command(command).await,
+            OperatorCommand::PurgePolicy { bucket, administrators_only } => {
+                self.purge_policy(&bucket, administrators_only).await
+            }
+            OperatorCommand::Quota(command) => self.quota_command(command).await,
+            OperatorCommand::SignOn(command) => self.sign_on_command(command).await,
+            OperatorCommand::Job(command) => self.job(command).await,
+            OperatorCommand::Scrub(ScrubCommand::Start) => self.change(Method::POST, "/v1/scrub", &()).await,
+            OperatorCommand::Meta(command) => self.member(command).await,
+            OperatorCommand::Partition(command) => {
+                users::show(self.json, &partition::COLUMNS, partition::run(&self.client, command).await?);
+                Ok(())
+            }
+            OperatorCommand::Repair(RepairCommand::Plan { .. }) => self.plan().await,
+            OperatorCommand::Durability { what_if } => self.durability(&what_if).await,
+            OperatorCommand::Admin(command) => self.admin_token(command).await,
+        }
+    }
+
+    /// Sends a change, and prints the server's message.
+    async fn change(&self, method: Method, path: &str, body: &impl Serialize) -> Result<(), SystemError> {
+        let Said { message } = self.client.send(method, path, body).await?;
+        self.print_field("message", &message);
+        Ok(())
+    }
+
+    async fn device(&self, command: DeviceCommand) -> Result<(), SystemError> {
+        let nothing = DeviceOrder { duty: None, weight: None, class: None, replaceable: false, force: false };
+        let duty = |duty| DeviceOrder { duty: Some(duty), ..nothing.clone() };
+        let (device, order) = match command {
+            DeviceCommand::List => return self.list("/v1/devices", &DEVICES).await,
+            DeviceCommand::Add { node, dir } => {
+                return self.change(Method::POST, "/v1/devices", &NewDevice { node, dir }).await;
+            }
+            DeviceCommand::Acknowledge { device } => {
+                return self.change(Method::POST, &format!("/v1/devices/{device}/acknowledge"), &()).await;
+            }
+            DeviceCommand::Drain { device } => (device, duty(DutyOrder::Draining)),
+            DeviceCommand::Serve { device } => (device, duty(DutyOrder::Serving)),
+            DeviceCommand::Remove { device, force } => {
+                (device, DeviceOrder { force, ..duty(DutyOrder::Removed) })
+            }
+            DeviceCommand::Replace { device } => (device, DeviceOrder { replaceable: true, ..nothing }),
+            DeviceCommand::Class { device, class } => {
+                let class = class.filter(|class| class != "none").unwrap_or_default();
+                (device, DeviceOrder { class: Some(class), ..nothing })
+            }
+            DeviceCommand::Reweigh { device, weight } => {
+                (device, DeviceOrder { weight: Some(weight), ..nothing })
+            }
+        };
+        self.change(Method::PATCH, &format!("/v1/devices/{device}"), &order).await
+    }
+
+    async fn node(&self, command: NodeCommand) -> Result<(), SystemError> {
+        let path = |node: &str, rest: &str| format!("/v1/nodes/{}{rest}", encoded(node));
+        match command {
+            NodeCommand::List => {
+                let columns = ["host", "name", "roles", "address", "place", "devices", "state", "version"];
+                self.list("/v1/nodes", &columns).await
+            }
+            NodeCommand::Drain { node } => self.change(Method::POST, &path(&node, "/drain"), &()).await,
+            NodeCommand::Remove { node, force } => {
+                self.change(Method::DELETE, &path(&node, &format!("?force={force}")), &()).await
+            }
+            NodeCommand::Rejoin { node, meta } => {
+                let JoinToken { address, token, .. } =
+                    self.client.send(Method::POST, &path(&node, "/rejoin"), &Rejoin { meta }).await?;
+                match self.json {
+                    true => say(json!({ "join": address, "token": token })),
+                    false => say(format!(
+                        "{node} can join again within an hour, and keeps its disks. Run there:\n  \
+                         holdfast server --config FILE --join {address} --token {token}"
+                    )),
+                }
+                Ok(())
+            }
+        }
+    }
+
+    async fn pool(&self, command: PoolCommand) -> Result<(), SystemError> {
+        match command {
+            PoolCommand::List => self.pools().await,
+            PoolCommand::Create(PoolArgs { profile, domain, groups, class, on }) => {
+                let order = PoolOrder { profile: text(profile), domain: text(domain), groups, class, on };
+                self.change(Method::POST, "/v1/pools", &order).await
+            }
+            PoolCommand::Set(PoolSetArgs { profile, domain, groups, class }) => {
+                let order = PoolSetOrder { profile: text(profile), domain: text(domain), groups, class };
+                self.change(Method::PATCH, "/v1/pools", &order).await
+            }
+        }
+    }
+
+    async fn job(&self, command: JobCommand) -> Result<(), SystemError> {
+        match command {
+            JobCommand::List => self.list("/v1/jobs", &JOBS).await,
+            JobCommand::Pause { job } => {
+                self.change(Method::POST, &format!("/v1/jobs/{job}/pause"), &()).await
+            }
+            JobCommand::Resume { job } => {
+                self.change(Method::POST, &format!("/v1/jobs/{job}/resume"), &()).await
+            }
+            JobCommand::ResumeCollection => self.change(Method::POST, "/v1/collection/resume", &()).await,
+            JobCommand::Limit { bytes_per_s } => {
+                self.change(Method::PUT, "/v1/job-limit", &json!({ "bytes_per_s": bytes_per_s })).await
+            }
+        }
+    }
+
+    async fn member(&self, command: MetaCommand) -> Result<(), SystemError> {
+        let path = |host: &str, rest: &str| format!("/v1/members/{}{rest}", encoded(host));
+        match command {
+            MetaCommand::Members => {
+                self.list("/v1/members", &["host", "name", "address", "member", "leads", "up"]).await
+            }
+            MetaCommand::Remove { host } => self.change(Method::DELETE, &path(&host, ""), &()).await,
+            MetaCommand::TransferLeader { host } => {
+                self.change(Method::POST, &path(&host, "/lead"), &()).await
+            }
+            MetaCommand::Add => {
+                let order = JoinOrder { roles: vec!["meta".to_owned()], ttl_ms: None };
+                let JoinToken { address, token, .. } =
+                    self.client.send(Method::POST, "/v1/join-tokens", &order).await?;
+                let message = format!(
+                    "Set roles = [\"meta\"] in the new member's configuration, and run there:\n  holdfast server --config FILE \
+                     --join {address} --token {token}\nThe member is a learner until it has caught up, and then becomes a voter."
+                );
+                self.print_field("message", &message);
+                Ok(())
+            }
+        }
+    }
+
+    async fn admin_token(&self, command: AdminCommand) -> Result<(), SystemError> {
+        self.client.require_local("admin")?;
+        match command {
+            AdminCommand::Create { name, read_only, ttl } => {
+                let new = NewAdminToken { name, read_only, ttl_ms: ttl.as_millis() as u64 };
+                let AdminTokenSecret { token } =
+                    self.client.send(Method::POST, "/v1/admin-tokens", &new).await?;
+                self.print_field("token", &token);
+                Ok(())
+            }
+            AdminCommand::List => {
+                self.list("/v1/admin-tokens", &["id", "name", "read_only", "expires"]).await
+            }
+            AdminCommand::Revoke { id } => {
+                self.change(Method::DELETE, &format!("/v1/admin-tokens/{}", encoded(&id)), &()).await
+            }
+        }
+    }
+
+    /// # Errors
+    /// As [`Self::run`].
+    pub async fn create_join_token(&self, args: TokenArgs) -> Result<(), SystemError> {
+        let roles = args.role.iter().map(|role| role.name().to_owned()).collect();
+        let order = JoinOrder { roles, ttl_ms: Some(args.ttl.as_millis() as u64) };
+        let JoinToken { token, .. } = self.client.send(Method::POST, "/v1/join-tokens", &order).await?;
+        self.print_field("token", &token);
+        Ok(())
+    }
+
+    /// # Errors
+    /// As [`Self::run`].
+    pub async fn rotate_recovery_key(&self) -> Result<(), SystemError> {
+        let message = format!(
+            "the new recovery key is {}: keep copies of it elsewhere. Keep the old key until \"holdfast status\" shows that \
+             the metadata is archived again. If there is a backup, also keep it until \"holdfast recover --from-backup URL --drill\" \
+             passes with the new key, which takes about a minute",
+            self.client.rotate_recovery_key().await?.display()
+        );
+        self.print_field("message", &message);
+        Ok(())
+    }
+}
