@@ -7,10 +7,10 @@ shopt -s inherit_errexit
 export LC_ALL=C
 
 glibc=2.34
-gcc=12
+gcc=11
 # The newest symbol versions of that glibc, and of that GCC's libstdc++ and libgcc. hf must not need libstdc++.
 declare -A newest=([GLIBC]=$glibc [GCC]=$gcc.0.0)
-[ "${2:-}" != holdfast ] || newest+=([GLIBCXX]=3.4.30 [CXXABI]=1.3.13)
+[ "${2:-}" != holdfast ] || newest+=([GLIBCXX]=3.4.29 [CXXABI]=1.3.13)
 
 fail() {
     echo "error: $*" >&2

@@ -62,6 +62,9 @@ split --number=l/4 --additional-suffix=.cc hot.txt hot-
     xargs -L 1 -P "$(nproc)" clang++ "${flags[@]}" "${cpu[@]}" -c >&2
 # The linker keeps the first copy of each inline function, so the optimized objects go first.
 ld -r hot-*.o cold.o -o rocksdb.o
+# GCC 12 gave condition_variable::wait a new symbol version, which RHEL 9 lacks. The old one differs only for cancelled threads.
+wait_symbol=_ZNSt18condition_variable4waitERSt11unique_lockISt5mutexE
+objcopy --redefine-sym "$wait_symbol=$wait_symbol@GLIBCXX_3.4.11" rocksdb.o
 ar crs librocksdb.a rocksdb.o
 mv librocksdb.a "$cache/librocksdb.a"
 rm -rf "$build"

@@ -72,7 +72,7 @@ def test_program_needs_only_the_promised_libraries(name: str) -> None:
 
 
 @pytest.mark.needs("cc")
-@pytest.mark.parametrize(("name", "version"), [("hf", "GLIBC_2.9"), ("hf", "GLIBC_2.34"), ("holdfast", "GLIBCXX_3.4.30")])
+@pytest.mark.parametrize(("name", "version"), [("hf", "GLIBC_2.9"), ("hf", "GLIBC_2.34"), ("holdfast", "GLIBCXX_3.4.29")])
 def test_packaging_accepts_promised_symbol_versions(work: Path, name: str, version: str) -> None:
     run(REQUIREMENTS, "libraries", name, program_that_needs(work, version))
 
@@ -80,7 +80,7 @@ def test_packaging_accepts_promised_symbol_versions(work: Path, name: str, versi
 @pytest.mark.needs("cc")
 @pytest.mark.parametrize(
     ("name", "version"),
-    [("hf", "GLIBC_2.35"), ("hf", "GLIBC_PRIVATE"), ("hf", "GLIBCXX_3.4"), ("holdfast", "GLIBCXX_3.4.31"), ("holdfast", "CXXABI_1.3.14")],
+    [("hf", "GLIBC_2.35"), ("hf", "GLIBC_PRIVATE"), ("hf", "GLIBCXX_3.4"), ("holdfast", "GLIBCXX_3.4.30"), ("holdfast", "CXXABI_1.3.14")],
 )
 def test_packaging_names_a_symbol_that_is_too_new(work: Path, name: str, version: str) -> None:
     program = program_that_needs(work, version)
