@@ -144,7 +144,7 @@ pub async fn serve(
     let server = Connections {
         front,
         web: None,
-        engine: gateway.engine,
+        engine: gateway.engine.clone(),
         streams: Streams::new(),
         proxies,
         idle_timeout,

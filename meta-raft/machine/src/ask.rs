@@ -60,6 +60,15 @@ pub trait Question: Into<Ask> + Scoped + Clone + Send + Sync + 'static {
     fn answer(&self, view: &dyn View) -> Result<Self::Answer, KvError>;
 }
 
+/// The [`Question::Answer`] of the query that was asked. With it, one function serves all queries.
+pub type AnyAnswer = Box<dyn std::any::Any + Send + Sync>;
+
+fn decode_answer<T: DeserializeOwned + Send + Sync + 'static>(
+    bytes: &[u8],
+) -> Result<AnyAnswer, DecodeError> {
+    Ok(Box::new(codec::decode::<T>("a metadata response", bytes)?))
+}
+
 macro_rules! questions {
     ($($(#[$doc:meta])* $single:literal $name:ident { $($field:ident: $type:ty),* } => $answer:ty: |$question:ident, $view:ident| $body:expr;)*) => {
         $(
@@ -100,6 +109,33 @@ macro_rules! questions {
             /// Where the state cannot be read.
             pub fn answer(&self, view: &dyn View) -> Result<Vec<u8>, KvError> {
                 match self { $(Self::$name(question) => Ok(codec::encode(&question.answer(view)?)),)* }
+            }
+
+            /// The answer, for a caller in the same process.
+            ///
+            /// # Errors
+            /// If the state cannot be read.
+            pub fn local_answer(&self, view: &dyn View) -> Result<AnyAnswer, KvError> {
+                match self { $(Self::$name(question) => Ok(Box::new(question.answer(view)?)),)* }
+            }
+
+            /// Decodes the result of [`Self::answer`].
+            ///
+            /// # Errors
+            /// If the bytes are no answer to this query.
+            pub fn decode_answer(&self, bytes: &[u8]) -> Result<AnyAnswer, DecodeError> {
+                match self { $(Self::$name(_) => decode_answer::<$answer>(bytes),)* }
+            }
+
+            /// The name of the query's type.
+            pub fn type_name(&self) -> &'static str {
+                match self { $(Self::$name(_) => std::any::type_name::<$name>(),)* }
+            }
+        }
+
+        impl Scoped for Ask {
+            fn scope(&self) -> crate::scope::Scope {
+                match self { $(Self::$name(question) => question.scope(),)* }
             }
         }
     };

@@ -12,7 +12,6 @@ mod merge;
 mod rebuild;
 
 pub use commands::needs_router;
-pub use merge::AnyAnswer;
 pub use rebuild::Repair;
 
 use futures::future::try_join_all;

@@ -8,8 +8,8 @@ use futures::future::try_join_all;
 use holdfast_core::ids::{BucketId, PartitionId};
 use holdfast_meta_raft_machine::{
     ask::{
-        AccountOf, Ask, AttachedCounts, AttachedValues, BucketNamed, BucketUsageAfter, BucketsAfter, CapsOf,
-        DamagedObjects, JournalHeads, NodeStates, OwnerStateOf, Question, UsedByOwners,
+        AccountOf, AnyAnswer, Ask, AttachedCounts, AttachedValues, BucketNamed, BucketUsageAfter,
+        BucketsAfter, CapsOf, DamagedObjects, JournalHeads, NodeStates, OwnerStateOf, Question, UsedByOwners,
     },
     attached::Holder,
     buckets::BucketPage,
@@ -21,9 +21,6 @@ use std::{
     any::Any,
     collections::{BTreeMap, BTreeSet},
 };
-
-/// The `Question::Answer` of the query that was asked.
-pub type AnyAnswer = Box<dyn Any + Send + Sync>;
 
 fn erased<'a, T: Any + Send + Sync, E>(
     answer: impl Future<Output = Result<T, E>> + Send + Sync + 'a,

@@ -26,6 +26,7 @@ mod progress;
 mod proposals;
 mod reads;
 mod remote;
+mod reply;
 mod restore;
 mod retention;
 mod room;
@@ -48,6 +49,7 @@ pub use partitions::{
 };
 pub use progress::Progress;
 pub use remote::GroupClient;
+pub use reply::Reply;
 pub use restore::{Restore, survive};
 pub use room::Room;
 pub use service::{MetaService, NetPeers};

@@ -1,14 +1,16 @@
 //! The metadata, wherever it is.
 
-use crate::{BucketChange, MetaError, MetaHandle, RemoteMeta};
+use crate::{BucketChange, MetaError, MetaHandle, RemoteMeta, Reply};
+use async_recursion::async_recursion as boxed;
 use futures::future::Either;
 use holdfast_core::ids::BucketId;
 use holdfast_meta_raft_machine::{
-    ask::{BucketsAfter, ConfiguredBuckets, Question, Topology},
+    ask::{AnyAnswer, Ask, BucketsAfter, ConfiguredBuckets, Question, Topology},
     changes::{BucketChanges, ChangeCursor},
     command::{Outcome, Request},
     records::{Bucket, BucketConfig},
 };
+use holdfast_meta_raft_router::Call;
 use holdfast_net::trace::{Span, SpanKind};
 use std::sync::Arc;
 
@@ -25,22 +27,20 @@ impl Meta {
     ///
     /// # Errors
     /// The future's: where they were not carried out, or it is not known.
-    pub fn submit(
-        &self,
-        requests: Vec<Request>,
-    ) -> impl Future<Output = Result<Vec<Outcome>, MetaError>> + Send + use<> {
+    pub fn submit(&self, requests: Vec<Request>) -> Call<'static, Vec<Outcome>, MetaError> {
         let span = Span::child("metadata write", SpanKind::Client);
         let _current = span.enter();
-        span.wrap(match self {
+        Box::pin(span.wrap(match self {
             Self::Local(handle) => Either::Left(handle.submit(requests)),
             Self::Remote(remote) => Either::Right(remote.submit(requests)),
-        })
+        }))
     }
 
     /// Submits one request; see [`Meta::submit`].
     ///
     /// # Errors
     /// As [`Meta::submit`].
+    #[boxed(Sync)]
     pub async fn request(&self, request: Request) -> Result<Outcome, MetaError> {
         self.submit(vec![request]).await?.pop().ok_or(MetaError::Stopped)
     }
@@ -57,6 +57,7 @@ impl Meta {
     ///
     /// # Errors
     /// If the metadata service does not answer.
+    #[boxed(Sync)]
     pub async fn has_version(&self, version: u32) -> Result<bool, MetaError> {
         match self {
             Self::Local(handle) => Ok(handle.cluster_version() >= version),
@@ -68,6 +69,7 @@ impl Meta {
     ///
     /// # Errors
     /// Where the state cannot be read or reached.
+    #[boxed(Sync)]
     pub async fn shared_topology(&self) -> Result<Arc<Topology>, MetaError> {
         match self {
             Self::Local(handle) => handle.topology().await,
@@ -87,6 +89,7 @@ impl Meta {
     ///
     /// # Errors
     /// If the metadata service does not answer.
+    #[boxed(Sync)]
     pub async fn changed_buckets(&self, after: ChangeCursor) -> Result<BucketChanges, MetaError> {
         match self {
             Self::Local(handle) => handle.changed_buckets(BucketChange::Any, after).await,
@@ -111,6 +114,7 @@ impl Meta {
     ///
     /// # Errors
     /// Where the state cannot be read or reached.
+    #[boxed(Sync)]
     pub async fn buckets(&self, owner: Option<&str>) -> Result<Vec<(Bucket, BucketConfig)>, MetaError> {
         let mut buckets: Vec<(Bucket, BucketConfig)> = Vec::new();
         loop {
@@ -136,6 +140,7 @@ impl Meta {
     ///
     /// # Errors
     /// If the metadata service does not answer.
+    #[boxed(Sync)]
     pub async fn bucket_ids(&self) -> Result<Vec<BucketId>, MetaError> {
         let (mut ids, mut after) = (Vec::new(), String::new());
         loop {
@@ -151,12 +156,18 @@ impl Meta {
     ///
     /// # Errors
     /// Where the state cannot be read or reached.
-    pub async fn ask<Q: Question>(&self, question: Q) -> Result<Q::Answer, MetaError> {
+    pub fn ask<Q: Question>(&self, question: Q) -> Reply<'_, Q::Answer> {
+        Reply::new(self.answer(question.into()))
+    }
+
+    #[boxed(Sync)]
+    async fn answer(&self, ask: Ask) -> Result<AnyAnswer, MetaError> {
         let span = Span::child("metadata read", SpanKind::Client);
-        span.set("holdfast.query", std::any::type_name::<Q>());
-        match self {
-            Self::Local(handle) => span.wrap(handle.ask(question)).await,
-            Self::Remote(remote) => span.wrap(remote.ask(question)).await,
-        }
+        span.set("holdfast.query", ask.type_name());
+        let answer = match self {
+            Self::Local(handle) => handle.answer(ask),
+            Self::Remote(remote) => remote.answer(ask),
+        };
+        span.wrap(answer).await
     }
 }

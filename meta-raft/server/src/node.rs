@@ -1,7 +1,7 @@
 //! A member as the rest of its process sees it.
 
 use crate::{
-    MetaConfig, MetaError, MetaMetrics,
+    MetaConfig, MetaError, MetaMetrics, Reply,
     changes::{BucketChange, Changes, SharedTopology},
     clocks::Clocks,
     driver::{Driver, GroupStatus, Input, Peers},
@@ -15,6 +15,7 @@ use crate::{
     store::{MetaStore, State},
     watermark,
 };
+use async_recursion::async_recursion as boxed;
 use crossbeam_channel::{Sender, TrySendError, bounded};
 use holdfast_core::{
     codec,
@@ -24,7 +25,7 @@ use holdfast_core::{
 use holdfast_kv::{BlockCache, Family, durable, fail_stop};
 use holdfast_meta_raft_machine::{
     CLUSTER_VERSION,
-    ask::{Ask, BucketsChanged, Question, Topology, TopologyNow, TopologyUnless},
+    ask::{AnyAnswer, Ask, BucketsChanged, Question, Topology, TopologyNow, TopologyUnless},
     changes::{BucketChanges, ChangeCursor},
     command::{Outcome, Request},
     query,
@@ -66,18 +67,22 @@ pub struct MetaNode {
 /// How others in the process use the metadata. Cheap to clone.
 #[derive(Clone)]
 pub struct MetaHandle {
+    inner: Arc<Inner>,
+    /// What it submits may use what others leave free.
+    has_reserve: bool,
+}
+
+struct Inner {
     state: State,
     inputs: Sender<Input>,
     status: Arc<RwLock<GroupStatus>>,
     snapshots: Snapshots,
     metrics: MetaMetrics,
-    log: Arc<Family>,
+    log: Family,
     known: Arc<Known>,
-    /// What it submits may use what others leave free.
-    has_reserve: bool,
     partition: PartitionId,
     /// The root's member in this process, if this is another partition's.
-    root: Option<Arc<MetaHandle>>,
+    root: Option<MetaHandle>,
     cache: BlockCache,
 }
 
@@ -137,7 +142,7 @@ impl MetaNode {
         let mark_path = config.dir.join("watermark");
         let mark = watermark::read(&mark_path)
             .map_err(|source| MetaError::Io { path: mark_path.clone(), source })?;
-        let cache = root.map_or_else(|| BlockCache::new(&config.tuning), |root| root.cache.clone());
+        let cache = root.map_or_else(|| BlockCache::new(&config.tuning), |root| root.inner.cache.clone());
         let mut store = MetaStore::open_with(&config.dir.join("db"), &config.tuning, &cache)?;
         if store.database.table_bytes() <= VERIFY_AT_START_BYTES {
             store.database.verify()?;
@@ -185,16 +190,15 @@ impl MetaNode {
 
         let (sender, receiver) = bounded(QUEUE);
         let status = Arc::new(RwLock::new(GroupStatus::default()));
-        let handle = MetaHandle {
+        let inner = Inner {
             state: store.state.clone(),
             inputs: sender.clone(),
             status: status.clone(),
             snapshots,
             metrics: metrics.clone(),
-            log: Arc::new(store.log.clone()),
-            has_reserve: false,
+            log: store.log.clone(),
             partition,
-            root: root.cloned().map(Arc::new),
+            root: root.cloned(),
             cache,
             known: Arc::new(Known {
                 archived: AtomicU64::new(u64::MAX),
@@ -202,12 +206,15 @@ impl MetaNode {
                 backed_up: AtomicU64::new(u64::MAX),
                 cluster_version: AtomicU32::new(version),
                 rooms: Rooms::default(),
-                clocks: root
-                    .map_or_else(|| Arc::new(Clocks::new(HostId(me.0))), |root| root.known.clocks.clone()),
+                clocks: root.map_or_else(
+                    || Arc::new(Clocks::new(HostId(me.0))),
+                    |root| root.inner.known.clocks.clone(),
+                ),
                 changes: Changes::new(applied),
                 member_away: AtomicBool::new(true),
             }),
         };
+        let handle = MetaHandle { inner: Arc::new(inner), has_reserve: false };
         let stop = Arc::new(AtomicBool::new(false));
         let mut driver = Driver {
             me,
@@ -219,7 +226,7 @@ impl MetaNode {
             peers,
             runtime: tokio::runtime::Handle::try_current().ok(),
             status,
-            snapshots: handle.snapshots.clone(),
+            snapshots: handle.inner.snapshots.clone(),
             keeper,
             stop: stop.clone(),
             metrics,
@@ -234,7 +241,7 @@ impl MetaNode {
             applied,
             last_entry: Instant::now(),
             gathering: false,
-            known: handle.known.clone(),
+            known: handle.inner.known.clone(),
             dir: config.dir.clone(),
         };
         driver.drain()?;
@@ -285,12 +292,12 @@ impl Drop for MetaNode {
 
 impl MetaHandle {
     pub fn partition(&self) -> PartitionId {
-        self.partition
+        self.inner.partition
     }
 
     /// The root's member in this process. Every metadata host has one.
     pub fn root(&self) -> &Self {
-        self.root.as_deref().unwrap_or(self)
+        self.inner.root.as_ref().unwrap_or(self)
     }
 
     /// The root answers the queries about its own records, such as identities and keys.
@@ -300,7 +307,7 @@ impl MetaHandle {
 
     /// The time that this member has spent applying entries.
     pub fn busy_time(&self) -> Duration {
-        Duration::from_secs_f64(self.metrics.apply_seconds.get_sample_sum())
+        Duration::from_secs_f64(self.inner.metrics.apply_seconds.get_sample_sum())
     }
 
     /// The same for what keeps the metadata safe: where there is little room, it goes on.
@@ -309,7 +316,7 @@ impl MetaHandle {
     }
 
     fn send(&self, input: Input) -> Result<(), MetaError> {
-        self.inputs.try_send(input).map_err(|error| match error {
+        self.inner.inputs.try_send(input).map_err(|error| match error {
             TrySendError::Full(_) => MetaError::Busy,
             TrySendError::Disconnected(_) => MetaError::Stopped,
         })
@@ -326,7 +333,7 @@ impl MetaHandle {
         requests: Vec<Request>,
     ) -> impl Future<Output = Result<Vec<Outcome>, MetaError>> + Send + use<> {
         let (answer, outcome) = oneshot::channel();
-        let room = if self.has_reserve { Room::All } else { self.known.rooms.of_group() };
+        let room = if self.has_reserve { Room::All } else { self.inner.known.rooms.of_group() };
         let mut gated = Gated::new(requests, self.cluster_version(), room);
         let requests = std::mem::take(&mut gated.allowed);
         let queued = match requests.is_empty() {
@@ -349,17 +356,17 @@ impl MetaHandle {
 
     /// The version that all members understand, as far as this one has applied; 0 before anything is.
     pub fn cluster_version(&self) -> u32 {
-        self.known.cluster_version.load(Ordering::Acquire)
+        self.inner.known.cluster_version.load(Ordering::Acquire)
     }
 
     /// Whether this member leads and is the only voter.
     pub fn leads_alone(&self) -> bool {
-        self.status.read().unwrap_or_else(PoisonError::into_inner).alone
+        self.inner.status.read().unwrap_or_else(PoisonError::into_inner).alone
     }
 
     /// Bytes in the table files of this member's state and log.
     pub fn stored_bytes(&self) -> u64 {
-        self.log.database().table_bytes()
+        self.inner.log.database().table_bytes()
     }
 
     /// Waits until this member's state is as new as any that was acknowledged before the call.
@@ -377,9 +384,15 @@ impl MetaHandle {
     ///
     /// # Errors
     /// Where the state cannot be read, or the member stops.
-    pub async fn ask<Q: Question>(&self, question: Q) -> Result<Q::Answer, MetaError> {
-        self.answering(&question).catch_up().await?;
-        self.glance(&question)
+    pub fn ask<Q: Question>(&self, question: Q) -> Reply<'_, Q::Answer> {
+        Reply::new(self.answer(question.into()))
+    }
+
+    #[boxed(Sync)]
+    pub(crate) async fn answer(&self, ask: Ask) -> Result<AnyAnswer, MetaError> {
+        let member = self.answering(&ask);
+        member.catch_up().await?;
+        member.read(ask.is_single(), |view| ask.local_answer(view))
     }
 
     /// As [`MetaHandle::ask`], encoded.
@@ -393,7 +406,7 @@ impl MetaHandle {
             return Ok(codec::encode(&(Some(digest) != *known).then_some((digest, &*topology))));
         }
         if let Ask::BucketsChanged(BucketsChanged { after }) = ask {
-            return Ok(codec::encode(&self.known.changes.buckets(BucketChange::Any, *after)));
+            return Ok(codec::encode(&self.inner.known.changes.buckets(BucketChange::Any, *after)));
         }
         self.read(ask.is_single(), |view| ask.answer(view))
     }
@@ -416,9 +429,10 @@ impl MetaHandle {
     }
 
     fn shared_topology(&self) -> Result<SharedTopology, MetaError> {
-        let read =
-            || TopologyNow {}.answer(&self.state.read().unwrap_or_else(PoisonError::into_inner).snapshot());
-        Ok(self.known.changes.topology(read)?)
+        let read = || {
+            TopologyNow {}.answer(&self.inner.state.read().unwrap_or_else(PoisonError::into_inner).snapshot())
+        };
+        Ok(self.inner.known.changes.topology(read)?)
     }
 
     /// The buckets that changed after a cursor, linearizable.
@@ -431,17 +445,17 @@ impl MetaHandle {
         after: ChangeCursor,
     ) -> Result<BucketChanges, MetaError> {
         self.catch_up().await?;
-        Ok(self.known.changes.buckets(kind, after))
+        Ok(self.inner.known.changes.buckets(kind, after))
     }
 
     /// Waits until this member has applied an entry after `index`.
     pub(crate) async fn applied_after(&self, index: u64) {
-        self.known.changes.applied_after(index).await;
+        self.inner.known.changes.applied_after(index).await;
     }
 
     /// Tells the log whether to keep entries for a member that is away.
     pub(crate) fn set_member_away(&self, is_away: bool) {
-        self.known.member_away.store(is_away, Ordering::Release);
+        self.inner.known.member_away.store(is_away, Ordering::Release);
     }
 
     /// What this member knows, which may be old.
@@ -457,38 +471,38 @@ impl MetaHandle {
         single: bool,
         read: impl FnOnce(&dyn View) -> Result<T, holdfast_core::kv::KvError>,
     ) -> Result<T, MetaError> {
-        let state = self.state.read().unwrap_or_else(PoisonError::into_inner);
+        let state = self.inner.state.read().unwrap_or_else(PoisonError::into_inner);
         // A single read is consistent by itself.
         Ok(if single { read(&*state)? } else { read(&state.snapshot())? })
     }
 
     /// What room a member's disk has, as far as it was heard of.
     pub fn room_of(&self, member: HostId) -> Room {
-        self.known.rooms.of(member)
+        self.inner.known.rooms.of(member)
     }
 
     /// Another member says what room it has.
     pub fn note_room(&self, member: HostId, room: Room) {
-        let _news = self.known.rooms.note(member, room);
+        let _news = self.inner.known.rooms.note(member, room);
     }
 
     pub(crate) fn clocks(&self) -> &Clocks {
-        &self.known.clocks
+        &self.inner.known.clocks
     }
 
     /// What the group looks like from here.
     pub fn status(&self) -> GroupStatus {
-        self.status.read().unwrap_or_else(PoisonError::into_inner).clone()
+        self.inner.status.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     /// Whether a host belongs to the group, with a vote or without.
     pub fn is_member(&self, host: HostId) -> bool {
-        let status = self.status.read().unwrap_or_else(PoisonError::into_inner);
+        let status = self.inner.status.read().unwrap_or_else(PoisonError::into_inner);
         status.voters.contains(&host.0) || status.learners.contains(&host.0)
     }
 
     pub fn leads(&self) -> bool {
-        self.status.read().unwrap_or_else(PoisonError::into_inner).leads
+        self.inner.status.read().unwrap_or_else(PoisonError::into_inner).leads
     }
 
     /// Takes a message of another member.
@@ -504,7 +518,7 @@ impl MetaHandle {
     /// # Errors
     /// Where the store cannot be read.
     pub fn snapshot_page(&self, snapshot: u64, after: &[u8]) -> Result<Option<Vec<u8>>, MetaError> {
-        self.snapshots.page(snapshot, after)
+        self.inner.snapshots.page(snapshot, after)
     }
 
     /// Proposes a change of members.
@@ -530,30 +544,30 @@ impl MetaHandle {
     /// # Errors
     /// Where the log cannot be read.
     pub fn entries(&self, after: u64, bytes: usize) -> Result<Option<Vec<LoggedEntry>>, MetaError> {
-        let applied = self.status.read().unwrap_or_else(PoisonError::into_inner).applied;
-        Ok(read_entries(&*self.log, after + 1, applied, bytes)?)
+        let applied = self.inner.status.read().unwrap_or_else(PoisonError::into_inner).applied;
+        Ok(read_entries(&self.inner.log, after + 1, applied, bytes)?)
     }
 
     /// Tells the log how far the archive is: what is behind that is not compacted away.
     pub fn archived(&self, upto: u64) {
-        self.known.archived.store(upto, Ordering::Release);
+        self.inner.known.archived.store(upto, Ordering::Release);
     }
 
     /// Keeps the entries after `upto` for the backup to a second site, within the same limit as for the archive.
     pub fn backed_up(&self, upto: u64) {
-        self.known.backed_up.store(upto, Ordering::Release);
+        self.inner.known.backed_up.store(upto, Ordering::Release);
     }
 
     /// Takes note that everything committed before a time, in milliseconds since 1970, is in the archive; 0 where this member
     /// does not know.
     pub fn archived_until(&self, unix_ms: u64) {
-        self.metrics.archived_until.set((unix_ms / 1000) as i64);
-        self.known.archived_until.store(unix_ms, Ordering::Release);
+        self.inner.metrics.archived_until.set((unix_ms / 1000) as i64);
+        self.inner.known.archived_until.store(unix_ms, Ordering::Release);
     }
 
     /// What [`Self::archived_until`] last noted.
     pub fn known_archived_until(&self) -> u64 {
-        self.known.archived_until.load(Ordering::Acquire)
+        self.inner.known.archived_until.load(Ordering::Acquire)
     }
 
     /// Gives the state as it is now, in pages of up to some `bytes` and in key order, to `take` until that answers false.
@@ -587,11 +601,11 @@ impl MetaHandle {
 
     /// The state as it is here now.
     pub(crate) fn state(&self) -> Family {
-        self.state.read().unwrap_or_else(PoisonError::into_inner).clone()
+        self.inner.state.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     pub(crate) fn metrics(&self) -> &MetaMetrics {
-        &self.metrics
+        &self.inner.metrics
     }
 }
 

@@ -8,8 +8,8 @@ mod gather;
 mod siblings;
 
 use crate::{
-    BucketChange, MetaError, MetaHandle, PartitionMembers, changes::SharedTopology, conditions, gate::Gated,
-    health_delta::Report, partitions::wire, room::Room,
+    BucketChange, MetaError, MetaHandle, PartitionMembers, Reply, changes::SharedTopology, conditions,
+    gate::Gated, health_delta::Report, partitions::wire, room::Room,
 };
 use arc_swap::{ArcSwap, ArcSwapOption};
 use async_recursion::async_recursion as boxed;
@@ -26,7 +26,7 @@ use holdfast_core::{
 use holdfast_meta_raft_machine::{
     CLUSTER_VERSION,
     ask::{
-        Ask, BucketsChanged, HeaderNow, Question, Topology, TopologyBefore3, TopologyBefore6,
+        AnyAnswer, Ask, BucketsChanged, HeaderNow, Question, Topology, TopologyBefore3, TopologyBefore6,
         TopologyBefore21, TopologyNow, TopologyUnless,
     },
     changes::{BucketChanges, ChangeCursor},
@@ -243,19 +243,22 @@ impl GroupClient {
     ///
     /// # Errors
     /// Where nobody answered in time.
-    pub(crate) async fn ask<Q: Question>(&self, question: Q) -> Result<Q::Answer, MetaError> {
-        if let Some(member) = self.only_voter() {
-            return member.ask(question).await;
-        }
-        let bytes = self.encoded_answer(question.into()).await?;
-        Ok(codec::decode("a metadata response", &bytes).map_err(KvError::from)?)
+    pub(crate) fn ask<Q: Question>(&self, question: Q) -> Reply<'_, Q::Answer> {
+        Reply::new(self.answer(question.into()))
     }
 
     #[boxed(Sync)]
-    async fn encoded_answer(&self, ask: Ask) -> Result<Bytes, MetaError> {
+    pub(crate) async fn answer(&self, ask: Ask) -> Result<AnyAnswer, MetaError> {
+        if let Some(member) = self.only_voter() {
+            return member.answer(ask).await;
+        }
+        Ok(ask.decode_answer(&self.encoded_answer(&ask).await?).map_err(KvError::from)?)
+    }
+
+    async fn encoded_answer(&self, ask: &Ask) -> Result<Bytes, MetaError> {
         let began = Instant::now();
         if self.inner.version.load(Ordering::Acquire) >= BATCHED_LOOKUPS
-            && let Some(answer) = self.lookups.ask(&ask).await
+            && let Some(answer) = self.lookups.ask(ask).await
         {
             return Ok(Bytes::from(answer));
         }

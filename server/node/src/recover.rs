@@ -15,6 +15,7 @@ use crate::{
     system::{SystemError, io_at, lock, refuse},
 };
 use archive::{Found, Sources};
+use async_recursion::async_recursion as boxed;
 use holdfast_core::{
     ids::{HostId, PartitionId},
     roles::{Role, Roles},
@@ -72,6 +73,7 @@ fn remove(dir: &Path) -> Result<(), SystemError> {
 ///
 /// # Errors
 /// Where there is not enough to recover from. What is there is not changed then.
+#[boxed(?Send)]
 pub async fn run(args: RecoverArgs, operator: &Path) -> Result<(), SystemError> {
     if let Some(url) = &args.from_backup {
         return backup::run(url, &args, operator).await;

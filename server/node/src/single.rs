@@ -10,6 +10,7 @@ use crate::{
     recover,
     system::{SystemError, io_at, lock, refuse},
 };
+use async_recursion::async_recursion as boxed;
 use holdfast_core::ids::HostId;
 use holdfast_gateway_identity::root_key;
 use holdfast_meta_raft_machine::{
@@ -52,6 +53,7 @@ pub struct SingleHost {
 ///
 /// # Errors
 /// If it cannot start, or fails while it runs.
+#[boxed(?Send)]
 pub async fn run(mut config: Config, join: Option<(String, String)>) -> Result<(), SystemError> {
     minio::refuse_data(config.devices.iter().map(|device| device.dir.as_path()))
         .map_err(SystemError::Cluster)?;

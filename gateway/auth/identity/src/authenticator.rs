@@ -5,6 +5,7 @@ use crate::{
     keyring::Keyring,
     session::{self, BadToken},
 };
+use async_recursion::async_recursion as boxed;
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_meta_raft_server::{Meta, MetaError};
 use s3s::auth::SecretKey;
@@ -50,6 +51,7 @@ impl Authenticator {
     ///
     /// # Errors
     /// If the key is no longer valid, or its session has ended.
+    #[boxed]
     pub async fn identify(
         &self,
         access: &str,

@@ -8,6 +8,7 @@ use crate::{
     revocation, root_key,
     targets::{BrokerAddress, BrokerKind, Remote, Webhook, backup_bucket, is_same_store},
 };
+use async_recursion::async_recursion as boxed;
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_policy::check_identity_document;
 use holdfast_meta_raft_machine::{
@@ -478,6 +479,7 @@ pub async fn put_webhook(meta: &Meta, webhook: &Webhook) -> Result<(), IdentityE
 ///
 /// # Errors
 /// See [`create_user`]; and where its address is none, or a user or group is not known, or the URL would move the backup.
+#[boxed]
 pub async fn put_remote(meta: &Meta, remote: &Remote) -> Result<(), IdentityError> {
     check_name(&remote.name)?;
     let address = reqwest::Url::parse(&remote.url).ok();

@@ -8,6 +8,7 @@ use crate::{
     read_policy,
     revocation::{cut_off_of, is_cut_off},
 };
+use async_recursion::async_recursion as boxed;
 use base64::{Engine as _, prelude::BASE64_URL_SAFE_NO_PAD};
 use bytes::Bytes;
 use holdfast_gateway_common::{
@@ -232,6 +233,7 @@ pub async fn source_of(
 ///
 /// # Errors
 /// Where the token is not the access key's, is over, or its holder is gone.
+#[boxed]
 pub async fn resolve(
     keyring: &Keyring,
     directory: &Directory,

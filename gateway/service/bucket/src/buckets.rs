@@ -1,6 +1,7 @@
 //! Bucket names, regions and chunk sizes, and the removal of a bucket.
 
 use crate::BucketView;
+use async_recursion::async_recursion as boxed;
 pub use holdfast_core::bucket_names::is_valid_name;
 use holdfast_core::chunker::ChunkerProfile;
 use holdfast_gateway_common::REGION;
@@ -62,6 +63,7 @@ pub fn region_of(config: &BucketConfig) -> String {
 ///
 /// # Errors
 /// Where something is.
+#[boxed]
 pub async fn remove(engine: &Engine, view: &BucketView) -> Result<(), EngineError> {
     let (meta, bucket) = (engine.meta(), view.bucket.id);
     // Uploads in progress are no objects: they go with the bucket, or before it where there are many.

@@ -6,6 +6,7 @@ use crate::{
     ErrorKind, GatewayError,
     buckets::{LARGE_CHUNKS_NEED_UPGRADE, is_valid_name, supports_chunker},
 };
+use async_recursion::async_recursion as boxed;
 use holdfast_core::{
     chunker::ChunkerProfile,
     ids::{PoolId, RequestId},
@@ -60,6 +61,7 @@ pub enum Sender {
 ///
 /// # Errors
 /// See [`CreateError`].
+#[boxed]
 pub async fn create_bucket(meta: &Meta, new: NewBucket, sender: Sender) -> Result<(), CreateError> {
     let (name, chunker) = (new.name.clone(), new.chunker);
     let request = new.into_request(sender)?;

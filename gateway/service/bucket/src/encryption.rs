@@ -2,6 +2,7 @@
 
 use super::{BucketView, replication::Rule, xml::from_xml};
 use crate::{Action, AuthContext, ErrorKind, Gateway, GatewayError, Result};
+use async_recursion::async_recursion as boxed;
 use holdfast_gateway_common::seal::{Purpose, Seal};
 use holdfast_gateway_identity::{
     Who,
@@ -274,6 +275,7 @@ impl Encryption {
     }
 
     /// What the system opens itself has no caller to authorize.
+    #[boxed]
     pub async fn opened(
         gateway: &Gateway,
         auth: Option<&AuthContext>,

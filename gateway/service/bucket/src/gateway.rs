@@ -16,9 +16,12 @@ use holdfast_meta_raft_machine::{
     records::{Bucket, BucketConfig, Extra, VersionName},
 };
 use holdfast_meta_raft_server::{Meta, MetaError};
-use std::sync::{
-    Arc,
-    atomic::{AtomicU32, Ordering},
+use std::{
+    ops::Deref,
+    sync::{
+        Arc,
+        atomic::{AtomicU32, Ordering},
+    },
 };
 
 /// Bytes of one document of a bucket, and of all: they are one record, which is read with the bucket.
@@ -27,7 +30,19 @@ const DOCUMENTS_BYTES_MAX: usize = 2 << 20;
 
 /// The chunk pipeline, the identities and the bucket cache of one gateway. Cheap to clone.
 #[derive(Clone)]
-pub struct Gateway {
+pub struct Gateway(Arc<GatewayState>);
+
+impl Deref for Gateway {
+    type Target = GatewayState;
+
+    fn deref(&self) -> &GatewayState {
+        &self.0
+    }
+}
+
+/// What the clones of a [`Gateway`] share.
+#[derive(Clone)]
+pub struct GatewayState {
     pub engine: Engine,
     pub identities: Authenticator,
     buckets: Arc<Buckets>,
@@ -43,7 +58,7 @@ pub struct Gateway {
 impl Gateway {
     /// A gateway over `engine`. `owner` is the key pair of the system's owner.
     pub fn new(engine: Engine, owner: Credentials) -> Self {
-        Self {
+        Self(Arc::new(GatewayState {
             identities: Authenticator::new(engine.meta(), owner),
             budgets: Arc::new(Budgets::new(engine.config())),
             rates: Arc::default(),
@@ -52,13 +67,13 @@ impl Gateway {
             buckets: Arc::default(),
             encrypts_by_default: false,
             cluster_version: Arc::default(),
-        }
+        }))
     }
 
     /// Encrypts every bucket that has no encryption setting with the system's key, as AWS does.
     #[must_use]
     pub fn encrypting(self, encrypts_by_default: bool) -> Self {
-        Self { encrypts_by_default, ..self }
+        Self(Arc::new(GatewayState { encrypts_by_default, ..Arc::unwrap_or_clone(self.0) }))
     }
 
     pub fn meta(&self) -> &Meta {

@@ -5,6 +5,7 @@ pub(crate) mod read;
 pub(crate) mod write;
 
 use crate::{Operation, Space, VersionRef, fail};
+use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
 use holdfast_gateway_bucket::{ErrorKind, GatewayError, Result, encryption::Encryption};
 use holdfast_gateway_common::seal::Seal;
@@ -23,6 +24,7 @@ impl Space {
     ///
     /// # Errors
     /// If it does not exist, or the caller may not read it.
+    #[boxed]
     pub async fn version(&self, path: &[u8], of: Option<VersionRef>) -> Result<(Version, Extra)> {
         let path = &self.to_key(path);
         self.require(Operation::Read, Some(path))?;

@@ -165,6 +165,7 @@ impl Space {
     ///
     /// # Errors
     /// If the text is empty or too long.
+    #[boxed]
     pub async fn search(&self, text: &str, after: &[u8]) -> Result<SearchResults> {
         let words: Vec<String> = text.split_whitespace().map(str::to_owned).collect();
         if words.is_empty() || text.len() > TEXT_MAX {

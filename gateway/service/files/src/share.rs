@@ -12,6 +12,7 @@ use crate::{
     share::issuer::is_active,
     tree::paths::{Node, not_found},
 };
+use async_recursion::async_recursion as boxed;
 use holdfast_core::{
     ids::{BucketId, NodeId},
     limits::KEY_BYTES_MAX,
@@ -112,6 +113,7 @@ impl Space {
     ///
     /// # Errors
     /// As [`share`](Self::share).
+    #[boxed]
     pub async fn share_entry(&self, path: &[u8], user: &str, role: Role) -> Result<()> {
         let user: &str = &self.gateway().identities.directory.now().resolve_subject(user);
         let path: &[u8] = &self.resolve(path).await?;
@@ -220,6 +222,7 @@ impl Space {
     ///
     /// # Errors
     /// If that is not shared with the caller by name.
+    #[boxed]
     pub async fn decline_share(&self, path: &[u8]) -> Result<()> {
         let user = self.caller.user.as_str();
         let work = async {
@@ -268,6 +271,7 @@ impl Space {
     ///
     /// # Errors
     /// If the caller is not the owner, or there is no such share.
+    #[boxed]
     pub async fn unshare(&self, path: &[u8], user: &str) -> Result<()> {
         let user: &str = &self.gateway().identities.directory.now().resolve_subject(user);
         let path: &[u8] = &self.resolve_in_history(path).await?;

@@ -9,6 +9,7 @@ use crate::{
         parse_pinned,
     },
 };
+use async_recursion::async_recursion as boxed;
 use holdfast_core::{
     ids::{BucketId, NodeId},
     limits::KEY_BYTES_MAX,
@@ -69,6 +70,7 @@ impl Files {
     ///
     /// # Errors
     /// `NotFound` if the space does not exist or the caller may not list it; the two cases look the same.
+    #[boxed]
     pub async fn open(&self, caller: &Caller, name: &str) -> Result<Space> {
         let (bucket, directory) =
             name.split_once('/').map_or((name, None), |(bucket, rest)| (bucket, Some(rest)));
@@ -193,6 +195,7 @@ impl Space {
     ///
     /// # Errors
     /// See [`Files::open`].
+    #[boxed]
     pub async fn reopen(&self) -> Result<Self> {
         let mut space = self.files.open(&self.caller, &self.name).await?;
         space.action = self.action.or(space.action);

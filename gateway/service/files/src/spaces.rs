@@ -13,6 +13,7 @@ use crate::{
     spaces::{personal_space::personal_among, space_label::bucket_stem},
     tree::paths::explain,
 };
+use async_recursion::async_recursion as boxed;
 use holdfast_core::ids::BucketId;
 use holdfast_gateway_bucket::{
     Action, AuthContext, ErrorKind, Result, buckets,
@@ -270,6 +271,7 @@ impl Files {
     /// # Errors
     /// If a setting is out of range, the name is taken, or the caller may not create buckets. See also
     /// [`parse_display_name`].
+    #[boxed]
     pub async fn create_named_space(
         &self,
         caller: &Caller,

@@ -1,6 +1,6 @@
 //! The client of a whole cluster's metadata. It sends each command and query to the partition that its scope names.
 
-use crate::{GroupClient, MetaError, MetaHandle, PartitionMembers, audit_log::outside_action};
+use crate::{GroupClient, MetaError, MetaHandle, PartitionMembers, Reply, audit_log::outside_action};
 use arc_swap::ArcSwap;
 use async_recursion::async_recursion as boxed;
 use futures::future::Either;
@@ -9,14 +9,14 @@ use holdfast_core::{
     ids::{PartitionId, RequestId},
 };
 use holdfast_meta_raft_machine::{
-    ask::{Ask, HeaderNow, PartitionsNow, Question, Topology},
+    ask::{AnyAnswer, Ask, HeaderNow, PartitionsNow, Question, Topology},
     changes::{BucketChanges, ChangeCursor},
     cluster_version::PARTITIONS,
     command::{Command, Outcome, Request},
     partitions::Partitions,
     scope::{Scope, Scoped},
 };
-use holdfast_meta_raft_router::{AnyAnswer, Call, Groups, Router, needs_router};
+use holdfast_meta_raft_router::{Call, Groups, Router, needs_router};
 use holdfast_net::Tls;
 use std::{
     ops::Deref,
@@ -123,21 +123,19 @@ impl RemoteMeta {
     }
 
     /// The linearizable answer to a query.
-    pub async fn ask<Q: Question>(&self, query: Q) -> Result<Q::Answer, MetaError> {
-        let client = match query.scope() {
-            Scope::In(partition) => self.all.responsible(partition).await?,
-            Scope::Chosen => self.all.existing(self.chosen).await?,
-            Scope::Routed => {
-                let answer = self.routed_answer(query.into()).await?.downcast();
-                return Ok(*answer.expect("the router answers with the query's type"));
-            }
-        };
-        client.ask(query).await
+    pub fn ask<Q: Question>(&self, query: Q) -> Reply<'_, Q::Answer> {
+        Reply::new(self.answer(query.into()))
     }
 
     #[boxed(Sync)]
-    async fn routed_answer(&self, ask: Ask) -> Result<AnyAnswer, MetaError> {
-        Router(&*self.all).answer(ask).expect("the router knows every routed query").await
+    pub(crate) async fn answer(&self, ask: Ask) -> Result<AnyAnswer, MetaError> {
+        match ask.scope() {
+            Scope::In(partition) => self.all.responsible(partition).await?.answer(ask).await,
+            Scope::Chosen => self.all.existing(self.chosen).await?.answer(ask).await,
+            Scope::Routed => {
+                Router(&*self.all).answer(ask).expect("the router knows every routed query").await
+            }
+        }
     }
 
     /// See [`MetaHandle::submit`]. Requests that need steps in several partitions start when the future is polled, and keep
@@ -194,6 +192,11 @@ impl Clients {
     }
 
     #[boxed(Sync)]
+    async fn answer(&self, partition: PartitionId, ask: Ask) -> Result<AnyAnswer, MetaError> {
+        self.responsible(partition).await?.answer(ask).await
+    }
+
+    #[boxed(Sync)]
     async fn refresh(&self) -> Result<Arc<Topology>, MetaError> {
         let topology = self.root.refresh().await?;
         if self.root.known_version() >= PARTITIONS {
@@ -238,7 +241,7 @@ impl Groups for Clients {
     type Error = MetaError;
 
     fn ask<Q: Question>(&self, partition: PartitionId, query: Q) -> Call<'_, Q::Answer, MetaError> {
-        Box::pin(async move { self.responsible(partition).await?.ask(query).await })
+        Box::pin(Reply::new(self.answer(partition, query.into())))
     }
 
     fn ask_if_up<Q: Question>(

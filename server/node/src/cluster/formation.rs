@@ -14,6 +14,7 @@ use crate::{
     system::{SystemError, io_at, refuse, told_to_stop},
 };
 use admission::NewHost;
+use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
 use holdfast_core::{
     buffer::BufferPool,
@@ -66,6 +67,7 @@ enum Answer {
 ///
 /// # Errors
 /// If the data directory belongs to another cluster, or a port is in use.
+#[boxed(?Send)]
 pub async fn form(mut config: HostConfig) -> Result<Option<HostConfig>, SystemError> {
     check_not_restoring(&config.data)?;
     let Some(formation) = config.formation.clone() else { return Ok(Some(config)) };

@@ -1,6 +1,7 @@
 //! Making a cluster, and joining one.
 
 use crate::system::{SystemError, io_at, lock, refuse};
+use async_recursion::async_recursion as boxed;
 use holdfast_core::{
     buffer::BufferPool,
     ids::HostId,
@@ -143,6 +144,7 @@ pub fn check_metadata(config: &HostConfig, identity: &HostIdentity) -> Result<bo
 ///
 /// # Errors
 /// Where the host has an identity already, or its files cannot be written.
+#[boxed(?Send)]
 pub async fn init(config: &HostConfig, operator: &Path) -> Result<(), SystemError> {
     let refuse = |text: &str| Err(SystemError::Cluster(text.to_owned()));
     if !config.roles.has(Role::Meta) {
@@ -215,6 +217,7 @@ pub(super) async fn create(config: &HostConfig, operator: &Path, keys: &Keys) ->
 ///
 /// # Errors
 /// Where the token is refused, or nobody can be reached.
+#[boxed(?Send)]
 pub async fn join(config: &HostConfig, seed: &str, token: &str) -> Result<(), SystemError> {
     let Some(known) = HostIdentity::read(&config.data)? else {
         check_unused(config)?;

@@ -25,6 +25,7 @@ use crate::{
     single::SingleHost,
     system::{SystemError, flatten, io_at, panicked, refuse, told_to_stop},
 };
+use async_recursion::async_recursion as boxed;
 use futures::FutureExt;
 use holdfast_core::{buffer::BufferPool, ids::HostId, roles::Role, simd, size::MIB};
 use holdfast_gateway_backup::{Fallback, Shipper};
@@ -108,6 +109,7 @@ async fn until(mut stopped: watch::Receiver<bool>) {
 ///
 /// # Errors
 /// Where it cannot start, or a role fails while it runs.
+#[boxed(?Send)]
 pub async fn run(
     config: HostConfig,
     lock: DirLock,

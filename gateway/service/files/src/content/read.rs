@@ -1,6 +1,7 @@
 //! Streams the plain bytes of a file.
 
 use crate::{Operation, Properties, Space, activity::file_events::Recorder, no_such_file, tree::paths::Node};
+use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
 use futures::{
     FutureExt, StreamExt, TryStreamExt,
@@ -85,6 +86,7 @@ impl Space {
     ///
     /// # Errors
     /// If it does not exist, the caller may not read it, or only an S3 client has its key.
+    #[boxed]
     pub async fn open_file(&self, path: &[u8], version: Option<VersionId>) -> Result<OpenFile> {
         let path = &match version {
             Some(_) => self.resolve_in_history(path).await?,

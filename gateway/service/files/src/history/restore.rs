@@ -1,6 +1,7 @@
 //! Restores one version of a file, or all files of a directory as they were at a point in time.
 
 use crate::{Operation, Space, content::no_such_file, fail};
+use async_recursion::async_recursion as boxed;
 use holdfast_core::ids::VersionId;
 use holdfast_gateway_bucket::{
     ErrorKind, GatewayError, Result,
@@ -132,6 +133,7 @@ impl Space {
     ///
     /// # Errors
     /// If the version does not exist, or the caller may not read it or write the file.
+    #[boxed]
     pub async fn restore_version(&self, path: &[u8], version: Option<VersionId>) -> Result<Vec<Changed>> {
         let path: &[u8] = &self.resolve_in_history(path).await?;
         let path = self.to_key(path);
@@ -249,6 +251,7 @@ impl Space {
     ///
     /// # Errors
     /// If the space kept no versions at that time, or the caller may not change a file.
+    #[boxed]
     pub async fn restore_files(&self, path: &[u8], at_ms: u64, after: Vec<u8>) -> Result<RestoreReport> {
         let path: &[u8] = &self.resolve_in_history(path).await?;
         let bare = self.restore_root(path, at_ms)?;

@@ -1,6 +1,7 @@
 //! The version history of a file, and named versions.
 
 use crate::{Author, Operation, Space, content::no_such_file, fail};
+use async_recursion::async_recursion as boxed;
 use holdfast_core::ids::{NodeId, VersionId};
 use holdfast_gateway_bucket::{
     ErrorKind, Result,
@@ -58,6 +59,7 @@ impl Space {
     ///
     /// # Errors
     /// If no file ever had that path, or the caller may not read it.
+    #[boxed]
     pub async fn list_versions(&self, path: &[u8]) -> Result<Vec<VersionInfo>> {
         let path: &[u8] = &self.resolve_in_history(path).await?;
         let key = self.to_key(path);
@@ -113,6 +115,7 @@ impl Space {
     ///
     /// # Errors
     /// If the version does not exist, or the caller may not write the file.
+    #[boxed]
     pub async fn name_version(&self, path: &[u8], version: VersionId, name: &str) -> Result<()> {
         let path: &[u8] = &self.resolve_in_history(path).await?;
         let path = self.to_key(path);

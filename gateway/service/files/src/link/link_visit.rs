@@ -4,6 +4,7 @@ use crate::{
     ArchiveItem, Caller, Files, LinkKind, LinkUse, OpenFile, Operation, Space,
     activity::file_events::Recorder, content::read::Reauthorize, fail, link::link_id,
 };
+use async_recursion::async_recursion as boxed;
 use futures::{FutureExt, stream::BoxStream};
 use holdfast_core::ids::BucketId;
 use holdfast_gateway_bucket::{
@@ -205,6 +206,7 @@ impl LinkVisit {
     ///
     /// # Errors
     /// If the link's creator may not use the file's encryption key, or only a client has it.
+    #[boxed]
     pub async fn open_file(&self, path: &[u8], file: Object) -> Result<OpenFile> {
         let gateway = self.files.gateway();
         let opened = Encryption::opened(gateway, Some(&self.auth), None, &file.extra).await?;

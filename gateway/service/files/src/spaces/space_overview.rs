@@ -9,6 +9,7 @@ use crate::{
         share_listing::fair_selection,
     },
 };
+use async_recursion::async_recursion as boxed;
 use holdfast_gateway_bucket::Result;
 use holdfast_gateway_identity::shown;
 use holdfast_meta_raft_machine::records::BucketQuota;
@@ -45,6 +46,7 @@ impl Files {
     ///
     /// # Errors
     /// If the caller is no longer valid.
+    #[boxed]
     pub async fn space_overview(&self, caller: &Caller) -> Result<Vec<SpaceOverview>> {
         let mut spaces: Vec<SpaceOverview> = Vec::new();
         let mut ids = BTreeSet::new();

@@ -10,6 +10,7 @@ use crate::{
         walk::{Step, Walk},
     },
 };
+use async_recursion::async_recursion as boxed;
 use holdfast_core::file_names::is_safe_save;
 use holdfast_gateway_bucket::{ErrorKind, Result};
 use holdfast_gateway_common::clock::unix_ms;
@@ -45,6 +46,7 @@ impl Space {
     ///
     /// # Errors
     /// If a path is invalid, or the caller may not delete something.
+    #[boxed]
     pub async fn delete(&self, paths: &[Vec<u8>]) -> Result<Deleted> {
         self.check_selection(paths)?;
         let mut deleted = Deleted { files: 0, deleted_ms: unix_ms() };

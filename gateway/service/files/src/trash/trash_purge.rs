@@ -4,6 +4,7 @@ use crate::{
     Space,
     trash::{EmptyTrashReport, delete::BATCH},
 };
+use async_recursion::async_recursion as boxed;
 use holdfast_core::ids::{NodeId, VersionId};
 use holdfast_gateway_bucket::Result;
 use holdfast_meta_raft_machine::command::TreeChange;
@@ -14,6 +15,7 @@ impl Space {
     ///
     /// # Errors
     /// If the item is gone, or the caller may not delete permanently.
+    #[boxed]
     pub async fn purge_item(&self, node: NodeId, location: &[u8]) -> Result<EmptyTrashReport> {
         let item = self.find_item(node, location).await?;
         self.require_purge(&item.key)?;

@@ -8,6 +8,7 @@ use crate::{
     },
     tree::paths::{explain, kept_changing, lost_race, with_slash},
 };
+use async_recursion::async_recursion as boxed;
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_bucket::{ErrorKind, Result, lifecycle::aside::MARK};
 use holdfast_gateway_common::clock::unix_ms;
@@ -25,6 +26,7 @@ impl Space {
     ///
     /// # Errors
     /// If the item is gone, or the caller may not write it.
+    #[boxed]
     pub async fn restore_item(&self, node: NodeId, location: &[u8]) -> Result<RestoredItem> {
         let (space, mut entry) = (self.new_action(), self.find_item(node, location).await?);
         if space.is_displaced(&entry).await? {

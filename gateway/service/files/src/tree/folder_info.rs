@@ -8,6 +8,7 @@ use crate::{
     share::file_share::file_name,
     tree::paths::{Node, with_slash},
 };
+use async_recursion::async_recursion as boxed;
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_bucket::{Result, policy};
 use holdfast_meta_raft_machine::{
@@ -67,6 +68,7 @@ impl Space {
     ///
     /// # Errors
     /// If the path is invalid.
+    #[boxed]
     pub async fn stat_with_totals(&self, path: &[u8]) -> Result<Option<Entry>> {
         if let Some(share) = self.file.as_ref().filter(|_| path.is_empty()) {
             return Ok(self.stat(file_name(share)).await?.and_then(|file| self.root_around(&file)));

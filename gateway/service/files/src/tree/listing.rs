@@ -1,6 +1,7 @@
 //! Lists the names in a space, and follows their changes through the journal.
 
 use crate::{FolderInfo, Properties, Space, fail, spaces::CONFLICTS, tree::folder_info::Folders};
+use async_recursion::async_recursion as boxed;
 use holdfast_core::ids::{NodeId, VersionId};
 use holdfast_gateway_bucket::{ErrorKind, Result};
 use holdfast_gateway_common::meter::Meter;
@@ -125,6 +126,7 @@ impl Space {
     ///
     /// # Errors
     /// If the directory does not exist.
+    #[boxed]
     pub async fn list_directory(&self, path: &[u8], after: Vec<u8>, limit: u32) -> Result<Listing> {
         let path: &[u8] = &self.resolve(path).await?;
         if let Some(share) = &self.file {

@@ -5,6 +5,7 @@ use crate::{
     share::file_share::space_name,
     tree::paths::{ATTEMPTS, Node, kept_changing, split},
 };
+use async_recursion::async_recursion as boxed;
 use holdfast_core::ids::{BucketId, NodeId};
 use holdfast_gateway_bucket::{ErrorKind, Result};
 use holdfast_meta_raft_machine::{ask::KeyOfNode, cluster_version::NODE_INDEX};
@@ -30,6 +31,7 @@ impl Files {
     /// # Errors
     /// `NotFound` if it does not exist or the caller may not list it; the two cases look the same. Both are `Busy`
     /// instead while existing files are still being indexed.
+    #[boxed]
     pub async fn locate(&self, caller: &Caller, id: NodeId) -> Result<Located> {
         self.identify(caller).await?;
         self.require_cluster_version(NODE_INDEX).await?;

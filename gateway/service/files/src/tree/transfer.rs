@@ -17,6 +17,7 @@ use crate::{
         walk::{Step, Walk},
     },
 };
+use async_recursion::async_recursion as boxed;
 use holdfast_core::{
     ids::{NodeId, PoolId},
     limits::{KEY_BYTES_MAX, OBJECT_BYTES_MAX},
@@ -47,6 +48,7 @@ impl Space {
     ///
     /// # Errors
     /// If the source is missing, the destination is invalid or taken, or the caller lacks a permission.
+    #[boxed]
     pub async fn move_to(
         &self,
         from: &[u8],
@@ -65,6 +67,7 @@ impl Space {
     ///
     /// # Errors
     /// As [`move_to`](Self::move_to), and if the quota is too small.
+    #[boxed]
     pub async fn copy_to(
         &self,
         from: &[u8],
