@@ -9,6 +9,7 @@ use crate::{
 };
 use bytes::Bytes;
 use holdfast_core::buffer::BufferPool;
+use holdfast_net_timers::Backoff;
 use holdfast_proto::{Call, Message, Reply, call::Method, reply};
 use std::{
     collections::HashMap,
@@ -273,7 +274,7 @@ impl Remote {
                 Ok(connection)
             }
             Err(reason) => {
-                let pause = BACKOFF_MIN.saturating_mul(1 << slot.failures.min(10)).min(BACKOFF_MAX);
+                let pause = Backoff::new(BACKOFF_MIN, BACKOFF_MAX).pause(slot.failures);
                 // Heartbeats and Raft messages have no caller that would report it.
                 if reason != slot.reason && is_about_certificate(&reason) {
                     tracing::warn!(address = self.inner.address, %reason, "TLS handshake with another host failed");

@@ -21,6 +21,7 @@ use holdfast_client_platform::{
     Folder, process, sqlite,
     watching::{Echo, Heard, Watching},
 };
+use holdfast_net_timers::Backoff;
 use std::{
     io::ErrorKind,
     path::Path,
@@ -66,7 +67,8 @@ pub async fn work(
     mut tasks: Tasks,
     show: watch::Sender<Shown>,
 ) {
-    let (mut pause, activity) = (PAUSE_MIN, Arc::new(Pending::new(Log::open(&home).ok(), &root.directory)));
+    let (mut pause, activity) =
+        (Backoff::new(PAUSE_MIN, PAUSE_MAX), Arc::new(Pending::new(Log::open(&home).ok(), &root.directory)));
     loop {
         let mut asked = hub.asked.load(Ordering::Acquire);
         let ended =
@@ -181,14 +183,16 @@ fn tell(error: &Error, root: &Root, show: &watch::Sender<Shown>, activity: &Pend
 }
 
 /// Waits after what failed, longer each time, and not as long where something happens.
-async fn rest(hub: &Hub, pause: &mut Duration) {
+async fn rest(hub: &Hub, pause: &mut Backoff) {
     let asked = hub.asked.load(Ordering::Acquire);
-    if timeout(*pause, hub.wake.notified()).await.is_ok() {
+    if timeout(pause.next_pause(), hub.wake.notified()).await.is_ok() {
         settle(hub).await;
     }
     // Nor where somebody waits for it.
     let is_waited_for = hub.asked.load(Ordering::Acquire) != asked;
-    *pause = if is_waited_for { PAUSE_MIN } else { (*pause * 2).min(PAUSE_MAX) };
+    if is_waited_for {
+        pause.reset();
+    }
 }
 
 /// Works until something fails that is no single file's matter.
@@ -198,7 +202,7 @@ async fn keep_in_sync(
     home: &Home,
     (hub, tasks): (&Arc<Hub>, &mut Tasks),
     (show, activity): (&watch::Sender<Shown>, &Arc<Pending>),
-    pause: &mut Duration,
+    pause: &mut Backoff,
 ) -> Result<()> {
     // For as long as it works here; the engine begins with tidying up.
     let _held = hold(&root.directory)?;
@@ -338,7 +342,8 @@ async fn keep_in_sync(
             }
             Err(error) => return Err(error),
         };
-        (*pause, is_offline) = (PAUSE_MIN, false);
+        pause.reset();
+        is_offline = false;
         activity.clear_failure(engine.question().is_some());
         let Problems { count, listed, notes, held } = engine.problems()?;
         let unselected = engine.unselected()?;

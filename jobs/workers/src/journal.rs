@@ -25,7 +25,7 @@ use holdfast_meta_raft_server::{
     BucketChange, Meta, MetaError, MetaHandle,
     delivery::{DeliveryKind, DeliveryReport},
 };
-use holdfast_net_timers::Ticker;
+use holdfast_net_timers::{Backoff, Ticker};
 use prometheus::IntGaugeVec;
 use std::{
     collections::{BTreeMap, BTreeSet, hash_map::DefaultHasher},
@@ -45,9 +45,8 @@ const PACE_OF_BUCKETS: Duration = Duration::from_secs(1);
 /// Keys that are worked on at the same time; the changes of each go one after another.
 const LANES: u64 = 8;
 
-/// The pause after something was not taken, and the longest one after many.
-pub(crate) const PAUSE: Duration = Duration::from_millis(500);
-pub(crate) const PAUSE_MAX: Duration = Duration::from_secs(60);
+/// The pauses while a destination refuses.
+pub(crate) const RETRY: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(60));
 
 /// Knows who follows a bucket's journal.
 pub trait Follows: Send + Sync {
@@ -413,24 +412,21 @@ enum Look {
 impl Reader {
     /// Has all taken that is new, and tries again what is not, until the bucket wants otherwise.
     async fn run(mut self) {
-        let mut pause = PAUSE;
+        let mut backoff = RETRY;
         while self.meta.status().leads && !is_paused(&self.meta) {
             // What comes while it looks is looked at again.
             self.news.borrow_and_update();
             match self.look().await {
-                Ok(Look::Taken) => pause = PAUSE,
+                Ok(Look::Taken) => backoff.reset(),
                 Ok(Look::CaughtUp { is_empty }) => {
-                    pause = PAUSE;
+                    backoff.reset();
                     if !self.rest(is_empty).await {
                         return;
                     }
                 }
                 Ok(Look::Outdated) => return,
                 // Whoever does not take it is given time.
-                Ok(Look::Refused) => {
-                    tokio::time::sleep(pause).await;
-                    pause = (pause * 2).min(PAUSE_MAX);
-                }
+                Ok(Look::Refused) => tokio::time::sleep(backoff.next_pause()).await,
                 Err(error) => {
                     let (bucket, cursor) = (&self.bucket.name, self.follower.cursor());
                     tracing::warn!(bucket, cursor, %error, "cannot process the bucket's change journal: will retry");

@@ -28,6 +28,7 @@ use holdfast_meta_raft_machine::{
     records::{Bucket, BucketConfig, Change, Extra, JournalRecord, Made, Version},
 };
 use holdfast_meta_raft_server::{MetaError, MetaHandle, delivery::DeliveryKind};
+use holdfast_net_timers::Backoff;
 use hyper::Uri;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
@@ -49,8 +50,7 @@ const REFUSALS: u32 = 7;
 
 /// How often events of a renamed directory are told before it is begun with again, and the pause in between.
 const TRIES: u32 = 10;
-const PAUSE: Duration = Duration::from_millis(500);
-const PAUSE_DOUBLINGS: u32 = 4;
+const RETRY: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(8));
 
 const COPIED: &str = "ObjectCreated:Copy";
 
@@ -427,7 +427,7 @@ impl Teller {
                 if !told.refusals.is_empty() {
                     *self.refusals.entry(line.number).or_default() += 1;
                 }
-                tokio::time::sleep(PAUSE * (1 << tries.min(PAUSE_DOUBLINGS))).await;
+                tokio::time::sleep(RETRY.pause(tries)).await;
             }
         }
         Ok(inside.is_overtaken(ahead).await?.then_some(first))

@@ -1,7 +1,11 @@
-//! Coalesced timers for periodic work.
+//! Coalesced timers for periodic work, and the [`Backoff`] for retries.
 //!
 //! Waking an idle process costs more than most periodic checks do. These timers fire at common instants, so that many share one
 //! wake-up. They can fire early, so they suit neither timeouts nor back-offs.
+
+mod backoff;
+
+pub use backoff::Backoff;
 
 use std::{sync::LazyLock, time::Duration};
 use tokio::time::{Instant, Sleep, sleep_until};

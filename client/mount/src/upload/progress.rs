@@ -7,6 +7,7 @@ use crate::{
     store::{Store, clock_ms, now_ns},
 };
 use holdfast_client_engine::error::{Error, Result};
+use holdfast_net_timers::Backoff;
 use holdfast_proto::sync::failure::Code;
 use std::{
     collections::{HashMap, HashSet},
@@ -14,12 +15,12 @@ use std::{
         Mutex,
         atomic::{AtomicI64, Ordering::SeqCst},
     },
+    time::Duration,
 };
 use tokio::sync::{Notify, watch};
 
 /// The pause after a refusal. It doubles with every further one.
-const RETRY_MS: i64 = 15_000;
-const RETRY_MS_MAX: i64 = 60_000;
+const RETRY: Backoff = Backoff::new(Duration::from_secs(15), Duration::from_secs(60));
 
 /// How long `hf status` reports a change that was undone or saved elsewhere.
 const NOTICE_MS: i64 = 3_600_000;
@@ -121,7 +122,7 @@ impl Uploads {
         };
         let count = self.failure(id).map_or(0, |failure| failure.count + 1);
         let (message, at_ms) = (error.to_string(), clock_ms());
-        let retry_ms = at_ms + (RETRY_MS << count.min(8)).min(RETRY_MS_MAX);
+        let retry_ms = at_ms + RETRY.pause(count).as_millis() as i64;
         lock(&self.failures).insert(id, Failure { message, errno, at_ms, retry_ms, count });
         self.announce_progress();
         retry_ms

@@ -18,7 +18,7 @@ use holdfast_gateway_identity::IdentityError;
 use holdfast_gateway_index::{Engine, IndexError, Query};
 use holdfast_meta_raft_machine::{ask::NodesIndexed, cluster_version::SEARCH_INDEX};
 use holdfast_meta_raft_server::{Meta, MetaError};
-use holdfast_net_timers::next_tick;
+use holdfast_net_timers::{Backoff, next_tick};
 use lease::Lease;
 use session::Session;
 use std::{
@@ -135,7 +135,7 @@ async fn open_engine(search: &Search, status: &Status) -> Option<Arc<dyn Engine>
 async fn supervise(search: Search, status: Status) {
     let Some(engine) = open_engine(&search, &status).await else { return };
     search.0.engine.get_or_init(|| engine.clone());
-    let (mut pause, mut must_reset) = (PAUSE, false);
+    let (mut retries, mut must_reset) = (0, false);
     loop {
         let started = Instant::now();
         let Err(failure) = attempt(&search, &engine, &status, &mut must_reset).await else { continue };
@@ -143,9 +143,11 @@ async fn supervise(search: Search, status: Status) {
         must_reset |= is_damaged;
         show_failure(&status, failure.to_string());
         let longest = if is_damaged { REBUILD_PAUSE_MAX } else { PAUSE_MAX };
-        pause = if started.elapsed() > longest * 4 { PAUSE } else { pause.min(longest) };
-        sleep(pause).await;
-        pause *= 2;
+        if started.elapsed() > longest * 4 {
+            retries = 0;
+        }
+        sleep(Backoff::new(PAUSE, longest).pause(retries)).await;
+        retries += 1;
     }
 }
 

@@ -3,7 +3,7 @@
 //! The scan takes turns with the journal in one task, so a later change of a key always follows the copy of that key.
 
 use super::{Copier, Fault, Task, source_name};
-use crate::journal::{PAUSE, PAUSE_MAX, Work, lanes};
+use crate::journal::{RETRY, Work, lanes};
 use async_recursion::async_recursion as boxed;
 use holdfast_gateway_bucket::replication::{
     SOURCE_HEADER,
@@ -16,6 +16,7 @@ use holdfast_meta_raft_machine::{
     records::{BucketConfig, Change, Etag, JournalRecord},
 };
 use holdfast_meta_raft_server::MetaError;
+use holdfast_net_timers::Backoff;
 use reqwest::header::HeaderMap;
 use std::time::{Duration, UNIX_EPOCH};
 use tokio::time::Instant;
@@ -39,14 +40,14 @@ pub(super) struct Scan {
     progress: CopyProgress,
     stored: Instant,
     due: Instant,
-    retry_pause: Duration,
+    backoff: Backoff,
 }
 
 impl Scan {
     pub fn resume(config: &BucketConfig, to: &super::Destination) -> Option<Self> {
         let (request, progress) = existing::state(config, to).filter(|(_, progress)| !progress.done)?;
         let now = Instant::now();
-        Some(Self { all_rules: request.all_rules, progress, stored: now, due: now, retry_pause: PAUSE })
+        Some(Self { all_rules: request.all_rules, progress, stored: now, due: now, backoff: RETRY })
     }
 }
 
@@ -142,13 +143,12 @@ impl Copier {
         let Some(scan) = &mut self.scan else { return Ok(None) };
         if !done.refused.is_empty() {
             *self.tries.entry(NUMBER).or_default() += u32::from(!done.tried.is_empty());
-            scan.due = Instant::now() + scan.retry_pause;
-            scan.retry_pause = (scan.retry_pause * 2).min(PAUSE_MAX);
+            scan.due = Instant::now() + scan.backoff.next_pause();
             return Ok(Some(scan.due));
         }
         self.tries.remove(&NUMBER);
         self.progress.succeed(Work::Background);
-        (scan.due, scan.retry_pause) = (Instant::now() + STEP_PAUSE, PAUSE);
+        (scan.due, scan.backoff) = (Instant::now() + STEP_PAUSE, RETRY);
         if let Some(last) = page.items[..keys].last() {
             scan.progress.after = last.name().to_vec();
         }

@@ -14,6 +14,7 @@ use crate::{
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_convert::{Capabilities, Format, Job, Program, TEXT_BYTES_MAX};
 use holdfast_gateway_index::{Engine, NumberField, Order, Query};
+use holdfast_net_timers::Backoff;
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 use tokio::{task::JoinSet, time::Instant};
 
@@ -68,7 +69,7 @@ pub(super) struct Queue {
     round: u64,
     round_started: Instant,
     next_round: Option<Instant>,
-    retry_pause: Duration,
+    backoff: Backoff,
     /// Why a file was postponed in this round.
     error: Option<String>,
 }
@@ -124,7 +125,7 @@ impl Queue {
             round: unix_ms(),
             round_started: Instant::now(),
             next_round: None,
-            retry_pause: RETRY_PAUSE,
+            backoff: Backoff::new(RETRY_PAUSE, RETRY_PAUSE_MAX),
             error: None,
         }
     }
@@ -262,10 +263,9 @@ impl Queue {
             self.keys.remove(&outcome.key);
             if matches!(outcome.state, TextState::Postponed(_)) && self.next_round.is_none() {
                 if self.round_started.elapsed() > RETRY_PAUSE_MAX {
-                    self.retry_pause = RETRY_PAUSE;
+                    self.backoff.reset();
                 }
-                self.next_round = Some(Instant::now() + self.retry_pause);
-                self.retry_pause = (self.retry_pause * 2).min(RETRY_PAUSE_MAX);
+                self.next_round = Some(Instant::now() + self.backoff.next_pause());
             }
             if let Some(error) = outcome.error {
                 self.search.0.metrics.postponed.inc();

@@ -11,6 +11,7 @@ use async_recursion::async_recursion as boxed;
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_identity::{Identities, IdentityError, current, pause::are_jobs_paused};
 use holdfast_meta_raft_server::Meta;
+use holdfast_net_timers::Backoff;
 use std::time::{Duration, Instant};
 
 /// Mails that one round reads and sends over one connection.
@@ -22,18 +23,18 @@ const POLL: Duration = Duration::from_secs(5);
 /// A claimed mail becomes due again after this time. It leaves room for slow metadata and for clocks that differ.
 const LEASE_MS: u64 = 3 * SEND_TIMEOUT.as_millis() as u64;
 
-const FIRST_RETRY_MS: u64 = 2000;
+const RETRY: Backoff = Backoff::new(Duration::from_secs(2), Duration::from_millis(HOUR_MS));
 
 /// No mail is delayed this long, unless it was queued with a wrong clock.
 const DELAY_MS_MAX: u64 = 2 * DAY_MS;
 
-/// The longest pause between attempts to reach a server that is down.
-const RECONNECT_MS_MAX: u64 = 60_000;
+/// The pauses between attempts to reach a server that is down.
+const RECONNECT: Backoff = Backoff::new(Duration::from_secs(2), Duration::from_secs(60));
 
 /// A mail that the server still defers after this time is given up. A server that is down makes no mail expire.
 const GIVE_UP_MS: u64 = 5 * DAY_MS;
 
-/// A mail that has waited through an outage or a pause still gets this many attempts, which take about nine hours.
+/// A mail that has waited through an outage or a pause still gets this many attempts, which take about eight hours.
 const GIVE_UP_ATTEMPTS: u32 = 20;
 
 /// A bundle that is this much later than its bundling time quotes no comments: its reader may have lost access.
@@ -50,10 +51,6 @@ fn is_late(job: &Job, bundle_seconds: u64, now_ms: u64) -> bool {
 /// Whether a failure may have delayed the mail. A server that cannot be reached costs no mail an attempt.
 fn is_retried(job: &Job, last_error_ms: Option<u64>) -> bool {
     job.attempts > 1 || last_error_ms.is_some_and(|error_ms| error_ms >= job.created_ms)
-}
-
-fn backoff_ms(failures: u32, max_ms: u64) -> u64 {
-    (FIRST_RETRY_MS << failures.saturating_sub(1).min(20)).min(max_ms)
 }
 
 /// A server that failed. All mail waits for the next attempt, so no mail waits for a timeout of its own.
@@ -142,7 +139,7 @@ async fn send_all(
             Err(error) => Err(Failure::Refused(error.to_string())),
         };
         let now_ms = unix_ms();
-        let retry_ms = now_ms + backoff_ms(job.attempts, HOUR_MS);
+        let retry_ms = now_ms + RETRY.pause(job.attempts.saturating_sub(1)).as_millis() as u64;
         match sent {
             Ok(()) => {
                 report.last_sent_ms = Some(now_ms);
@@ -206,7 +203,7 @@ async fn round(meta: &Meta, outage: &mut Option<Outage>) -> Result<Duration, Ide
     } else {
         let earlier = outage.as_ref().filter(|_| report.last_sent_ms.is_none());
         let failures = earlier.map_or(1, |outage| outage.failures.saturating_add(1));
-        let retry_at = Instant::now() + Duration::from_millis(backoff_ms(failures, RECONNECT_MS_MAX));
+        let retry_at = Instant::now() + RECONNECT.pause(failures - 1);
         *outage = Some(Outage { settings, failures, retry_at });
     }
     outbox::record_round(meta, &report).await?;
@@ -289,13 +286,5 @@ mod tests {
         {
             assert_eq!(is_late(&job(1), bundle_seconds, now_ms), expected, "{bundle_seconds} {now_ms}");
         }
-    }
-
-    #[test]
-    fn retries_slow_down_to_a_limit() {
-        assert_eq!(
-            [1, 2, 3, u32::MAX].map(|failures| backoff_ms(failures, HOUR_MS)),
-            [2000, 4000, 8000, HOUR_MS]
-        );
     }
 }
