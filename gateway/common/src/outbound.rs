@@ -3,7 +3,7 @@
 mod self_signed;
 
 use reqwest::{
-    Client, ClientBuilder, Url,
+    Client, ClientBuilder, NoProxy, Proxy, Url,
     dns::{Addrs, Name, Resolve, Resolving},
     redirect::Policy,
 };
@@ -26,8 +26,12 @@ use std::{
 /// Set once a client had to be built without CA certificates. Such a client lives as long as the process.
 static LACKS_CA_CERTIFICATES: AtomicBool = AtomicBool::new(false);
 
+fn base_builder() -> ClientBuilder {
+    Client::builder().redirect(Policy::none()).user_agent("holdfast")
+}
+
 fn builder_with_proxy(patience: Duration) -> ClientBuilder {
-    Client::builder().redirect(Policy::none()).timeout(patience).user_agent("holdfast")
+    base_builder().timeout(patience)
 }
 
 fn builder(patience: Duration) -> ClientBuilder {
@@ -132,6 +136,22 @@ pub fn client_with_proxy(patience: Duration, url: &str, ca: Option<&str>) -> Res
         Some(ca) => build_with_only_ca(start(patience), ca),
         None => build(|| start(patience)).map_err(explain),
     }
+}
+
+/// A client for S3 stores, without a time limit. Its proxy has a variable of its own: `HTTPS_PROXY` is often set for other
+/// purposes, and must not divert a cluster's data.
+pub(crate) fn store_client() -> Result<Client, String> {
+    let variable = |name: &str| std::env::var(name).ok().filter(|value| !value.trim().is_empty());
+    let Some(address) = variable("HOLDFAST_S3_PROXY") else {
+        return build(|| base_builder().no_proxy()).map_err(explain);
+    };
+    let url = Url::parse(&address).ok().filter(|url| ["http", "https"].contains(&url.scheme()));
+    // The address may hold a password, so the error does not repeat it.
+    let proxy = url.and_then(|url| Proxy::all(url).ok());
+    let proxy = proxy.ok_or("HOLDFAST_S3_PROXY is not valid: use http://[USER:PASSWORD@]HOST:PORT")?;
+    let listed = variable("NO_PROXY").or_else(|| variable("no_proxy")).unwrap_or_default();
+    let proxy = proxy.no_proxy(NoProxy::from_string(&format!("localhost,127.0.0.0/8,::1,{listed}")));
+    build(|| base_builder().proxy(proxy.clone())).map_err(explain)
 }
 
 fn is_loopback(url: &str) -> bool {

@@ -1,149 +1,225 @@
-//! Addresses and signatures of requests that Holdfast sends to an S3 server.
+//! The client through which the backup, replication and migration reach an S3 store.
+//!
+//! It sends one attempt, ends it when it stalls, and classifies the failure. Callers decide how long to retry.
 
-use crate::text::PATH;
-use aws_credential_types::Credentials;
-use aws_sigv4::{
-    http_request::{
-        PayloadChecksumKind, PercentEncodingMode, SignableBody, SignableRequest, SignatureLocation,
-        SigningInstructions, SigningSettings, UriPathNormalizationMode, sign,
-    },
-    sign::v4::SigningParams,
+mod refusal;
+mod signer;
+
+pub use refusal::{Refusal, child_text};
+pub use signer::{BadHeader, QUERY, Signer, store_address};
+
+use crate::outbound;
+use async_recursion::async_recursion as boxed;
+use bytes::Bytes;
+use futures::stream;
+use hyper::body::Body as _;
+use reqwest::{Body, Method, Response, header::HeaderMap};
+use std::{
+    pin::{Pin, pin},
+    sync::{Arc, OnceLock},
+    task::{Poll, ready},
+    time::Duration,
 };
-use percent_encoding::{AsciiSet, utf8_percent_encode};
-use reqwest::{
-    Method, Url,
-    header::{HeaderMap, HeaderName, HeaderValue},
-};
-use std::time::{Duration, SystemTime};
 use thiserror::Error;
+use tokio::{
+    sync::Notify,
+    time::{sleep, timeout},
+};
 
-/// The characters that stay as they are in a query's names and values.
-pub const QUERY: &AsciiSet = &PATH.add(b'/');
+/// How long a request may make no progress. A slow link is no failure.
+const STALL: Duration = Duration::from_secs(60);
 
-/// A header that cannot be sent.
+/// Ends a transfer that only trickles. An upload gets [`TIME_PER_MIB`] on top.
+const TRANSFER_TIME_MAX: Duration = Duration::from_secs(60 * 60);
+const TIME_PER_MIB: Duration = Duration::from_secs(8);
+
+/// An upload reports progress after each chunk.
+const CHUNK_BYTES: usize = 64 << 10;
+
+/// Bytes of an upload that can wait in buffers, where their progress is not visible.
+const BUFFERED_BYTES: u64 = 1 << 20;
+
+/// Buffers drain at least this fast: the share of one of 32 uploads on a link of 1 Mbit/s.
+const BYTES_PER_SECOND_MIN: u64 = 4 << 10;
+
+const ERROR_BYTES_MAX: u64 = 1 << 20;
+
+/// Shared, so that connections outlive a client and the CA certificates are loaded once.
+static HTTP: OnceLock<reqwest::Client> = OnceLock::new();
+
 #[derive(Debug, Error)]
-#[error("{0}")]
-pub struct BadHeader(String);
+pub enum Failure {
+    #[error("a URL cannot hold a name with . or .. between slashes")]
+    Key,
+    #[error("a header is not valid: {0}")]
+    Header(BadHeader),
+    #[error("the store does not answer")]
+    Stalled,
+    /// [`outbound::explain`] names the cause.
+    #[error("the connection failed")]
+    Connection(reqwest::Error),
+    #[error("the response is larger than {} KiB", .0 >> 10)]
+    TooLarge(u64),
+    #[error("the store answered {} {}", .0.status, .0)]
+    Refused(Refusal),
+}
 
-/// An S3 server, addressed in path style, and an access key for it.
+/// The address and the headers of a request.
 #[derive(Clone)]
-pub struct Signer {
-    base: Url,
-    region: String,
-    credentials: Credentials,
+pub struct Request<'a> {
+    pub bucket: &'a str,
+    /// Empty for the bucket itself.
+    pub key: &'a str,
+    pub query: Vec<(&'a str, String)>,
+    pub headers: Vec<(String, String)>,
 }
 
-impl Signer {
-    pub fn new(base: Url, region: &str, access_key: &str, secret_key: &str) -> Self {
-        let credentials = Credentials::new(access_key, secret_key, None, None, "holdfast");
-        Self { base, region: region.to_owned(), credentials }
+impl<'a> Request<'a> {
+    pub fn new(bucket: &'a str, key: &'a str) -> Self {
+        Self { bucket, key, query: Vec::new(), headers: Vec::new() }
     }
 
-    /// Signs with temporary credentials, if there is a token.
-    pub fn with_session_token(self, token: Option<String>) -> Self {
-        let (access_key, secret_key) =
-            (self.credentials.access_key_id(), self.credentials.secret_access_key());
-        let credentials = Credentials::new(access_key, secret_key, token, None, "holdfast");
-        Self { credentials, ..self }
+    pub fn query(mut self, name: &'a str, value: impl Into<String>) -> Self {
+        self.query.push((name, value.into()));
+        self
     }
 
-    /// `None` for a key with `.` or `..` between slashes, which a URL cannot hold.
-    pub fn url(&self, bucket: &str, key: &str, query: &[(&str, &str)]) -> Option<Url> {
-        let path = match key.is_empty() {
-            true => format!("/{bucket}"),
-            false => format!("/{bucket}/{}", utf8_percent_encode(key, PATH)),
+    pub fn header(mut self, name: &str, value: impl Into<String>) -> Self {
+        self.headers.push((name.to_owned(), value.into()));
+        self
+    }
+}
+
+/// An S3 store and a key for it.
+pub struct Client {
+    http: &'static reqwest::Client,
+    signer: Signer,
+}
+
+impl Client {
+    /// # Errors
+    /// If TLS cannot be set up, or the proxy's address is not valid.
+    pub fn new(signer: Signer) -> Result<Self, String> {
+        let http = match HTTP.get() {
+            Some(http) => http,
+            None => outbound::store_client().map(|built| HTTP.get_or_init(|| built))?,
         };
-        let pair = |(name, value): &(&str, &str)| {
-            format!("{}={}", utf8_percent_encode(name, QUERY), utf8_percent_encode(value, QUERY))
-        };
-        let query = query.iter().map(pair).collect::<Vec<_>>().join("&");
-        let mut url = self.base.clone();
-        url.set_path(&path);
-        url.set_query(Some(&*query).filter(|query| !query.is_empty()));
-        (url.path() == path).then_some(url)
+        Ok(Self { http, signer })
     }
 
-    /// `headers` and the headers of their signature. Without `body`, the signature does not cover the body.
+    /// Sends a request, with a body and its length if it has one, and waits for the response's headers. The signature does not
+    /// cover a body, so give that a checksum.
     ///
     /// # Errors
-    /// If a name or a value is not allowed in a header.
-    pub fn sign(
+    /// If there is no response, or an error response. The 405 for the HEAD of a delete marker's version is no error.
+    #[boxed]
+    pub async fn send(
         &self,
-        method: &Method,
-        url: &Url,
-        headers: &[(String, String)],
-        body: Option<&[u8]>,
-    ) -> Result<HeaderMap, BadHeader> {
-        let body = body.map_or(SignableBody::UnsignedPayload, SignableBody::Bytes);
-        let mut settings = SigningSettings::default();
-        settings.payload_checksum_kind = PayloadChecksumKind::XAmzSha256;
-        let instructions = self.instructions(settings, method, url, headers, body)?;
-        let given = || headers.iter().map(|(name, value)| (name.as_str(), value.as_str()));
-        let mut signed = HeaderMap::new();
-        for (name, value) in given().chain(instructions.headers()) {
-            let name = HeaderName::from_bytes(name.as_bytes()).map_err(|error| bad(&error))?;
-            signed.insert(name, HeaderValue::from_bytes(value.as_bytes()).map_err(|error| bad(&error))?);
+        method: Method,
+        request: &Request<'_>,
+        body: Option<(Body, u64)>,
+    ) -> Result<Response, Failure> {
+        let query: Vec<_> = request.query.iter().map(|(name, value)| (*name, value.as_str())).collect();
+        let url = self.signer.url(request.bucket, request.key, &query).ok_or(Failure::Key)?;
+        let signed_body = body.is_none().then_some(&[][..]);
+        let headers =
+            self.signer.sign(&method, &url, &request.headers, signed_body).map_err(Failure::Header)?;
+        let mut response = exchange(self.http.request(method.clone(), url).headers(headers), body).await?;
+        let status = response.status();
+        let is_marker = method == Method::HEAD
+            && status == 405
+            && query.iter().any(|(name, _)| *name == "versionId")
+            && response.headers().contains_key("x-amz-delete-marker");
+        if status.is_success() || is_marker {
+            return Ok(response);
         }
-        Ok(signed)
-    }
-
-    /// A URL with which anybody can GET `url` for a while.
-    ///
-    /// # Errors
-    /// If the URL cannot be signed.
-    pub fn presign(&self, url: &Url, lifetime: Duration) -> Result<String, BadHeader> {
-        let mut settings = SigningSettings::default();
-        settings.signature_location = SignatureLocation::QueryParams;
-        settings.expires_in = Some(lifetime);
-        let instructions =
-            self.instructions(settings, &Method::GET, url, &[], SignableBody::UnsignedPayload)?;
-        let added = instructions
-            .params()
-            .iter()
-            .map(|(name, value)| format!("{name}={}", utf8_percent_encode(value, QUERY)));
-        Ok(format!(
-            "{url}{}{}",
-            if url.query().is_some() { '&' } else { '?' },
-            added.collect::<Vec<_>>().join("&")
-        ))
-    }
-
-    fn instructions(
-        &self,
-        mut settings: SigningSettings,
-        method: &Method,
-        url: &Url,
-        headers: &[(String, String)],
-        body: SignableBody<'_>,
-    ) -> Result<SigningInstructions, BadHeader> {
-        settings.percent_encoding_mode = PercentEncodingMode::Single;
-        settings.uri_path_normalization_mode = UriPathNormalizationMode::Disabled;
-        let identity = self.credentials.clone().into();
-        let params = SigningParams::builder().identity(&identity).region(&self.region).name("s3");
-        let params =
-            params.time(SystemTime::now()).settings(settings).build().map_err(|error| bad(&error))?.into();
-        let headers = headers.iter().map(|(name, value)| (name.as_str(), value.as_str()));
-        let request = SignableRequest::new(method.as_str(), url.as_str(), headers, body)
-            .map_err(|error| bad(&error))?;
-        Ok(sign(request, &params).map_err(|error| bad(&error))?.into_parts().0)
+        // The status says more than a failure to read the body.
+        let body = read(&mut response, ERROR_BYTES_MAX).await.unwrap_or_default();
+        Err(Failure::Refused(Refusal::new(status.as_u16(), response.headers(), &body)))
     }
 }
 
-fn bad(error: &dyn std::fmt::Display) -> BadHeader {
-    BadHeader(error.to_string())
+async fn exchange(
+    mut request: reqwest::RequestBuilder,
+    body: Option<(Body, u64)>,
+) -> Result<Response, Failure> {
+    let (progress, bytes) = (Arc::new(Notify::new()), body.as_ref().map_or(0, |(_, bytes)| *bytes));
+    if let Some((body, _)) = body {
+        let body = if bytes == 0 { body } else { reporting(body, progress.clone()) };
+        request = request.header("content-length", bytes).body(body);
+    }
+    let draining = Duration::from_secs(bytes.min(BUFFERED_BYTES) / BYTES_PER_SECOND_MIN);
+    let longest = TRANSFER_TIME_MAX + TIME_PER_MIB * u32::try_from(bytes >> 20).unwrap_or(u32::MAX);
+    let (mut sending, mut limit) = (pin!(timeout(longest, request.send())), STALL);
+    loop {
+        tokio::select! {
+            response = &mut sending => return response.map_err(|_| Failure::Stalled)?.map_err(Failure::Connection),
+            () = progress.notified() => limit = STALL + draining,
+            () = sleep(limit) => return Err(Failure::Stalled),
+        }
+    }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
+/// A body that notifies `progress` whenever the connection takes a chunk.
+fn reporting(mut body: Body, progress: Arc<Notify>) -> Body {
+    let mut rest = Bytes::new();
+    Body::wrap_stream(stream::poll_fn(move |context| {
+        while rest.is_empty() {
+            match ready!(Pin::new(&mut body).poll_frame(context)) {
+                Some(Ok(frame)) => rest = frame.into_data().unwrap_or_default(),
+                Some(Err(error)) => return Poll::Ready(Some(Err(error))),
+                None => return Poll::Ready(None),
+            }
+        }
+        progress.notify_one();
+        Poll::Ready(Some(Ok(rest.split_to(rest.len().min(CHUNK_BYTES)))))
+    }))
+}
 
-    #[test]
-    fn a_session_token_is_sent_and_signed() {
-        let url = Url::parse("http://127.0.0.1:9000/").expect("a URL");
-        let signer =
-            Signer::new(url.clone(), "us-east-1", "a", "s").with_session_token(Some("token".to_owned()));
-        let headers = signer.sign(&Method::GET, &url, &[], None).expect("valid headers");
-        assert_eq!(headers["x-amz-security-token"], "token");
-        assert!(headers["authorization"].to_str().expect("text").contains("x-amz-security-token"));
+/// The next piece of a response's body.
+///
+/// # Errors
+/// If the connection stalls or breaks.
+pub async fn chunk(response: &mut Response) -> Result<Option<Bytes>, Failure> {
+    timeout(STALL, response.chunk()).await.map_err(|_| Failure::Stalled)?.map_err(Failure::Connection)
+}
+
+/// A response's whole body.
+///
+/// # Errors
+/// As [`chunk`], and if it is longer than `bytes_max`.
+#[boxed]
+pub async fn read(response: &mut Response, bytes_max: u64) -> Result<Vec<u8>, Failure> {
+    let announced = response.content_length().unwrap_or(0);
+    if announced > bytes_max {
+        return Err(Failure::TooLarge(bytes_max));
     }
+    let reading = async {
+        let mut body = Vec::with_capacity(announced as usize);
+        while let Some(chunk) = chunk(response).await? {
+            if (body.len() + chunk.len()) as u64 > bytes_max {
+                return Err(Failure::TooLarge(bytes_max));
+            }
+            body.extend_from_slice(&chunk);
+        }
+        Ok(body)
+    };
+    timeout(TRANSFER_TIME_MAX, reading).await.map_err(|_| Failure::Stalled)?
+}
+
+/// [`read`] for a body that the store wrote, as opposed to an object.
+///
+/// # Errors
+/// Also if it is an error document, which can come with status 200.
+pub async fn read_document(response: &mut Response, bytes_max: u64) -> Result<Vec<u8>, Failure> {
+    let body = read(response, bytes_max).await?;
+    if refusal::is_error_document(&body) {
+        return Err(Failure::Refused(Refusal::new(response.status().as_u16(), response.headers(), &body)));
+    }
+    Ok(body)
+}
+
+/// A header's value, if it is text.
+pub fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
+    headers.get(name)?.to_str().ok()
 }

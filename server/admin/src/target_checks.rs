@@ -1,9 +1,8 @@
 //! Connection tests for webhooks, brokers and remotes. They run on the member that serves the request.
 
 use crate::{Admin, AdminError, Code, object_requests::internal};
-use holdfast_gateway_common::{outbound, s3_client::Signer};
+use holdfast_gateway_bucket::remote::{Fault, RemoteBucket};
 use holdfast_gateway_identity::targets::{Remote, Webhook};
-use hyper::{Method, StatusCode};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use std::time::Duration;
 use utoipa::ToSchema;
@@ -25,18 +24,19 @@ pub struct RemoteTest {
 }
 
 async fn check_remote(remote: &Remote, bucket: &str) -> Result<(), String> {
-    let base = reqwest::Url::parse(&remote.url).map_err(|error| error.to_string())?;
-    let signer = Signer::new(base, &remote.region, &remote.access_key, &remote.secret_key);
-    let url = signer.url(bucket, "", &[]).ok_or("the bucket's name is not valid")?;
-    let headers = signer.sign(&Method::HEAD, &url, &[], None).map_err(|error| error.to_string())?;
-    let client = outbound::client(TIMEOUT).map_err(outbound::explain)?;
-    match client.head(url).headers(headers).send().await.map_err(outbound::explain)?.status() {
-        status if status.is_success() => Ok(()),
-        StatusCode::NOT_FOUND => Err(format!("the remote has no bucket {bucket}: create it there")),
-        StatusCode::FORBIDDEN => {
+    let target = RemoteBucket::new(remote, bucket).map_err(|fault| fault.to_string())?;
+    let answer = tokio::time::timeout(TIMEOUT, target.head("")).await;
+    match answer.map_err(|_| "the remote does not answer: check its URL and the network")? {
+        Ok(Some(_)) => Ok(()),
+        Ok(None) => Err(format!("the remote has no bucket {bucket}: create it there")),
+        Err(Fault::Key) => Err("the bucket's name is not valid".to_owned()),
+        Err(Fault::Refused(403, _)) => {
             Err("the remote denied access: check the keys, and that they may list the bucket".to_owned())
         }
-        status => Err(format!("the remote answered {status}: check its URL and region")),
+        Err(Fault::Refused(status, _)) => {
+            Err(format!("the remote answered {status}: check its URL and region"))
+        }
+        Err(fault) => Err(fault.to_string()),
     }
 }
 

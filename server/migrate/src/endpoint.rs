@@ -1,33 +1,28 @@
 //! Requests to the two stores, with retries. Only a [`Target`] can write.
 
+pub use holdfast_gateway_common::s3_client::{Request, header};
+
 use async_recursion::async_recursion as boxed;
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use bytes::Bytes;
-use holdfast_gateway_common::{outbound, s3_client::Signer};
+use holdfast_gateway_common::{
+    outbound,
+    s3_client::{self, Client, Failure, Refusal, Signer, store_address},
+};
 use holdfast_gateway_md5::Md5;
-use reqwest::{Body, Client, Method, Response, Url, header::HeaderMap};
+use holdfast_net_timers::Backoff;
+use reqwest::{Body, Method, Response, Url, header::HeaderMap};
 use std::{ops::Deref, time::Duration};
 use thiserror::Error;
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 use xmltree::Element;
 
-/// How long a store may stay silent.
-pub const TIMEOUT: Duration = Duration::from_secs(60);
-
-/// An upload may take this much longer for each MiB.
-const TIMEOUT_PER_MIB: Duration = Duration::from_secs(8);
-
-/// A download ends when it stalls, not when it takes long.
-const NO_TIMEOUT: Duration = Duration::from_secs(365 * 24 * 60 * 60);
-
-/// Attempts at one request. The pauses between them add up to 6 to 13 seconds.
+/// Attempts at one request. The pauses between them add up to 10 to 13 seconds.
 pub const ATTEMPTS: u32 = 8;
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(50), Duration::from_secs(13));
 
 /// Bytes of a listing page, a bucket setting or an IAM export.
-const DOCUMENT_BYTES_MAX: usize = 64 << 20;
-
-const TEMPORARY_CODES: [&str; 5] =
-    ["InternalError", "OperationAborted", "RequestTimeout", "ServiceUnavailable", "SlowDown"];
+const DOCUMENT_BYTES_MAX: u64 = 64 << 20;
 
 #[derive(Clone, Default)]
 pub struct Connection {
@@ -64,36 +59,11 @@ impl Error {
     }
 }
 
-#[derive(Clone)]
-pub struct Request<'a> {
-    bucket: &'a str,
-    key: &'a str,
-    query: Vec<(&'static str, String)>,
-    headers: Vec<(String, String)>,
-}
-
-impl<'a> Request<'a> {
-    pub fn new(bucket: &'a str, key: &'a str) -> Self {
-        Self { bucket, key, query: Vec::new(), headers: Vec::new() }
-    }
-
-    pub fn query(mut self, name: &'static str, value: impl Into<String>) -> Self {
-        self.query.push((name, value.into()));
-        self
-    }
-
-    pub fn header(mut self, name: &str, value: impl Into<String>) -> Self {
-        self.headers.push((name.to_owned(), value.into()));
-        self
-    }
-}
-
 /// A store that can be read.
 pub struct Endpoint {
     name: &'static str,
     base: Url,
     client: Client,
-    signer: Signer,
 }
 
 impl Endpoint {
@@ -110,11 +80,10 @@ impl Endpoint {
                  Choose buckets with --bucket"
             ))
         })?;
-        let client = outbound::client(NO_TIMEOUT).map_err(|error| Error::Setup(error.to_string()))?;
         let Connection { region, access_key, secret_key, session_token, .. } = connection;
         let signer = Signer::new(base.clone(), region, access_key, secret_key)
             .with_session_token(session_token.clone());
-        Ok(Self { name, signer, base, client })
+        Ok(Self { name, base: store_address(&base), client: Client::new(signer).map_err(Error::Setup)? })
     }
 
     pub fn address(&self) -> &Url {
@@ -164,83 +133,52 @@ impl Endpoint {
 
     /// The next piece of a response body.
     pub async fn chunk(&self, response: &mut Response) -> Result<Option<Bytes>, Error> {
-        timeout(TIMEOUT, response.chunk())
-            .await
-            .map_err(|_| self.silent())?
-            .map_err(|error| self.broken(error))
+        s3_client::chunk(response).await.map_err(|failure| self.explain(failure))
     }
 
     pub async fn body(&self, mut response: Response) -> Result<Vec<u8>, Error> {
-        let mut bytes = Vec::new();
-        while let Some(chunk) = self.chunk(&mut response).await? {
-            if bytes.len() + chunk.len() > DOCUMENT_BYTES_MAX {
-                return Err(Error::Unsupported(format!("{} sent a document of more than 64 MiB", self.name)));
-            }
-            bytes.extend_from_slice(&chunk);
-        }
-        Ok(bytes)
+        s3_client::read(&mut response, DOCUMENT_BYTES_MAX).await.map_err(|failure| self.explain(failure))
     }
 
     pub async fn document_once(&self, request: &Request<'_>) -> Result<Vec<u8>, Error> {
         self.checked_body(self.read_once(Method::GET, request).await?).await
     }
 
-    pub async fn checked_body(&self, response: Response) -> Result<Vec<u8>, Error> {
-        let body = self.body(response).await?;
-        let text = body.trim_ascii_start();
-        let after_declaration =
-            text.strip_prefix(b"<?").and_then(|rest| rest.splitn(2, |byte| *byte == b'>').nth(1));
-        match after_declaration.unwrap_or(text).trim_ascii_start().starts_with(b"<Error") {
-            true => Err(self.refusal(200, &body)),
-            false => Ok(body),
-        }
+    pub async fn checked_body(&self, mut response: Response) -> Result<Vec<u8>, Error> {
+        s3_client::read_document(&mut response, DOCUMENT_BYTES_MAX)
+            .await
+            .map_err(|failure| self.explain(failure))
     }
 
     async fn read_once(&self, method: Method, request: &Request<'_>) -> Result<Response, Error> {
-        self.send(method, request, Some(&[]), None).await
+        self.client.send(method, request, None).await.map_err(|failure| self.explain(failure))
     }
 
-    /// `signed` is the body, if the signature covers it.
-    #[boxed]
-    async fn send(
-        &self,
-        method: Method,
-        request: &Request<'_>,
-        signed: Option<&'static [u8]>,
-        body: Option<(Body, u64)>,
-    ) -> Result<Response, Error> {
-        let query: Vec<_> = request.query.iter().map(|(name, value)| (*name, value.as_str())).collect();
-        let url = self.signer.url(request.bucket, request.key, &query);
-        let url = url.ok_or_else(|| {
-            Error::Unsupported("a key with . or .. between slashes cannot be copied".to_owned())
-        })?;
-        let headers = self.signer.sign(&method, &url, &request.headers, signed);
-        let headers = headers.map_err(|error| {
-            Error::Unsupported(format!("the object's metadata is not valid in HTTP headers: {error}"))
-        })?;
-        let (mut sending, mut limit) = (self.client.request(method.clone(), url).headers(headers), TIMEOUT);
-        if let Some((body, bytes)) = body {
-            sending = sending.header("content-length", bytes).body(body);
-            limit += TIMEOUT_PER_MIB * u32::try_from(bytes >> 20).unwrap_or(u32::MAX);
+    fn explain(&self, failure: Failure) -> Error {
+        let Self { name, base, .. } = self;
+        match failure {
+            Failure::Key => {
+                Error::Unsupported("a key with . or .. between slashes cannot be copied".to_owned())
+            }
+            Failure::Header(error) => {
+                Error::Unsupported(format!("the object's metadata is not valid in HTTP headers: {error}"))
+            }
+            Failure::Stalled => Error::Temporary(format!("{name} at {base} does not answer")),
+            Failure::Connection(error) => {
+                let cause = outbound::explain_with(error, "run the command again");
+                Error::Temporary(format!("the connection to {name} at {base} failed: {cause}"))
+            }
+            Failure::TooLarge(bytes) => {
+                Error::Unsupported(format!("{name} sent a document of more than {} MiB", bytes >> 20))
+            }
+            Failure::Refused(refusal) => self.explain_refusal(refusal),
         }
-        let response = timeout(limit, sending.send())
-            .await
-            .map_err(|_| self.silent())?
-            .map_err(|error| self.broken(error))?;
-        let status = response.status();
-        let is_marker =
-            method == Method::HEAD && status == 405 && response.headers().contains_key("x-amz-delete-marker");
-        if status.is_success() || is_marker {
-            return Ok(response);
-        }
-        Err(self.refusal(status.as_u16(), &self.body(response).await.unwrap_or_default()))
     }
 
-    fn refusal(&self, status: u16, body: &[u8]) -> Error {
-        let document = Element::parse(body).ok();
-        let field = |name| document.as_ref().and_then(|document| text_of(document, name));
-        let code = field("Code").unwrap_or_default();
-        let mut detail = field("Message").map(|message| format!(": {message}")).unwrap_or_default();
+    fn explain_refusal(&self, refusal: Refusal) -> Error {
+        let is_temporary = refusal.is_temporary();
+        let Refusal { status, code, message, .. } = refusal;
+        let mut detail = if message.is_empty() { message } else { format!(": {message}") };
         match &*code {
             "InvalidAccessKeyId" | "SignatureDoesNotMatch" => {
                 detail = ": check its access key and secret key".to_owned()
@@ -253,23 +191,8 @@ impl Endpoint {
             }
             _ => {}
         }
-        let is_temporary =
-            [408, 429, 500, 502, 503, 504].contains(&status) || TEMPORARY_CODES.contains(&&*code);
         let error = Error::Refused { store: self.name, status, code, detail };
         if is_temporary { Error::Temporary(error.to_string()) } else { error }
-    }
-
-    fn silent(&self) -> Error {
-        Error::Temporary(format!("{} at {} does not answer", self.name, self.base))
-    }
-
-    fn broken(&self, error: reqwest::Error) -> Error {
-        Error::Temporary(format!(
-            "the connection to {} at {} failed: {}",
-            self.name,
-            self.base,
-            outbound::explain_with(error, "run the command again")
-        ))
     }
 }
 
@@ -296,7 +219,7 @@ impl Target {
         request: &Request<'_>,
         body: (Body, u64),
     ) -> Result<Response, Error> {
-        self.0.send(method, request, None, Some(body)).await
+        self.client.send(method, request, Some(body)).await.map_err(|failure| self.explain(failure))
     }
 
     /// A write that is safe to repeat, with retries. Returns the response body.
@@ -322,8 +245,7 @@ pub async fn retry<T, F: Future<Output = Result<T, Error>>>(attempt: impl Fn() -
 }
 
 pub async fn back_off(failures: u32) {
-    let longest_ms = 50 << failures.min(ATTEMPTS);
-    sleep(Duration::from_millis(rand::random_range(longest_ms / 2..=longest_ms))).await;
+    sleep(BACKOFF.pause(failures)).await;
 }
 
 pub fn md5(bytes: &[u8]) -> [u8; 16] {
@@ -339,8 +261,4 @@ pub fn children(element: &Element) -> impl Iterator<Item = &Element> {
 /// The text of a child element, unless it is empty.
 pub fn text_of(element: &Element, name: &str) -> Option<String> {
     element.get_child(name)?.get_text().map(Into::into)
-}
-
-pub fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
-    headers.get(name)?.to_str().ok()
 }

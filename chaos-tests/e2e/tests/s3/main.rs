@@ -9,6 +9,7 @@ mod hostile;
 mod identity_cache;
 mod migrate;
 mod notifications;
+mod outbound;
 mod policy_actions;
 mod programs;
 mod proxies;

@@ -3,6 +3,7 @@
 mod broker;
 
 pub use broker::{BrokerAddress, BrokerKind, Sasl};
+use holdfast_gateway_common::s3_client::store_address;
 use holdfast_meta_raft_machine::{ask::BackupPackAccess, records::BackupTarget};
 use holdfast_meta_raft_server::{Meta, MetaError};
 use serde::{Deserialize, Serialize};
@@ -67,7 +68,7 @@ pub const BACKUP_BUCKET_REFUSAL: &str = "the bucket holds this cluster's backup.
 
 /// Whether two remotes' URLs name the same store.
 pub fn is_same_store(a: &str, b: &str) -> bool {
-    let origin = |url: &str| reqwest::Url::parse(url).ok().map(|url| url.origin());
+    let origin = |url: &str| reqwest::Url::parse(url).ok().map(|url| store_address(&url).origin());
     origin(a) == origin(b)
 }
 

@@ -1,51 +1,27 @@
-//! Signed requests to one bucket, with time limits, retries and explanations of failures.
+//! Requests to the backup's bucket, with retries and explanations of failures.
+
+pub(super) use holdfast_gateway_common::s3_client::header;
 
 use super::{OBJECT_BYTES_MAX, StoreError, location};
 use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
-use futures::stream;
-use holdfast_gateway_common::{outbound, s3_client::Signer};
+use holdfast_gateway_common::{
+    outbound,
+    s3_client::{self, Refusal, Signer},
+};
 use holdfast_meta_raft_machine::records::RemoteAccess;
-use reqwest::{Body, Method, Response, header::HeaderMap};
-use std::{
-    convert::Infallible,
-    pin::pin,
-    sync::{Arc, OnceLock},
-    time::Duration,
-};
-use tokio::{
-    sync::Notify,
-    time::{sleep, timeout},
-};
+use holdfast_net_timers::Backoff;
+use reqwest::{Method, header::HeaderMap};
+use std::time::Duration;
+use tokio::time::sleep;
 use xmltree::Element;
-
-/// How long a request may make no progress. A slow link is no failure.
-const STALL: Duration = Duration::from_secs(60);
-
-/// Ends a request that only trickles.
-const REQUEST_TIME_MAX: Duration = Duration::from_secs(60 * 60);
-
-/// An upload reports progress after each chunk.
-const CHUNK_BYTES: usize = 64 << 10;
-
-/// Bytes of an upload that can wait in buffers, where their progress is not visible.
-const BUFFERED_BYTES: usize = 1 << 20;
-
-/// Buffers drain at least this fast: the share of one of 32 uploads on a link of 1 Mbit/s.
-const BYTES_PER_SECOND_MIN: usize = 4 << 10;
 
 /// Callers back off by themselves, so retries only bridge short faults.
 const RETRIES: u32 = 3;
-const FIRST_PAUSE_MS: u64 = 200;
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(200), Duration::from_secs(1));
 
 /// Bytes of an XML response. A page of 1,000 encoded keys of the largest size fits.
 const DOCUMENT_BYTES_MAX: u64 = 8 << 20;
-
-/// Characters of the store's own text that a message repeats.
-const QUOTED_MAX: usize = 200;
-
-/// Shared, so that connections outlive a store and the CA certificates are loaded once.
-static HTTP: OnceLock<reqwest::Client> = OnceLock::new();
 
 pub(super) struct Request {
     method: Method,
@@ -90,7 +66,7 @@ impl Request {
 pub(super) struct Reply {
     pub(super) headers: HeaderMap,
     pub(super) body: Bytes,
-    /// Empty if the body is an object or is not XML.
+    /// Empty unless the request expects a document.
     pub(super) document: Element,
 }
 
@@ -124,8 +100,7 @@ impl From<Failure> for StoreError {
 }
 
 pub(super) struct Client {
-    http: reqwest::Client,
-    signer: Signer,
+    store: s3_client::Client,
     pub(super) bucket: String,
     /// The backup's address, for messages.
     target: String,
@@ -133,18 +108,11 @@ pub(super) struct Client {
 
 impl Client {
     pub(super) fn new(target: String, access: &RemoteAccess, bucket: &str) -> Result<Self, StoreError> {
-        let http = match HTTP.get() {
-            Some(http) => http,
-            None => {
-                let built = outbound::client(REQUEST_TIME_MAX);
-                let built =
-                    built.map_err(|error| StoreError(format!("cannot set up TLS for {target}: {error}")))?;
-                HTTP.get_or_init(|| built)
-            }
-        };
         let base = location::endpoint(&access.url)?;
         let signer = Signer::new(base, &access.region, &access.access_key, &access.secret_key);
-        Ok(Self { http: http.clone(), signer, bucket: bucket.to_owned(), target })
+        let store = s3_client::Client::new(signer)
+            .map_err(|error| StoreError(format!("cannot connect to {target}: {error}")))?;
+        Ok(Self { store, bucket: bucket.to_owned(), target })
     }
 
     /// `problem` continues a sentence whose subject is the target.
@@ -161,130 +129,71 @@ impl Client {
                 Err(failure) if failure.is_temporary && retries < RETRIES => {}
                 Err(failure) => return Err(Failure { text: self.error(&failure.text).0, ..failure }),
             }
-            let longest_ms = FIRST_PAUSE_MS << retries;
-            let pause_ms = rand::random_range(longest_ms / 2..=longest_ms);
-            sleep(Duration::from_millis(pause_ms)).await;
+            sleep(BACKOFF.pause(retries)).await;
             retries += 1;
         }
     }
 
     async fn attempt(&self, request: &Request) -> Result<Reply, Failure> {
-        let mut response = self.start(request).await?;
-        let (status, headers) = (response.status(), std::mem::take(response.headers_mut()));
-        let is_object = status.is_success() && request.method == Method::GET && request.root.is_none();
-        let body = read(response, if is_object { OBJECT_BYTES_MAX } else { DOCUMENT_BYTES_MAX }).await;
-        // The status of a refusal says more than a failure to read its body.
-        let body = if status.is_success() { body? } else { body.unwrap_or_default() };
-        // A slow copy sends spaces before its result.
-        let parsed =
-            if is_object || body.is_empty() { None } else { Element::parse(body.trim_ascii_start()).ok() };
-        let document = parsed.unwrap_or_else(|| Element::new(""));
-        if !status.is_success() || document.name == "Error" {
-            return Err(refusal(request, status.as_u16(), &headers, &document));
-        }
+        let reply = self.exchange(request).await.map_err(|failure| explain(request, failure))?;
         match request.root {
-            Some(root) if document.name != root => Err(Failure::temporary(format!(
+            Some(root) if reply.document.name != root => Err(Failure::temporary(format!(
                 "did not send a complete {root} document: check that the address is the store's S3 API"
             ))),
-            Some(_) | None => Ok(Reply { headers, body, document }),
+            Some(_) | None => Ok(reply),
         }
     }
 
-    /// Sends the request, and waits for the response's headers.
-    async fn start(&self, request: &Request) -> Result<Response, Failure> {
-        let query: Vec<(&str, &str)> =
-            request.query.iter().map(|(name, value)| (*name, value.as_str())).collect();
-        let url = self.signer.url(&self.bucket, &request.key, &query);
-        let url = url.ok_or_else(|| Failure::permanent(format!("cannot hold the name {:?}", request.key)))?;
-        let headers = self.signer.sign(&request.method, &url, &request.headers, None).map_err(|error| {
-            Failure::permanent(format!(
-                "has an access key or a region that cannot be sent ({error}): correct it"
+    async fn exchange(&self, request: &Request) -> Result<Reply, s3_client::Failure> {
+        let Request { method, key, query, headers, body, root } = request;
+        let address =
+            s3_client::Request { bucket: &self.bucket, key, query: query.clone(), headers: headers.clone() };
+        let upload = (method == Method::PUT).then(|| (body.clone().into(), body.len() as u64));
+        let mut response = self.store.send(method.clone(), &address, upload).await?;
+        let body = match method == Method::GET && root.is_none() {
+            true => s3_client::read(&mut response, OBJECT_BYTES_MAX).await?,
+            false => s3_client::read_document(&mut response, DOCUMENT_BYTES_MAX).await?,
+        };
+        // A slow copy sends spaces before its result.
+        let parsed = root.and_then(|_| Element::parse(body.trim_ascii_start()).ok());
+        let document = parsed.unwrap_or_else(|| Element::new(""));
+        Ok(Reply { headers: std::mem::take(response.headers_mut()), body: body.into(), document })
+    }
+}
+
+fn explain(request: &Request, failure: s3_client::Failure) -> Failure {
+    use s3_client::Failure::{Connection, Header, Key, Refused, Stalled, TooLarge};
+    match failure {
+        Key => Failure::permanent(format!("cannot hold the name {:?}", request.key)),
+        Header(error) => Failure::permanent(format!(
+            "has an access key or a region that cannot be sent ({error}): correct it"
+        )),
+        // Not retried, because the caller has waited long already.
+        Stalled => Failure::permanent(
+            "does not answer: check that the store is running and the network reaches it".to_owned(),
+        ),
+        Connection(error) => {
+            let problem = if error.is_connect() { "cannot be reached" } else { "broke the connection" };
+            let cause = outbound::explain(error);
+            Failure::temporary(format!(
+                "{problem}: {cause}. Check the address, the network and that the store is running"
             ))
-        })?;
-        let mut builder = self.http.request(request.method.clone(), url).headers(headers);
-        let progress = Arc::new(Notify::new());
-        if request.method == Method::PUT {
-            builder = builder.header("content-length", request.body.len());
         }
-        if !request.body.is_empty() {
-            builder = builder.body(reporting(request.body.clone(), progress.clone()));
-        }
-        let draining =
-            Duration::from_secs((request.body.len().min(BUFFERED_BYTES) / BYTES_PER_SECOND_MIN) as u64);
-        let mut sending = pin!(builder.send());
-        let mut limit = STALL;
-        loop {
-            tokio::select! {
-                response = &mut sending => return response.map_err(broken),
-                () = progress.notified() => limit = STALL + draining,
-                () = sleep(limit) => return Err(stalled()),
-            }
-        }
-    }
-}
-
-/// A body that notifies `progress` whenever the connection takes a chunk.
-fn reporting(mut rest: Bytes, progress: Arc<Notify>) -> Body {
-    Body::wrap_stream(stream::iter(std::iter::from_fn(move || {
-        progress.notify_one();
-        let chunk = rest.split_to(rest.len().min(CHUNK_BYTES));
-        (!chunk.is_empty()).then_some(Ok::<Bytes, Infallible>(chunk))
-    })))
-}
-
-async fn read(mut response: Response, bytes_max: u64) -> Result<Bytes, Failure> {
-    let too_large = || {
-        Failure::permanent(format!(
+        TooLarge(bytes) => Failure::permanent(format!(
             "sent more than {} MiB, which is too large for a part of a backup",
-            bytes_max >> 20
-        ))
-    };
-    let announced = response.content_length().unwrap_or(0);
-    if announced > bytes_max {
-        return Err(too_large());
+            bytes >> 20
+        )),
+        Refused(refusal) => explain_refusal(request, refusal),
     }
-    let mut body = Vec::with_capacity(announced as usize);
-    while let Some(chunk) = timeout(STALL, response.chunk()).await.map_err(|_| stalled())?.map_err(broken)? {
-        if (body.len() + chunk.len()) as u64 > bytes_max {
-            return Err(too_large());
-        }
-        body.extend_from_slice(&chunk);
-    }
-    Ok(body.into())
 }
 
-/// Not retried, because the caller has waited long already.
-fn stalled() -> Failure {
-    Failure::permanent(
-        "does not answer: check that the store is running and the network reaches it".to_owned(),
-    )
-}
-
-fn broken(error: reqwest::Error) -> Failure {
-    if error.is_timeout() {
-        return stalled();
-    }
-    let problem = if error.is_connect() { "cannot be reached" } else { "broke the connection" };
-    let cause = outbound::explain(error);
-    Failure::temporary(format!(
-        "{problem}: {cause}. Check the address, the network and that the store is running"
-    ))
-}
-
-fn refusal(request: &Request, status: u16, headers: &HeaderMap, document: &Element) -> Failure {
-    let quoted =
-        |text: &str| text.chars().filter(|letter| !letter.is_control()).take(QUOTED_MAX).collect::<String>();
-    let field = |name: &str| quoted(&text_of(document, name).unwrap_or_default());
-    let (code, message) = (field("Code"), field("Message"));
-    let region = header(headers, "x-amz-bucket-region").map_or_else(|| field("Region"), quoted);
-    let is_full = status == 507
-        || ["StorageFull", "QuotaExceeded", "InsufficientCapacity"].iter().any(|part| code.contains(*part))
-        || message.to_ascii_lowercase().contains("cap exceeded");
-    let is_throttled = status == 429 || code.starts_with("SlowDown") || (status == 503 && code.is_empty());
-    // An error in a response with status 200 came up while the store was working.
-    let is_failing = (status >= 500 && status != 501)
-        || [200, 408].contains(&status)
-        || ["RequestTimeout", "OperationAborted", "BadDigest", "IncompleteBody"].contains(&code.as_str());
+fn explain_refusal(request: &Request, refusal: Refusal) -> Failure {
+    let (is_full, is_throttled) = (refusal.is_full(), refusal.is_throttled());
+    // The backup's digests are right, so a mismatch is damage on the way.
+    let is_failing = refusal.is_temporary()
+        || refusal.status == 200
+        || ["BadDigest", "IncompleteBody"].contains(&refusal.code.as_str());
+    let Refusal { status, code, message, region } = refusal;
     let problem = match code.as_str() {
         _ if is_full => {
             "is full or over its quota: free space there, raise the quota or shorten the retention"
@@ -318,11 +227,7 @@ fn refusal(request: &Request, status: u16, headers: &HeaderMap, document: &Eleme
     let answer = [status.to_string(), code.clone(), message, region];
     let answer: Vec<&str> = answer.iter().map(String::as_str).filter(|part| !part.is_empty()).collect();
     let text = format!("{problem} ({} /{}: {})", request.method, request.key, answer.join(" "));
-    Failure { status, code, is_temporary: !is_full && (is_throttled || is_failing), text }
-}
-
-pub(super) fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
-    headers.get(name)?.to_str().ok()
+    Failure { status, code, is_temporary: !is_full && is_failing, text }
 }
 
 /// The text of a child element, unless it is empty.

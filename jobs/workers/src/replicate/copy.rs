@@ -6,12 +6,13 @@ use holdfast_core::limits::PUT_BYTES_MAX;
 use holdfast_gateway_bucket::{
     Gateway,
     classes::class_of,
-    remote::{Fault, Pairs, RemoteBucket, child_text, is_from_holdfast, text_of},
+    remote::{Fault, Pairs, RemoteBucket, is_from_holdfast, text_of},
     replication::{IN_ORDER_HEADER, REPLICA, SOURCE_HEADER, STATUS_HEADER},
     xml::{checksum_text, show_mode, tagging_text},
 };
 use holdfast_gateway_common::{
     clock::{rfc3339, unix_ms},
+    s3_client::child_text,
     seal::Seal,
 };
 use holdfast_gateway_pipeline::digest::Joiner;

@@ -7,9 +7,9 @@ use super::{
     website::PlainPage,
 };
 use crate::{Query, error::DETAIL};
-use holdfast_gateway_bucket::remote::child_text;
 use holdfast_gateway_common::{
     clock::{rfc3339_s, unix_ms},
+    s3_client::child_text,
     text::escaped,
 };
 use hyper::{Method, Response, header};
