@@ -1,7 +1,7 @@
 //! Rules of the workspace that no compiler checks: `cargo run -p xtask -- tidy`.
 
-mod gateway;
-mod server;
+mod layers;
+mod writes;
 
 use serde_json::Value;
 use std::{
@@ -65,8 +65,6 @@ fn main() -> ExitCode {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("xtask is in the workspace").to_owned();
     let mut breaches = edges(&root);
     breaches.extend(sources(&root));
-    breaches.extend(gateway::check_sources(&root));
-    breaches.extend(server::check_binary(&root));
     breaches.iter().for_each(|breach| eprintln!("tidy: {breach}"));
     println!("tidy: {} breaches", breaches.len());
     if breaches.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
@@ -81,16 +79,28 @@ fn edges(root: &Path) -> Vec<String> {
         .expect("cargo runs");
     let metadata: Value = serde_json::from_slice(&output.stdout).expect("cargo metadata is JSON");
     let mut breaches = Vec::new();
+    let relative = |path: &Value| {
+        Some(
+            Path::new(path.as_str()?)
+                .strip_prefix(root)
+                .expect("no path leaves the workspace")
+                .display()
+                .to_string(),
+        )
+    };
     for package in metadata["packages"].as_array().into_iter().flatten() {
         let name = package["name"].as_str().unwrap_or_default();
         let normal =
             package["dependencies"].as_array().into_iter().flatten().filter(|edge| edge["kind"].is_null());
-        for edge in normal.filter_map(|edge| edge["name"].as_str()) {
+        let from = relative(&package["manifest_path"]).unwrap_or_default().replace("/Cargo.toml", "");
+        for dependency in normal {
+            let edge = dependency["name"].as_str().unwrap_or_default();
+            let reason = relative(&dependency["path"]).and_then(|to| layers::check_edge(&from, &to));
+            let reason = reason.or_else(|| layers::check_package(&from, edge));
+            breaches.extend(reason.map(|reason| format!("{from} must not depend on {edge}: {reason}")));
             if PURE.contains(&name) && IMPURE.contains(&edge) && (name, edge) != TRACED {
                 breaches.push(format!("{name} is pure and must not depend on {edge}"));
             }
-            breaches.extend(gateway::check_edge(name, edge));
-            breaches.extend(server::check_edge(name, edge));
             if edge == "rocksdb" && name != ROCKSDB_OWNER {
                 breaches.push(format!("{name} links rocksdb, which is for {ROCKSDB_OWNER} alone"));
             }
@@ -105,6 +115,7 @@ fn sources(root: &Path) -> Vec<String> {
     for path in rust_files(root) {
         let text = std::fs::read_to_string(&path).unwrap_or_default();
         let shown = path.strip_prefix(root).unwrap_or(&path).display().to_string();
+        breaches.extend(writes::check(&shown, &text));
         let is_test = shown.contains("tests");
         if !text.starts_with("//!") && !is_test {
             breaches.push(format!("{shown} does not say what it is for: begin it with //!"));
@@ -127,7 +138,8 @@ fn rust_files(dir: &Path) -> Vec<PathBuf> {
         let path = entry.path();
         let name = entry.file_name();
         if path.is_dir() {
-            if name != "target" && name != ".git" && name != "data" && name != "node_modules" {
+            let is_server_data = name == "data" && !dir.ends_with("gateway");
+            if name != "target" && name != ".git" && !is_server_data && name != "node_modules" {
                 found.extend(rust_files(&path));
             }
         } else if path.extension().is_some_and(|extension| extension == "rs") {
