@@ -529,7 +529,7 @@ impl World {
         for (at, name) in DEVICES.iter().enumerate() {
             let tree = self.devices[at].tree();
             if tree != server {
-                self.violate(format!("{name} {}", difference(&tree, &server)));
+                self.violate(format!("{name} differs from the server: it {}", difference(&tree, &server)));
             }
             let times = if self.keeps_times { Vec::new() } else { self.cluster().times() };
             for (path, there) in times {

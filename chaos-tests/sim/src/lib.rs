@@ -4,6 +4,7 @@
 //! trace, which every run is checked for. The oracles say what must never be seen, whatever the faults.
 
 pub mod backup;
+pub mod coverage;
 pub mod devices;
 pub mod metadata;
 pub mod objects;

@@ -6,7 +6,7 @@
 
 mod clocks;
 
-use crate::Rng;
+use crate::{Rng, coverage::apply};
 use clocks::{Clocks, true_ms};
 use holdfast_core::{
     chunker::ChunkerProfile,
@@ -14,11 +14,10 @@ use holdfast_core::{
     kv::{Batch, Durability, MemStore, Store},
 };
 use holdfast_meta_raft_machine::{
-    apply,
     audit::audit,
     command::{Command, Condition, LogEntry, NewContent, NewObject, Outcome, Request},
     query,
-    records::{Attributes, Etag, Header},
+    records::{AUTHOR, Attributes, Etag, Extra, Header},
 };
 use holdfast_meta_raft_pump::{
     MemberId, Pump, PumpConfig, RaftLog, SnapshotSource, TakenSnapshot, Watermark, Work,
@@ -479,7 +478,8 @@ fn put_into(bucket: BucketId, key: &str, value: u64) -> Command {
         checksum: None,
         parts: Vec::new(),
     };
-    Command::PutObject { bucket, key: key.as_bytes().to_vec(), condition: Condition::Always, object }
+    let extra = Extra { documents: [(AUTHOR.to_owned(), "user\n".to_owned())].into(), ..Extra::default() };
+    Command::PutVersion { bucket, key: key.as_bytes().to_vec(), condition: Condition::Always, object, extra }
 }
 
 fn read(state: &MemStore, key: &str) -> Option<u64> {

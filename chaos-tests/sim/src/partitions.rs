@@ -21,7 +21,9 @@ use holdfast_meta_raft_machine::{
         BucketNamed, BucketsAfter, ConfiguredBuckets, LookAt, MirrorNow, OwnerStateOf, PartitionsNow,
         Question, SharesOf, TopologyNow,
     },
-    command::{Command, ConfigChange, DirectoryChange, NewPack, Outcome, PartitionChange, Request},
+    command::{
+        Command, ConfigChange, DirectoryChange, NewPack, Outcome, PartitionChange, Request, ShareChange,
+    },
     records::{Bucket, BucketConfig, DeviceSpec, Host, Partition, PartitionPhase, PgSpec, PoolSpec},
 };
 use holdfast_meta_raft_planner::partitions::follow_pools;
@@ -174,7 +176,11 @@ async fn operate(gateway: &Gateway<'_>, mut rng: Rng) -> Result<Verdict, Failed>
             ));
         }
         (4, _) => return Router(gateway).refresh_unsettled().await.map(Ok),
-        (5..=6, Some(bucket)) => Command::Share { bucket, path: Vec::new(), user, writes: Some(true) },
+        (5..=6, Some(bucket)) => {
+            let change =
+                ShareChange::Issue { path: Vec::new(), guest: user, writes: true, issuer: String::new() };
+            Command::ChangeShares { bucket, change }
+        }
         (7, Some(bucket)) => Command::ConfigureBucket { bucket, change: ConfigChange::Owner(user) },
         (8, Some(_)) => Command::DeleteBucket { name },
         (9..=10, Some(bucket)) => Command::RemoveBucket { bucket },

@@ -6,7 +6,7 @@
 //! time one device's shards are at risk at most, so that every acknowledged object must be readable at every step. When the
 //! faults end, everything must become whole by itself: every shard in its place, and nothing else anywhere.
 
-use crate::Rng;
+use crate::{Rng, coverage::apply};
 use bytes::Bytes;
 use holdfast_core::{
     buffer::BufferPool,
@@ -19,7 +19,7 @@ use holdfast_core::{
 use holdfast_erasure::ErasureCode;
 use holdfast_gateway_object::{PackBuilder, ReadSession, WriteOutcome, WriteSession, open_chunk};
 use holdfast_meta_raft_machine::{
-    CLUSTER_VERSION, apply,
+    CLUSTER_VERSION,
     ask::{Backlog, Found},
     audit::audit,
     command::{
@@ -232,6 +232,15 @@ impl World {
         let applied = apply(&self.state, self.index, Some(entry)).expect("memory reads");
         self.state.write(&applied.batch, Durability::Synced).expect("memory writes");
         applied.outcomes
+    }
+
+    fn set_duty(&mut self, id: DeviceId, duty: Duty) {
+        let devices = query::devices(&self.state).expect("memory reads");
+        let was = devices.iter().find(|(known, _)| *known == id).expect("a device").1.duty;
+        self.command(match (was, duty) {
+            (Duty::Out, Duty::Serving) => Command::RestoreDevice { id },
+            _ => Command::ChangeDuty { id, was, duty },
+        });
     }
 
     fn command(&mut self, command: Command) -> Outcome {
@@ -521,7 +530,7 @@ impl World {
     /// A device is wiped, or goes down for a while, where the promise holds for it; one that is down comes back.
     fn harm(&mut self) {
         if let Some(id) = self.down.pop_first() {
-            self.command(Command::SetDuty { id, duty: Duty::Serving });
+            self.set_duty(id, Duty::Serving);
             self.note(&format!("device {id} is back"));
             return;
         }
@@ -531,7 +540,7 @@ impl World {
             if self.backlog().degraded_packs == 0 {
                 self.down.insert(id);
                 if self.rng.chance(50) {
-                    self.command(Command::SetDuty { id, duty: Duty::Out });
+                    self.set_duty(id, Duty::Out);
                 }
                 self.note(&format!("device {id} is down"));
             }
@@ -583,9 +592,9 @@ impl World {
                 let draining = query::devices(&self.state).expect("memory reads");
                 let draining = draining.iter().filter(|(_, device)| device.duty == Duty::Draining).count();
                 let duty = if draining == 0 { Duty::Draining } else { Duty::Serving };
-                self.command(Command::SetDuty { id, duty });
+                self.set_duty(id, duty);
             }
-            2 => drop(self.command(Command::SetDuty { id, duty: Duty::Serving })),
+            2 => self.set_duty(id, Duty::Serving),
             _ => {
                 let weight = 5 + self.rng.below(10);
                 self.command(Command::Reweigh { id, weight });
@@ -610,7 +619,7 @@ impl World {
         self.down.clear();
         for (id, device) in query::devices(&self.state).expect("memory reads") {
             if device.duty == Duty::Out {
-                self.command(Command::SetDuty { id, duty: Duty::Serving });
+                self.set_duty(id, Duty::Serving);
             }
         }
         for _ in 0..40 {

@@ -1,6 +1,7 @@
 //! Seeds: each runs twice, sees every rare event across the set, and finds the planted bugs.
 
-use holdfast_chaos_tests_sim::{backup, devices, metadata, objects, partitions, placement};
+use holdfast_chaos_tests_sim::{backup, coverage, devices, metadata, objects, partitions, placement};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 
 /// Whether this is `make test`, which runs a twentieth of the seeds.
 fn is_short_run() -> bool {
@@ -230,66 +231,111 @@ fn what_is_done_at_the_worst_moment_keeps_its_history_and_its_secrets() {
     }
 }
 
-fn caught(name: &str, first: u64, mut violated: impl FnMut(u64) -> bool) {
-    // The seed that is known to find it; where the simulator has changed, another may.
-    let seed = std::iter::once(first).chain(0..200).find(|&seed| violated(seed));
-    println!("{name} is caught by seed {seed:?}");
-    assert!(seed.is_some(), "{name} is not caught by any seed");
+/// Fails unless each of the `commands` is accepted in some seed.
+#[track_caller]
+fn assert_reached<R>(commands: &str, run: impl Fn(u64) -> R) {
+    let mut missing: Vec<&str> = commands.split_whitespace().collect();
+    let is_complete = (0..60).any(|seed| {
+        let accepted = coverage::accepted_during(|| drop(run(seed)));
+        missing.retain(|name| !accepted.contains(*name));
+        missing.is_empty()
+    });
+    assert!(is_complete, "no seed reaches {missing:?}");
 }
 
-/// Whether a run ends badly: an oracle speaks, or production code refuses to go on, which is as good.
-fn ends_badly(run: impl FnOnce() -> bool + std::panic::UnwindSafe) -> bool {
-    std::panic::catch_unwind(run).unwrap_or(true)
+/// When a command gets a successor, change it here and in the simulator.
+#[test]
+fn the_simulators_reach_the_commands_that_servers_send() {
+    let commands = "MakeBucket PutVersion DeleteVersion ConfirmTime SettleTime";
+    assert_reached(commands, |seed| metadata::run(seed, metadata::Planted::Nothing));
+    let commands = "RegisterPack RegisterSegment PutObject DeleteObject Collect DeletePacks TombstonePacks \
+        ReportMissing RestoreShards ReassignPg PlacePack SettlePg ChangeDuty RestoreDevice ReplaceDevice";
+    assert_reached(commands, |seed| placement::run(seed, placement::Planted::Nothing));
+    assert_reached("Backup TakeOver DeletePacks", |seed| backup::run(seed, backup::Planted::Nothing));
+    let commands =
+        "MakeBucket RemoveBucket ConfigureBucket ChangeShares ChangeIdentities Directory Partition";
+    assert_reached(commands, |seed| partitions::run(seed, partitions::Planted::Nothing));
+    let commands = "ChangeTreeAs Put Move MakeDirectory RemoveFile RemoveDirectory Describe TouchDirectory";
+    assert_reached(commands, |seed| devices::run(seed, devices::Planted::Nothing));
+}
+
+/// Each case is a bug, a seed that is known to find it, and text from the check that is meant to catch it.
+/// Neither another check nor a panic counts.
+#[track_caller]
+fn assert_caught<P: Copy + std::fmt::Debug>(cases: &[(P, u64, &str)], run: fn(u64, P) -> Option<String>) {
+    let mut missed = Vec::new();
+    for &(planted, first, check) in cases {
+        let mut others = Vec::new();
+        let seed = std::iter::once(first).chain(0..200).find(|&seed| {
+            let violation = catch_unwind(AssertUnwindSafe(|| run(seed, planted))).ok().flatten();
+            others.extend(violation.clone().filter(|_| others.len() < 5));
+            violation.is_some_and(|text| text.contains(check))
+        });
+        match seed {
+            Some(seed) => println!("{planted:?} is caught by seed {seed}"),
+            None => missed.push(format!("{planted:?} is not caught by {check:?}, only by {others:#?}")),
+        }
+    }
+    assert!(missed.is_empty(), "{}", missed.join("\n"));
 }
 
 #[test]
-fn planted_bugs_are_caught() {
-    use backup::Planted as InBackup;
-    use devices::Planted as InDevices;
-    use metadata::Planted as InMetadata;
-    use objects::Planted as InObjects;
-    use placement::Planted as InPlacement;
-    for (planted, seed) in [
-        (InMetadata::SkippedSync, 0),
-        (InMetadata::EarlyAcknowledgement, 1),
-        (InMetadata::AppliedTwice, 0),
-        (InMetadata::LeaderClockTrusted, 0),
-        (InMetadata::JumpAccepted, 0),
-    ] {
-        caught(&format!("{planted:?}"), seed, |seed| {
-            ends_badly(|| metadata::run(seed, planted).violation.is_some())
-        });
-    }
-    for (planted, seed) in [
-        (InPlacement::EpochAtCommit, 0),
-        (InPlacement::RefusalIgnored, 0),
-        (InPlacement::PlacedBeforeCopied, 0),
-        (InPlacement::SweptWhileMoving, 108),
-        (InPlacement::RepairedBlindly, 6),
-        (InPlacement::DeletedThoughRefused, 3),
-        (InPlacement::OrphansSweptAtOnce, 1),
-        (InPlacement::ReplacementUnnoticed, 2),
-        (InPlacement::RepairedFromAnything, 0),
-    ] {
-        caught(&format!("{planted:?}"), seed, |seed| {
-            ends_badly(|| placement::run(seed, planted).violation.is_some())
-        });
-    }
-    for planted in [InBackup::EarlyCheckpoint, InBackup::EarlyRemoteDeletion, InBackup::DeletedQueuedPack] {
-        caught(&format!("{planted:?}"), 0, |seed| backup::run(seed, planted).violation.is_some());
-    }
-    for (planted, seed) in
-        [(InDevices::AcknowledgedUnmade, 0), (InDevices::UnheardChanges, 4), (InDevices::TimesThatStand, 0)]
-    {
-        caught(&format!("{planted:?}"), seed, |seed| {
-            ends_badly(|| devices::run(seed, planted).violation.is_some())
-        });
-    }
-    for (planted, seed) in [(InObjects::LyingDisks, 0), (InObjects::NoQuorum, 2)] {
-        caught(&format!("{planted:?}"), seed, |seed| {
-            ends_badly(|| objects::run(seed, planted).violation.is_some())
-        });
-    }
+fn planted_bugs_in_metadata_are_caught() {
+    use metadata::Planted;
+    let cases = [
+        (Planted::SkippedSync, 0, "was acknowledged"),
+        (Planted::EarlyAcknowledgement, 1, "was acknowledged"),
+        (Planted::AppliedTwice, 0, "differs from others"),
+        (Planted::LeaderClockTrusted, 0, "is dated"),
+        (Planted::JumpAccepted, 0, "a locked version"),
+    ];
+    assert_caught(&cases, |seed, planted| metadata::run(seed, planted).violation);
+}
+
+#[test]
+fn planted_bugs_in_placement_are_caught() {
+    use placement::Planted;
+    let cases = [
+        (Planted::EpochAtCommit, 0, "and nobody knows"),
+        (Planted::RefusalIgnored, 0, "cannot be read"),
+        (Planted::PlacedBeforeCopied, 0, "and nobody knows"),
+        (Planted::SweptWhileMoving, 108, "and nobody knows"),
+        (Planted::RepairedBlindly, 6, "and nobody knows"),
+        (Planted::DeletedThoughRefused, 3, "and nobody knows"),
+        (Planted::OrphansSweptAtOnce, 1, "and nobody knows"),
+        (Planted::ReplacementUnnoticed, 2, "and nobody knows"),
+        (Planted::RepairedFromAnything, 0, "shards are damaged"),
+    ];
+    assert_caught(&cases, |seed, planted| placement::run(seed, planted).violation);
+}
+
+#[test]
+fn planted_bugs_in_backup_are_caught() {
+    use backup::Planted;
+    let cases = [
+        (Planted::EarlyCheckpoint, 0, "is missing for"),
+        (Planted::EarlyRemoteDeletion, 0, "is missing for"),
+        (Planted::DeletedQueuedPack, 0, "is missing for"),
+    ];
+    assert_caught(&cases, |seed, planted| backup::run(seed, planted).violation);
+}
+
+#[test]
+fn planted_bugs_in_devices_are_caught() {
+    use devices::Planted;
+    let cases = [
+        (Planted::AcknowledgedUnmade, 0, "differs from the server"),
+        (Planted::UnheardChanges, 4, "differs from the server"),
+        (Planted::TimesThatStand, 0, "differs from the server"),
+    ];
+    assert_caught(&cases, |seed, planted| devices::run(seed, planted).violation);
+}
+
+#[test]
+fn planted_bugs_in_objects_are_caught() {
+    use objects::Planted;
+    let cases = [(Planted::LyingDisks, 0, "cannot be read"), (Planted::NoQuorum, 2, "cannot be read")];
+    assert_caught(&cases, |seed, planted| objects::run(seed, planted).violation);
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! One site: its metadata, its log, its packs, and the work of clients and maintenance.
 
 use super::{Env, Planted};
+use crate::coverage::apply;
 use holdfast_core::{
     chunker::ChunkerProfile,
     ids::{BucketId, ChunkId, DeviceId, DomainId, Epoch, HostId, PackId, PgId, SegmentId},
@@ -10,7 +11,7 @@ use holdfast_core::{
     roles::Roles,
 };
 use holdfast_meta_raft_machine::{
-    CLUSTER_VERSION, apply,
+    CLUSTER_VERSION,
     backup::{self, BackupState, PACKS_MAX, PackState},
     command::{
         BackupChange, Command, Condition, LogEntry, NewContent, NewObject, NewPack, Outcome, PackChunk,

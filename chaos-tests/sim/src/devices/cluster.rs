@@ -2,14 +2,16 @@
 //! answers.
 
 mod backups;
+mod changes;
 mod matching;
 
 pub use backups::Backup;
 
 use super::{Planted, files::Files, people::Story};
-use crate::Rng;
+use crate::{Rng, coverage::apply};
 use async_trait::async_trait;
 use bytes::Bytes;
+use changes::{bytes_of, told, tree_command};
 use holdfast_client_engine::{
     error::{Error, Result, plain},
     server::{Life, Listed, Receiving, Sending, Server},
@@ -22,7 +24,7 @@ use holdfast_core::{
     kv::{Durability, MemStore, Store},
 };
 use holdfast_meta_raft_machine::{
-    CLUSTER_VERSION, apply,
+    CLUSTER_VERSION,
     command::{
         Changed, Command, Guarded, LogEntry, NewContent, NewObject, Outcome, Rejection, Request, TreeChange,
         Within,
@@ -225,7 +227,7 @@ impl Cluster {
     pub fn undelete(&mut self, path: &str, node: NodeId) -> bool {
         let changes =
             vec![Guarded { change: TreeChange::Undelete { path: path.into(), node }, within: None }];
-        self.run(Command::ChangeTree { bucket: BUCKET, owner: String::new(), changes }).accepted().is_ok()
+        self.run(tree_command("browser", Some(self.log.len() as u64), changes)).accepted().is_ok()
     }
 
     /// Which node has each path.
@@ -281,8 +283,7 @@ impl Cluster {
             let none = Told { node: self.rng.below(1 << 32), version: Some(self.rng.below(1 << 32)) };
             return Ok(vec![none; planned.len()]);
         }
-        let outcome =
-            self.run(Command::ChangeTree { bucket: BUCKET, owner: String::new(), changes: planned });
+        let outcome = self.run(tree_command(device, None, planned));
         self.story.tell(device, &format!("commits {what}: {outcome:?}"));
         let changed = match outcome.accepted() {
             Ok(Outcome::Changed(changed)) => changed,
@@ -365,37 +366,6 @@ impl Cluster {
     fn chunks(&self, node: NodeId, version: VersionId) -> Vec<(ChunkId, Bytes)> {
         let bytes = self.bytes(node, version).unwrap_or_default();
         if bytes.is_empty() { Vec::new() } else { vec![(ChunkId::of(&bytes), bytes.into())] }
-    }
-}
-
-/// The bytes that a change gives a file, and whether it was there before.
-fn bytes_of(change: &TreeChange) -> Option<(Vec<u8>, bool)> {
-    let TreeChange::Put { object, on, .. } = change else { return None };
-    let NewContent::Inline(bytes) = &object.content else { return None };
-    Some((bytes.clone(), on.is_some()))
-}
-
-/// A change in few words.
-fn told(change: &TreeChange) -> String {
-    let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
-    match change {
-        TreeChange::MakeDirectory { path } => format!("make {}", text(path)),
-        TreeChange::Put { path, on, object, .. } => match &object.content {
-            NewContent::Inline(bytes) => format!("put {} on {on:?}: {}", text(path), text(bytes)),
-            NewContent::Segments(_) => format!("put {} on {on:?}", text(path)),
-        },
-        TreeChange::Move { node, from, to } => format!("move {node:?} {} to {}", text(from), text(to)),
-        TreeChange::Describe { path, on, .. } => format!("describe {} on {on:?}", text(path)),
-        TreeChange::Redescribe { path, text: now, .. } => format!("touch {}: {now:?}", text(path)),
-        TreeChange::TouchDirectory { path, mtime_ns, .. } => format!("touch {}: {mtime_ns}", text(path)),
-        TreeChange::RemoveFile { path, on } => format!("remove {} on {on:?}", text(path)),
-        TreeChange::RemoveDirectory { node, path } => format!("remove {node:?} {}", text(path)),
-        TreeChange::Undelete { path, node } | TreeChange::RestoreDirectory { path, node } => {
-            format!("restore {node:?} {}", text(path))
-        }
-        TreeChange::Discard { path, on, .. } => format!("discard {} on {on:?}", text(path)),
-        TreeChange::PurgeDirectory { path, node } => format!("purge {node:?} {}", text(path)),
-        TreeChange::SetAsideDirectory { path, node, .. } => format!("set aside {node:?} {}", text(path)),
     }
 }
 

@@ -1,14 +1,13 @@
 //! Three state machines, and a gateway's unreliable calls to them. Consensus has its own simulator, so each log is reliable here.
 
 use super::Planted;
-use crate::Rng;
+use crate::{Rng, coverage::apply};
 use holdfast_core::{
     codec,
     ids::PartitionId,
     kv::{Durability, MemStore, Store},
 };
 use holdfast_meta_raft_machine::{
-    apply,
     ask::{BucketNamed, LookAt, Question},
     command::{Command, DirectoryChange, LogEntry, Outcome, PartitionChange, Rejection, Request},
 };
