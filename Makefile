@@ -2,7 +2,7 @@
 
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
-.PHONY: help run setup setup-test rocksdb web build programs build-tests dist windows check-cross \
+.PHONY: help run server hf setup setup-test rocksdb web build programs build-tests dist windows check-cross \
 	test test-all test-rust test-partitions test-sim test-sdk test-web test-deploy quick lint lint-format lint-rust lint-web lint-scripts deny \
 	sim torment scale chaos fuzz bench bench-web bench-peers bench-scale
 
@@ -19,8 +19,7 @@ FUZZ_SECONDS = 5
 else
 BIN_DIR = target/debug
 PROGRAMS_TARGET = programs
-TESTED = --exclude holdfast-chaos-tests-peers --exclude holdfast-chaos-tests-scale
-TEST_TARGETS = --bins --tests
+TEST_TARGETS = --bins --tests --bench '*'
 # The regular tests wait much of the time, so more of them run at once than there are cores.
 NEXTEST_TIER = --test-threads $$(($$(nproc) + 2)) $(if $(FILTER),--profile all)
 WEB_TIER = $(if $(FILTER),,--grep-invert @long)
@@ -45,7 +44,7 @@ NEXTEST = $(DEBUG_CARGO) nextest run --locked
 SOAK = $(CARGO) nextest run --release --locked --profile soak --no-capture
 
 PYTHON_TOOLS = $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/holdfast/lint
-SHELL_SCRIPTS = deploy/cross.sh deploy/dist.sh deploy/nextcloudcmd.sh deploy/opensearch.sh deploy/packages.sh deploy/requirements.sh deploy/vault.sh deploy/stages.sh deploy/debian/* deploy/image/* deploy/tests/run \
+SHELL_SCRIPTS = deploy/cross.sh deploy/dist.sh deploy/nextcloudcmd.sh deploy/opensearch.sh deploy/packages.sh deploy/requirements.sh deploy/run.sh deploy/vault.sh deploy/stages.sh deploy/debian/* deploy/image/* deploy/tests/run \
 	$(shell find deploy/tests -name '*.sh')
 NPM = node_dir="$$(deploy/node.sh)" && export PATH="$$node_dir:$$PATH" && cd web && npm
 # Directories are listed too, so that removing a file rebuilds the app.
@@ -79,15 +78,20 @@ web: web/dist/index.html.gz
 build: setup web ## Build holdfast, hf and holdfast-chaos in target/release
 	@$(RELEASE) $(PROGRAMS)
 
-run: build ## Build and start a whole system in one process
-	@deploy/packages.sh run
-	@target/release/holdfast dev $(ARGS)
+run: ## Build and start a whole system in one process
+	@deploy/run.sh $(ARGS)
+
+server: setup web
+	@$(RELEASE) --bin holdfast
+
+hf: setup ## Build target/release/hf, or wait until make run has built it
+	@$(RELEASE) --bin hf
 
 programs: setup-test web
 	@$(DEBUG_CARGO) build --locked --workspace $(PROGRAMS)
 
 build-tests: setup-test web
-	@$(DEBUG_CARGO) build --locked --workspace $(TESTED) $(TEST_TARGETS)
+	@$(DEBUG_CARGO) build --locked --workspace $(TEST_TARGETS)
 
 dist: ## Build tarballs, Debian packages and a container image in target/dist
 	@deploy/dist.sh
@@ -103,14 +107,41 @@ test: ## Run the linters and the regular tests; SUITE=web and FILTER='test(name)
 	@$(if $(FILTER)$(SUITE),$(MAKE) --no-print-directory test-rust,\
 		deploy/stages.sh $(BUILD_AND_LINT) test-rust test-deploy test-web)
 
-test-all: ## Run the linters and all tests, the long suites too, against release builds
-	@TIER=all deploy/stages.sh $(BUILD_AND_LINT) build test-rust test-partitions test-sim test-sdk test-web test-deploy fuzz check-cross
+SUITES = s3 sync web cluster
+PARTS = build lint unit $(SUITES) partitions sim sdk browser deploy fuzz cross lasting upgrade
+LAST_RELEASE = 8042028
+
+test-all: ## Run the linters and all tests against release builds; PARTS='s3 sim' runs only some parts
+	@TIER=all deploy/stages.sh --keep-going $(PARTS:%=part-%)
+
+part-build: build
+part-lint: build-tests lint
+part-partitions: test-partitions
+part-sim: test-sim
+part-sdk: test-sdk
+part-browser: test-web
+part-deploy: test-deploy
+part-fuzz: fuzz
+part-cross: check-cross
+
+part-unit:
+	@$(MAKE) --no-print-directory test-rust FILTER='not ($(SIMULATORS) $(SUITES:%=| binary_id(holdfast-e2e::%)))'
+
+$(SUITES:%=part-%):
+	@$(MAKE) --no-print-directory test-rust FILTER='binary_id(holdfast-e2e::$(@:part-%=%))'
+
+# Each seed starts with another kind of fault.
+part-lasting:
+	@status=0; for seed in {1..10}; do $(MAKE) --no-print-directory chaos FAULTS=lasting SECONDS=0 SEED=$$seed || status=1; done; exit $$status
+
+part-upgrade:
+	@$(MAKE) --no-print-directory chaos PREVIOUS=$(LAST_RELEASE) PARTITIONS=2
 
 test-rust: setup-test $(NEEDS_PROGRAMS)
-	@$(WITH_PROGRAMS) && $(NEXTEST) --workspace $(TESTED) $(if $(SUITE),--test $(SUITE),--tests) $(NEXTEST_TIER) $(if $(FILTER),-E '$(FILTER)')
+	@$(WITH_PROGRAMS) && $(NEXTEST) --workspace $(if $(SUITE),--test $(SUITE),--tests) $(NEXTEST_TIER) $(if $(FILTER),-E '$(FILTER)')
 
 test-partitions: setup-test $(NEEDS_PROGRAMS) ## Run the S3, sync and web suites with their buckets outside partition 0
-	@$(WITH_PROGRAMS) HOLDFAST_TEST_PARTITIONS=3 && $(NEXTEST) --workspace $(TESTED) --test s3 --test sync --test web \
+	@$(WITH_PROGRAMS) HOLDFAST_TEST_PARTITIONS=3 && $(NEXTEST) --workspace --test s3 --test sync --test web \
 		--test-threads $$(($$(nproc) + 4)) $(if $(FILTER),-E '$(FILTER)')
 
 test-sim: setup-test ## Run the simulators with all their seeds
@@ -136,11 +167,10 @@ lint: lint-rust lint-web lint-scripts ## Run rustfmt, clippy, the layout rules, 
 
 lint-format: setup-test
 	@cargo fmt --all --check
-	@cargo fmt --check --manifest-path chaos-tests/fuzz/Cargo.toml
 
 # Cargo repeats the warnings of crates that are already built.
 lint-rust: lint-format
-	@mkdir -p target && $(DEBUG_CARGO) build --quiet --locked --workspace $(TESTED) $(TEST_TARGETS) 2>target/clippy.log; \
+	@mkdir -p target && $(DEBUG_CARGO) build --quiet --locked --workspace $(TEST_TARGETS) 2>target/clippy.log; \
 		status=$$?; cat target/clippy.log >&2; [ $$status -eq 0 ] && ! grep -q '^warning' target/clippy.log
 	@target/debug/xtask tidy
 

@@ -1,18 +1,25 @@
 #!/usr/bin/env bash
-# Runs make targets one after another until one fails, and prints how long each took: deploy/stages.sh STAGE...
+# Runs make targets one after another, and prints the result and time of each: deploy/stages.sh [--keep-going] STAGE...
+# Without --keep-going, the first failure ends the run.
 # The stage A+B runs both targets at once, and prints the output of B after that of A. Use it where B leaves a core idle.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-times=()
+keep_going=false
+if [ "${1:-}" = --keep-going ]; then
+    keep_going=true
+    shift
+fi
+
+rows=() failed=0 stages=$#
 held_output=$(mktemp)
 report() {
     rm -f "$held_output"
-    printf '\n%-22s %7s\n' stage seconds
-    printf '%-22s %7s\n' "${times[@]}" total "$SECONDS"
+    printf '\n%-22s %7s  %s\n' stage seconds result
+    printf '%-22s %7s  %s\n' "${rows[@]}" total "$SECONDS" "$((${#rows[@]} / 3 - failed)) of $stages passed"
     local free_gib
     free_gib=$(df --output=avail --block-size=1G "${TMPDIR:-/tmp}" | tail -1)
-    if [ "${status:-0}" -ne 0 ] && ((free_gib < 15)); then
+    if ((failed > 0 && free_gib < 15)); then
         echo "Only $((free_gib)) GiB are free in ${TMPDIR:-/tmp}. Servers refuse writes on a nearly full disk, so free 15 GiB and try again."
     fi
 }
@@ -35,9 +42,10 @@ run_stage() {
 
 for stage in "$@"; do
     echo "== $stage"
-    start=$SECONDS status=0
-    run_stage "$stage" || status=$?
-    times+=("$stage" $((SECONDS - start)))
+    start=$SECONDS result=passed
+    run_stage "$stage" || result=FAILED failed=$((failed + 1))
+    rows+=("$stage" $((SECONDS - start)) "$result")
     echo "== $stage took $((SECONDS - start)) s"
-    [ "$status" -eq 0 ] || exit "$status"
+    ((failed == 0)) || $keep_going || break
 done
+((failed == 0))
