@@ -125,14 +125,16 @@ part-fuzz: fuzz
 part-cross: check-cross
 
 part-unit:
-	@$(MAKE) --no-print-directory test-rust FILTER='not ($(SIMULATORS) $(SUITES:%=| binary_id(holdfast-e2e::%)))'
+	@$(MAKE) --no-print-directory test-rust FILTER='not ($(SIMULATORS) $(foreach suite,$(SUITES),| binary_id(holdfast-e2e::$(suite))))'
 
 $(SUITES:%=part-%):
 	@$(MAKE) --no-print-directory test-rust FILTER='binary_id(holdfast-e2e::$(@:part-%=%))'
 
 # Each seed starts with another kind of fault.
 part-lasting:
-	@status=0; for seed in {1..10}; do $(MAKE) --no-print-directory chaos FAULTS=lasting SECONDS=0 SEED=$$seed || status=1; done; exit $$status
+	@status=0; for seed in {1..10}; do \
+		$(MAKE) --no-print-directory chaos FAULTS=lasting SECONDS=0 SEED=$$seed ARGS="--dir target/chaos-$$seed --report target/chaos-$$seed.md" && \
+		rm -r target/chaos-$$seed || status=1; done; exit $$status
 
 part-upgrade:
 	@$(MAKE) --no-print-directory chaos PREVIOUS=$(LAST_RELEASE) PARTITIONS=2
@@ -207,7 +209,7 @@ scale: setup-test build ## Sync very many files in one directory: make scale COU
 
 chaos: setup-test build ## Inject faults into a cluster: make chaos SECONDS=600 SEED=1 PARTITIONS=3 FAULTS=lasting, with PREVIOUS=COMMIT for an upgrade
 	@target/release/holdfast-chaos --seconds $(or $(SECONDS),300) --seed $(or $(SEED),1) --partitions $(or $(PARTITIONS),1) \
-		$(if $(FAULTS),--faults $(FAULTS)) $(if $(PREVIOUS),--previous "$$(deploy/previous.sh $(PREVIOUS))")
+		$(if $(FAULTS),--faults $(FAULTS)) $(if $(PREVIOUS),--previous "$$(deploy/previous.sh $(PREVIOUS))") $(ARGS)
 
 fuzz: setup ## Fuzz each parser for some seconds: make fuzz SECONDS=60, with TARGET=packs for one
 	@deploy/packages.sh fuzz

@@ -11,10 +11,10 @@ step() { # description, its length in a first build, make targets
 
 step "1/3 Installing the build tools" "2 minutes" setup
 deploy/packages.sh run
-step "2/3 Building RocksDB and the web app" "6 minutes" rocksdb web
-step "3/3 Building the server" "25 minutes" server
+step "2/3 Building RocksDB and the web app" "5 minutes" rocksdb web
+step "3/3 Building the server" "40 minutes" server
 
-[ -x "$bin/hf" ] || echo "== Building $bin/hf in the background (about 4 minutes). \"make hf\" waits for it."
+echo "== Building $bin/hf in the background. \"make hf\" waits for it."
 {
     # A background job ignores Ctrl-C unless the handler is reset.
     env --default-signal=INT nice make --silent hf &>/dev/null || echo '== hf is not built. Run "make hf".' >&2

@@ -10,6 +10,7 @@ if [ "${1:-}" = --keep-going ]; then
     keep_going=true
     shift
 fi
+[ $# -gt 0 ] || { echo "usage: $0 [--keep-going] STAGE..." >&2 && exit 2; }
 
 rows=() failed=0 stages=$#
 held_output=$(mktemp)

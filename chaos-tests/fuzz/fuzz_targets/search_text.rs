@@ -5,6 +5,7 @@
 mod search {
     pub mod kind;
     pub mod passage;
+    #[expect(unused_imports, reason = "the target uses only some of its exports")]
     pub mod syntax;
     pub mod terms;
 }

@@ -134,7 +134,11 @@ impl Client {
             return Ok(response);
         }
         // The status says more than a failure to read the body.
-        let body = read(&mut response, ERROR_BYTES_MAX).await.unwrap_or_default();
+        let body = timeout(STALL, read(&mut response, ERROR_BYTES_MAX))
+            .await
+            .ok()
+            .and_then(Result::ok)
+            .unwrap_or_default();
         Err(Failure::Refused(Refusal::new(status.as_u16(), response.headers(), &body)))
     }
 }
@@ -148,8 +152,10 @@ async fn exchange(
         let body = if bytes == 0 { body } else { reporting(body, progress.clone()) };
         request = request.header("content-length", bytes).body(body);
     }
-    let draining = Duration::from_secs(bytes.min(BUFFERED_BYTES) / BYTES_PER_SECOND_MIN);
-    let longest = TRANSFER_TIME_MAX + TIME_PER_MIB * u32::try_from(bytes >> 20).unwrap_or(u32::MAX);
+    let for_size = TIME_PER_MIB * u32::try_from(bytes >> 20).unwrap_or(u32::MAX);
+    // A proxy may take the whole body at once, and pass it on slowly.
+    let draining = for_size.max(Duration::from_secs(bytes.min(BUFFERED_BYTES) / BYTES_PER_SECOND_MIN));
+    let longest = TRANSFER_TIME_MAX + for_size;
     let (mut sending, mut limit) = (pin!(timeout(longest, request.send())), STALL);
     loop {
         tokio::select! {

@@ -9,7 +9,7 @@ use crate::{
     targets::{BrokerAddress, BrokerKind, Remote, Webhook, backup_bucket, is_same_store},
 };
 use async_recursion::async_recursion as boxed;
-use holdfast_gateway_common::clock::unix_ms;
+use holdfast_gateway_common::{clock::unix_ms, s3_client::store_address};
 use holdfast_gateway_policy::check_identity_document;
 use holdfast_meta_raft_machine::{
     ask::AccessKeys,
@@ -19,6 +19,9 @@ use holdfast_meta_raft_machine::{
 use holdfast_meta_raft_server::{Meta, MetaError, audit_log::add_detail};
 use std::collections::BTreeMap;
 use thiserror::Error;
+
+/// The cluster version from which every host understands `{bucket}` in the URL of a remote.
+const VIRTUAL_HOSTS_SINCE: u32 = 29;
 
 /// Times that a change is tried which raced with others.
 const TRIES: usize = 20;
@@ -483,14 +486,17 @@ pub async fn put_webhook(meta: &Meta, webhook: &Webhook) -> Result<(), IdentityE
 pub async fn put_remote(meta: &Meta, remote: &Remote) -> Result<(), IdentityError> {
     check_name(&remote.name)?;
     let address = reqwest::Url::parse(&remote.url).ok();
-    let is_plain = |url: reqwest::Url| {
+    let is_plain = |url: &reqwest::Url| {
         ["http", "https"].contains(&url.scheme())
             && url.has_host()
             && url.path() == "/"
             && url.query().is_none()
     };
-    if !address.is_some_and(is_plain) {
+    let Some(address) = address.filter(is_plain) else {
         return invalid("a remote's URL must be http:// or https:// and a host, without a path");
+    };
+    if store_address(&address) != address && !meta.has_version(VIRTUAL_HOSTS_SINCE).await? {
+        return invalid("a URL with {bucket} can be used once all hosts are upgraded");
     }
     let used = backup_bucket(meta).await?.filter(|used| used.remote == remote.name);
     if let Some(used) = used.filter(|used| !is_same_store(&used.url, &remote.url)) {

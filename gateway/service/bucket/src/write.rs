@@ -12,7 +12,6 @@ use crate::{
     origin::Origin,
     properties, replication,
 };
-use async_recursion::async_recursion as boxed;
 use holdfast_core::ids::{BucketId, NodeId, UploadId, VersionId};
 use holdfast_gateway_common::RequestIds;
 use holdfast_gateway_pipeline::upload::Ingested;
@@ -71,7 +70,6 @@ impl Gateway {
     ///
     /// # Errors
     /// If the writer may not write replicas, or the metadata service fails.
-    #[boxed]
     pub async fn prepare_version(&self, new: NewVersion<'_>) -> Result<PreparedVersion> {
         let NewVersion { bucket, key, writer, mut extra, encryption, replica } = new;
         let name = String::from_utf8_lossy(key);
