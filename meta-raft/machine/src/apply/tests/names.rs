@@ -350,7 +350,7 @@ fn a_directorys_rename_is_one_record_and_keeps_what_is_in_it() {
     let command =
         Command::ChangeTree { bucket: BUCKET, owner: String::new(), changes: vec![rename.clone().into()] };
     let requests = vec![Request::idempotent(command)];
-    let entry = LogEntry { stamp_ms: 6_000_000, elapsed_ms: 1, requests };
+    let entry = LogEntry { stamp_ms: 5_000_000 + machine.index, elapsed_ms: 1, requests };
     let applied = apply(&machine.store, machine.index + 1, Some(entry)).expect("memory reads");
     assert!(
         applied.batch.len() <= 10,
