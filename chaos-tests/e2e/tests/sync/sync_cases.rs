@@ -425,7 +425,8 @@ fn every_case_has_a_test_or_a_reason() {
     let mut names = BTreeSet::new();
     let mut open = vec![
         root.join("client"),
-        root.join("chaos-tests/e2e/tests"),
+        root.join("net"),
+        root.join("jobs"),
         root.join("meta-raft"),
         root.join("gateway"),
         root.join("chaos-tests"),
