@@ -17,6 +17,7 @@ use holdfast_core::{
 use holdfast_gateway_bucket::{
     Action, AuthContext, BucketView, ErrorKind, Gateway, GatewayError, Result, recheck::Recheck,
 };
+use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_pipeline::Engine;
 use holdfast_meta_raft_machine::{
     ask::{KeyOfNode, NamesAfter},
@@ -93,7 +94,8 @@ impl Files {
         };
         let bucket = bucket.ok_or_else(missing)?;
         let identities = self.gateway().identities.directory.now();
-        let device = caller.device.as_ref().and_then(|id| identities.device_name(&caller.user, id, 0));
+        let device =
+            caller.device.as_ref().and_then(|id| identities.device_name(&caller.user, id, unix_ms()));
         let auth =
             AuthContext::for_files(who, bucket.clone(), caller.peer).on_device(&device.unwrap_or_default());
         // Shares stop while their owner is disabled, and when the owner is deleted.
