@@ -59,6 +59,16 @@ impl Finder {
         );
         let mut filters = engine_query::filters(&self.criteria, scope);
         let query = engine_query::of(&self.criteria, filters.clone());
+        let words = self.criteria.content_words();
+        if !words.is_empty() {
+            // Counted first, so that a text that is indexed between the two queries is in one of them.
+            filters.push(Query::Keywords(vec![keyword::PENDING.to_owned()]));
+            let pending = self.search.answer(engine.count(&engine_query::filtered(filters))).await;
+            self.incomplete |= pending != Some(0);
+            if pending.is_none() {
+                return Ok(false);
+            }
+        }
         let Some(visible) = self.visible_hits(&*engine, &query).await? else {
             self.incomplete = true;
             return Ok(false);
@@ -66,11 +76,7 @@ impl Finder {
         let end = self.shown + self.limit;
         self.next = (visible.len() > end).then_some(Cursor { shown: end, scan: None });
         let mut page: Vec<Visible> = visible.into_iter().take(end).skip(self.shown).collect();
-        let words = self.criteria.content_words();
         if !words.is_empty() {
-            filters.push(Query::Keywords(vec![keyword::PENDING.to_owned()]));
-            let pending = engine_query::filtered(filters);
-            self.incomplete |= self.search.answer(engine.count(&pending)).await != Some(0);
             self.add_passages(&*engine, &mut page, &words).await;
         }
         self.results = page.into_iter().map(|hit| hit.result).collect();
