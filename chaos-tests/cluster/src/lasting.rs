@@ -59,7 +59,7 @@ pub struct Scenario<'a> {
     pub lab: &'a mut Lab,
     pub load: &'a Load,
     pub random: &'a mut StdRng,
-    /// What was done and seen, for the report.
+    /// The faults and their observed effects, for the report.
     pub steps: Vec<String>,
 }
 

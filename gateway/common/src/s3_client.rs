@@ -25,11 +25,12 @@ use tokio::{
     sync::Notify,
     time::{sleep, timeout},
 };
+use xmltree::Element;
 
 /// How long a request may make no progress. A slow link is no failure.
-const STALL: Duration = Duration::from_secs(60);
+pub const STALL: Duration = Duration::from_secs(60);
 
-/// Ends a transfer that only trickles. An upload gets [`TIME_PER_MIB`] on top.
+/// Ends a transfer that only trickles. An upload gets its [`drain_time`] on top.
 const TRANSFER_TIME_MAX: Duration = Duration::from_secs(60 * 60);
 const TIME_PER_MIB: Duration = Duration::from_secs(8);
 
@@ -152,10 +153,8 @@ async fn exchange(
         let body = if bytes == 0 { body } else { reporting(body, progress.clone()) };
         request = request.header("content-length", bytes).body(body);
     }
-    let for_size = TIME_PER_MIB * u32::try_from(bytes >> 20).unwrap_or(u32::MAX);
-    // A proxy may take the whole body at once, and pass it on slowly.
-    let draining = for_size.max(Duration::from_secs(bytes.min(BUFFERED_BYTES) / BYTES_PER_SECOND_MIN));
-    let longest = TRANSFER_TIME_MAX + for_size;
+    let draining = drain_time(bytes);
+    let longest = TRANSFER_TIME_MAX + draining;
     let (mut sending, mut limit) = (pin!(timeout(longest, request.send())), STALL);
     loop {
         tokio::select! {
@@ -164,6 +163,12 @@ async fn exchange(
             () = sleep(limit) => return Err(Failure::Stalled),
         }
     }
+}
+
+/// How long an upload may take without visible progress. A proxy may take the whole body at once, and pass it on slowly.
+fn drain_time(bytes: u64) -> Duration {
+    let for_size = TIME_PER_MIB * u32::try_from(bytes >> 20).unwrap_or(u32::MAX);
+    for_size.max(Duration::from_secs(bytes.min(BUFFERED_BYTES) / BYTES_PER_SECOND_MIN))
 }
 
 /// A body that notifies `progress` whenever the connection takes a chunk.
@@ -228,4 +233,22 @@ pub async fn read_document(response: &mut Response, bytes_max: u64) -> Result<Ve
 /// A header's value, if it is text.
 pub fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
     headers.get(name)?.to_str().ok()
+}
+
+/// The text of a child element, unless it is empty.
+pub fn text_of(element: &Element, name: &str) -> Option<String> {
+    element.get_child(name)?.get_text().map(Into::into)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_upload_has_time_to_leave_a_buffering_proxy() {
+        assert_eq!(drain_time(0), Duration::ZERO);
+        // At 4 KiB/s, and at 1 Mbit/s.
+        assert!(drain_time(512 << 10) >= Duration::from_secs(128));
+        assert!(drain_time(1 << 30) >= Duration::from_secs(8 << 10));
+    }
 }

@@ -29,6 +29,7 @@ use holdfast_gateway_bucket::{
     },
     versions::{name_of, version_id},
 };
+use holdfast_gateway_common::s3_client::Refusal;
 use holdfast_gateway_identity::targets::{BACKUP_BUCKET_REFUSAL, Remote, holds_backup};
 use holdfast_meta_raft_machine::{
     ask::CursorOf,
@@ -363,7 +364,8 @@ impl Copier {
                     let (bucket, key) = (&self.bucket.bucket.name, String::from_utf8_lossy(&task.record.key));
                     tracing::warn!(bucket, %key, to = %self.to, %fault, "object replication failed");
                     // A copy that may not be changed is one all the same.
-                    let is_denied = task.is_amended() && matches!(fault, Fault::Refused(403, _));
+                    let is_denied =
+                        task.is_amended() && matches!(fault, Fault::Refused(Refusal { status: 403, .. }));
                     if !fault.is_final() && !is_denied {
                         let work = if task.is_existing() { Work::Background } else { Work::Journal };
                         self.progress.fail(work, &fault.to_string());
@@ -402,8 +404,12 @@ impl Copier {
             return Hope::All;
         }
         // What is said of one object, and not of whoever sends it or of the whole remote.
-        let refused =
-            if let Fault::Refused(status @ (400 | 411..=417 | 501), _) = fault { *status } else { 0 };
+        let refused = if let Fault::Refused(Refusal { status: status @ (400 | 411..=417 | 501), .. }) = fault
+        {
+            *status
+        } else {
+            0
+        };
         let again = refused != 0 && self.given_up.load(Ordering::Relaxed) == refused;
         let enough = again || self.tries.get(&task.number).is_some_and(|tries| *tries >= TRIES_MAX);
         if !enough {
@@ -564,7 +570,7 @@ impl Copier {
         // What was written there since stays.
         pairs.extend(text("etag").map(|tag| ("if-match".to_owned(), tag.to_owned())));
         match target.send(Method::DELETE, key, &[], pairs, (Body::default(), 0)).await {
-            Ok(_) | Err(Fault::Refused(404 | 412, _)) => Ok(()),
+            Ok(_) | Err(Fault::Refused(Refusal { status: 404 | 412, .. })) => Ok(()),
             Err(fault) => Err(fault),
         }
     }
@@ -609,7 +615,7 @@ impl Copier {
         if self.unsure && !task.is_existing() {
             let known = match target.head(key).await {
                 // Who may not look sends it again.
-                Err(Fault::Refused(403, _)) => None,
+                Err(Fault::Refused(Refusal { status: 403, .. })) => None,
                 other => other?,
             };
             let source = known.as_ref().and_then(|headers| headers.get(SOURCE_HEADER)?.to_str().ok());
@@ -637,7 +643,7 @@ impl Copier {
         };
         match outgoing.send(target).await {
             // Somebody else has sent it, or a later one.
-            Err(Fault::Refused(412, refusal)) if refusal.code == OUTDATED => Ok(()),
+            Err(Fault::Refused(refusal)) if refusal.status == 412 && refusal.code == OUTDATED => Ok(()),
             sent => sent,
         }
     }

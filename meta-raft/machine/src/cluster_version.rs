@@ -266,3 +266,6 @@ pub const PARTITIONS: u32 = 28;
 
 /// Locks and expiry follow [trusted time](crate::time).
 pub const TRUSTED_TIME: u32 = 29;
+
+/// Every host understands `{bucket}` in the URL of a remote. Only gateways and the admin API check this constant.
+pub const VIRTUAL_HOSTED_REMOTES: u32 = 29;

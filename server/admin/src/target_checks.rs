@@ -2,6 +2,7 @@
 
 use crate::{Admin, AdminError, Code, object_requests::internal};
 use holdfast_gateway_bucket::remote::{Fault, RemoteBucket};
+use holdfast_gateway_common::s3_client::Refusal;
 use holdfast_gateway_identity::targets::{Remote, Webhook};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use std::time::Duration;
@@ -30,10 +31,10 @@ async fn check_remote(remote: &Remote, bucket: &str) -> Result<(), String> {
         Ok(Some(_)) => Ok(()),
         Ok(None) => Err(format!("the remote has no bucket {bucket}: create it there")),
         Err(Fault::Key) => Err("the bucket's name is not valid".to_owned()),
-        Err(Fault::Refused(403, _)) => {
+        Err(Fault::Refused(Refusal { status: 403, .. })) => {
             Err("the remote denied access: check the keys, and that they may list the bucket".to_owned())
         }
-        Err(Fault::Refused(status, _)) => {
+        Err(Fault::Refused(Refusal { status, .. })) => {
             Err(format!("the remote answered {status}: check its URL and region"))
         }
         Err(fault) => Err(fault.to_string()),

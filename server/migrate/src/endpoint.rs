@@ -1,6 +1,6 @@
 //! Requests to the two stores, with retries. Only a [`Target`] can write.
 
-pub use holdfast_gateway_common::s3_client::{Request, header};
+pub use holdfast_gateway_common::s3_client::{Request, header, text_of};
 
 use async_recursion::async_recursion as boxed;
 use base64::{Engine as _, prelude::BASE64_STANDARD};
@@ -256,9 +256,4 @@ pub fn md5(bytes: &[u8]) -> [u8; 16] {
 
 pub fn children(element: &Element) -> impl Iterator<Item = &Element> {
     element.children.iter().filter_map(|node| node.as_element())
-}
-
-/// The text of a child element, unless it is empty.
-pub fn text_of(element: &Element, name: &str) -> Option<String> {
-    element.get_child(name)?.get_text().map(Into::into)
 }

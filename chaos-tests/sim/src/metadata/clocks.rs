@@ -27,7 +27,7 @@ pub fn true_ms(step: u64) -> u64 {
     START_MS + step * STEP_MS
 }
 
-/// What was true when an entry was proposed.
+/// The real time and the state of the clocks when an entry was proposed.
 struct Proposal {
     at_ms: u64,
     /// The leader heard a majority of right clocks.

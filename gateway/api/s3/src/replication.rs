@@ -19,6 +19,7 @@ use holdfast_gateway_bucket::{
     write::Replica,
     xml::from_xml,
 };
+use holdfast_gateway_common::s3_client::Refusal;
 use holdfast_gateway_identity::targets::{BACKUP_BUCKET_REFUSAL, Remote, holds_backup};
 use holdfast_meta_raft_machine::{
     ask::{CursorOf, LookedUp, UsageOf},
@@ -193,7 +194,9 @@ async fn check_targets(door: &S3Door, owner: &str, rules: &[Rule]) -> S3Result<(
         match target.probe().await {
             Ok(found) if found.takes_replicas() => {}
             Ok(_) => return Err(invalid("Destination bucket must have versioning enabled.")),
-            Err(Fault::Refused(404, _)) => return Err(invalid("Destination bucket must exist.")),
+            Err(Fault::Refused(Refusal { status: 404, .. })) => {
+                return Err(invalid("Destination bucket must exist."));
+            }
             Err(fault) => return Err(invalid(&format!("The destination bucket cannot be used: {fault}"))),
         }
     }

@@ -13,15 +13,12 @@ use holdfast_gateway_common::{clock::unix_ms, s3_client::store_address};
 use holdfast_gateway_policy::check_identity_document;
 use holdfast_meta_raft_machine::{
     ask::AccessKeys,
-    cluster_version::{IDENTITY_LOG, ORGANIZATIONS},
+    cluster_version::{IDENTITY_LOG, ORGANIZATIONS, VIRTUAL_HOSTED_REMOTES},
     command::{Command, Rejection, Request},
 };
 use holdfast_meta_raft_server::{Meta, MetaError, audit_log::add_detail};
 use std::collections::BTreeMap;
 use thiserror::Error;
-
-/// The cluster version from which every host understands `{bucket}` in the URL of a remote.
-const VIRTUAL_HOSTS_SINCE: u32 = 29;
 
 /// Times that a change is tried which raced with others.
 const TRIES: usize = 20;
@@ -495,7 +492,7 @@ pub async fn put_remote(meta: &Meta, remote: &Remote) -> Result<(), IdentityErro
     let Some(address) = address.filter(is_plain) else {
         return invalid("a remote's URL must be http:// or https:// and a host, without a path");
     };
-    if store_address(&address) != address && !meta.has_version(VIRTUAL_HOSTS_SINCE).await? {
+    if store_address(&address) != address && !meta.has_version(VIRTUAL_HOSTED_REMOTES).await? {
         return invalid("a URL with {bucket} can be used once all hosts are upgraded");
     }
     let used = backup_bucket(meta).await?.filter(|used| used.remote == remote.name);

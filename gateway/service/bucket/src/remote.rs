@@ -8,6 +8,7 @@ use holdfast_gateway_common::{
 use holdfast_gateway_identity::targets::Remote;
 use reqwest::{Body, Method, Response, Url, header::HeaderMap};
 use thiserror::Error;
+use tokio::time::timeout;
 
 /// Bytes of an answer that are read.
 const ANSWER_MAX: u64 = 64 << 10;
@@ -19,8 +20,8 @@ pub enum Fault {
     Unreachable(String),
     #[error("the remote sent an unexpected response: {0}")]
     Response(String),
-    #[error("the remote answered {0} {1}")]
-    Refused(u16, Refusal),
+    #[error("the remote answered {} {}", .0.status, .0)]
+    Refused(Refusal),
     #[error("the remote is misconfigured: {0}")]
     Setup(String),
     #[error("a key with . or .. between slashes cannot be replicated")]
@@ -61,7 +62,7 @@ impl From<Failure> for Fault {
             Failure::Stalled => Self::Unreachable(failure.to_string()),
             Failure::Connection(error) => Self::Unreachable(outbound::explain(error)),
             Failure::TooLarge(_) => Self::Response(failure.to_string()),
-            Failure::Refused(refusal) => Self::Refused(refusal.status, refusal),
+            Failure::Refused(refusal) => Self::Refused(refusal),
         }
     }
 }
@@ -70,7 +71,7 @@ impl Fault {
     /// Whether others would fare no better, as long as something is wrong there: there is no room, or too little is up.
     pub fn is_of_all(&self) -> bool {
         match self {
-            Self::Refused(status, refusal) => *status == 503 || refusal.is_throttled() || refusal.is_full(),
+            Self::Refused(refusal) => refusal.status == 503 || refusal.is_throttled() || refusal.is_full(),
             Self::Unreachable(_)
             | Self::Response(_)
             | Self::Setup(_)
@@ -84,7 +85,7 @@ impl Fault {
     /// Whether the object itself is not taken, now and for ever.
     pub fn is_final(&self) -> bool {
         match self {
-            Self::Refused(_, refusal) => FINAL.contains(&refusal.code.as_str()),
+            Self::Refused(refusal) => FINAL.contains(&refusal.code.as_str()),
             Self::Key | Self::Headers(_) | Self::UnknownCopy => true,
             Self::Unreachable(_) | Self::Response(_) | Self::Setup(_) | Self::Source(_) => false,
         }
@@ -134,16 +135,14 @@ impl RemoteBucket {
         let nothing = (Body::default(), 0);
         let answer = match self.send(Method::GET, "", &[("versioning", "")], Pairs::new(), nothing).await {
             // Some stores have no versioning at all.
-            Err(Fault::Refused(405 | 501, _)) => {
+            Err(Fault::Refused(Refusal { status: 405 | 501, .. })) => {
                 return Ok(Probe { is_holdfast: false, keeps_versions: false });
             }
             answer => answer?,
         };
         let is_holdfast = is_from_holdfast(answer.headers());
-        Ok(Probe {
-            is_holdfast,
-            keeps_versions: child_text(&text_of(answer).await?, "Status").as_deref() == Some("Enabled"),
-        })
+        let text = timeout(s3_client::STALL, text_of(answer)).await.map_err(|_| Failure::Stalled)??;
+        Ok(Probe { is_holdfast, keeps_versions: child_text(&text, "Status").as_deref() == Some("Enabled") })
     }
 
     /// The headers of what a key names there; `None` where it names nothing.
@@ -153,7 +152,7 @@ impl RemoteBucket {
     pub async fn head(&self, key: &str) -> Result<Option<HeaderMap>, Fault> {
         match self.send(Method::HEAD, key, &[], Pairs::new(), (Body::default(), 0)).await {
             Ok(answer) => Ok(Some(answer.headers().clone())),
-            Err(Fault::Refused(404, _)) => Ok(None),
+            Err(Fault::Refused(Refusal { status: 404, .. })) => Ok(None),
             Err(fault) => Err(fault),
         }
     }
@@ -214,12 +213,12 @@ mod tests {
 
     #[test]
     fn only_what_concerns_the_object_is_final() {
-        let refusal = |code: &str| Refusal { code: code.to_owned(), ..Refusal::default() };
-        assert!(Fault::Refused(400, refusal("InvalidTag")).is_final() && Fault::Key.is_final());
+        let refusal = |status, code: &str| Refusal { status, code: code.to_owned(), ..Refusal::default() };
+        assert!(Fault::Refused(refusal(400, "InvalidTag")).is_final() && Fault::Key.is_final());
         for (status, code) in
             [(400, "BadDigest"), (400, ""), (403, "AccessDenied"), (404, "NoSuchBucket"), (503, "SlowDown")]
         {
-            assert!(!Fault::Refused(status, refusal(code)).is_final(), "{code}");
+            assert!(!Fault::Refused(refusal(status, code)).is_final(), "{code}");
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Requests to the backup's bucket, with retries and explanations of failures.
 
-pub(super) use holdfast_gateway_common::s3_client::header;
+pub(super) use holdfast_gateway_common::s3_client::{header, text_of};
 
 use super::{OBJECT_BYTES_MAX, StoreError, location};
 use async_recursion::async_recursion as boxed;
@@ -228,9 +228,4 @@ fn explain_refusal(request: &Request, refusal: Refusal) -> Failure {
     let answer: Vec<&str> = answer.iter().map(String::as_str).filter(|part| !part.is_empty()).collect();
     let text = format!("{problem} ({} /{}: {})", request.method, request.key, answer.join(" "));
     Failure { status, code, is_temporary: !is_full && is_failing, text }
-}
-
-/// The text of a child element, unless it is empty.
-pub(super) fn text_of(element: &Element, name: &str) -> Option<String> {
-    element.get_child(name)?.get_text().map(Into::into)
 }
