@@ -9,9 +9,9 @@ pub use refusal::{Refusal, child_text};
 pub use signer::{BadHeader, QUERY, Signer, store_address};
 
 use crate::outbound;
-use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
 use futures::stream;
+use holdfast_boxed::boxed;
 use hyper::body::Body as _;
 use reqwest::{Body, Method, Response, header::HeaderMap};
 use std::{

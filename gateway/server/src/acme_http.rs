@@ -1,8 +1,8 @@
 //! The plain HTTP port of ACME. It answers HTTP-01 challenges, and redirects all other requests to HTTPS.
 
 use crate::listener::usable;
-use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
+use holdfast_boxed::boxed;
 use holdfast_core::seats::{Seats, address_of};
 use holdfast_gateway_acme::Acme;
 use holdfast_gateway_common::proxy::{Proxies, read_proxy_header};

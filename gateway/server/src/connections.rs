@@ -10,8 +10,8 @@ use crate::{
     tls::DoorTls,
     web_routes::WebRoutes,
 };
-use async_recursion::async_recursion as boxed;
 use futures::future::BoxFuture;
+use holdfast_boxed::boxed;
 use holdfast_client_link::TunnelSender;
 use holdfast_core::seats::{Seats, address_of};
 use holdfast_gateway_common::{

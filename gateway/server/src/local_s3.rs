@@ -1,10 +1,10 @@
 //! Sends a request to this process's S3 front end without a socket. The admin API changes bucket settings this way, so
 //! they pass the same checks as over S3.
 
-use async_recursion::async_recursion as boxed;
 use aws_lc_rs::digest::{SHA256, digest};
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use bytes::Bytes;
+use holdfast_boxed::boxed;
 use holdfast_gateway_bucket::Gateway;
 use holdfast_gateway_common::{Peer, REGION, Tls, s3_client::Signer};
 use holdfast_gateway_s3::{Domains, ExtraRoutes, Front, RequestBody, slow_down};

@@ -1,7 +1,7 @@
 //! TLS of the S3 and web ports. The certificate comes from PEM files or from ACME, and changes without a restart.
 
 use arc_swap::ArcSwap;
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_gateway_acme::Acme;
 use rustls::{
     ServerConfig,

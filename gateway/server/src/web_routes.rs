@@ -1,7 +1,7 @@
 //! The front ends that share the web port: the web app, WebDAV, Nextcloud's apps, share links and the sync tunnel.
 
 use crate::sync_tunnel;
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_client_link::TunnelSender;
 use holdfast_gateway_common::{BasePath, LINK_PREFIX, Operation, Peer};
 use holdfast_gateway_dav::Dav;

@@ -8,9 +8,9 @@ use crate::{
     pacer::{PACE, QUICK_PACE},
     problems::Problems,
 };
-use async_recursion::async_recursion as boxed;
 use backlog::Backlog;
 use following::Following;
+use holdfast_boxed::boxed;
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_identity::targets::{Remote, is_same_store};
 use holdfast_gateway_pipeline::engine::Engine;

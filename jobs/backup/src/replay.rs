@@ -1,8 +1,8 @@
 //! Rebuilds the metadata from a backup, and checks that the backup has its packs.
 
 use crate::{BackupError, Repository};
-use async_recursion::async_recursion as boxed;
 use futures::{StreamExt, TryStreamExt, stream::BoxStream};
+use holdfast_boxed::boxed;
 use holdfast_core::{ids::PackId, kv::View};
 use holdfast_meta_raft_archive::{
     Piece,

@@ -5,8 +5,8 @@ use crate::{
     pacer::{PACE, Pacer, QUICK_PACE},
     problems::Problems,
 };
-use async_recursion::async_recursion as boxed;
 use futures::StreamExt;
+use holdfast_boxed::boxed;
 use holdfast_core::ids::{PackId, PartitionId, PgId};
 use holdfast_gateway_pipeline::engine::{Engine, EngineError};
 use holdfast_meta_raft_machine::{

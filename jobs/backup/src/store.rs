@@ -11,10 +11,10 @@ mod s3;
 pub use location::normalize_prefix;
 pub(crate) use partition::part_of;
 
-use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
 use directory::Directory;
 use futures::stream::BoxStream;
+use holdfast_boxed::boxed;
 use holdfast_meta_raft_machine::records::RemoteAccess;
 use s3::S3;
 use std::{path::PathBuf, sync::Arc};

@@ -6,8 +6,8 @@
 
 mod writer;
 
-use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
+use holdfast_boxed::boxed;
 use holdfast_core::ids::{DeviceId, Incarnation};
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_pipeline::engine::{Engine, EngineError};

@@ -1,8 +1,8 @@
 //! Compaction: what is alive in packs that are partly dead moves to new ones, and the old ones are deleted.
 
 use super::{Maintenance, PACE, queues::QueuePage};
-use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
+use holdfast_boxed::boxed;
 use holdfast_core::{
     ids::{ChunkId, DeviceId, DomainId, Epoch, PackId},
     pack::Entry,

@@ -24,8 +24,8 @@ pub use loose::{LooseDevices, LoosePack, LooseShard, Walk};
 pub use rebuild_timer::RebuildTimer;
 pub use upkeep::{Done, Upkeep};
 
-use async_recursion::async_recursion as boxed;
 use futures::future::join_all;
+use holdfast_boxed::boxed;
 use holdfast_core::ids::{DeviceId, PackId, PartitionId};
 use holdfast_gateway_pipeline::{
     REFILL_AT_ONCE,

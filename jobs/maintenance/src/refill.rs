@@ -2,8 +2,8 @@
 //! lacks too, and leaving alone packs that wait for their upload.
 
 use super::{Maintenance, PACE};
-use async_recursion::async_recursion as boxed;
 use futures::future::join_all;
+use holdfast_boxed::boxed;
 use holdfast_core::ids::{Epoch, PackId};
 use holdfast_gateway_pipeline::{BackupMode, engine::EngineError};
 use holdfast_meta_raft_machine::{

@@ -10,8 +10,8 @@ pub use delays::{Progress, Work};
 pub use renamed::{Ahead, Moved, Part, Renamed, parts};
 
 use crate::pause::is_paused;
-use async_recursion::async_recursion as boxed;
 use delays::{Backlog, Reporter};
+use holdfast_boxed::boxed;
 use holdfast_core::ids::BucketId;
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_meta_raft_machine::{

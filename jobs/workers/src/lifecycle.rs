@@ -9,8 +9,8 @@ use crate::{
     lifecycle_schedule::{Outlook, Schedule},
     pause::is_paused,
 };
-use async_recursion::async_recursion as boxed;
 use futures::future::join_all;
+use holdfast_boxed::boxed;
 use holdfast_core::ids::{PoolId, VersionId};
 use holdfast_gateway_bucket::{
     classes::STORAGE_CLASS,

@@ -1,7 +1,7 @@
 //! Collects the hosts' wall clocks from their heartbeats, as the input of [trusted time](holdfast_meta_raft_machine::time).
 
 use crate::{Meta, MetaError, MetaHandle, steward::UP};
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_core::ids::HostId;
 use holdfast_meta_raft_machine::{
     ask::TimeNow,

@@ -1,7 +1,7 @@
 //! Garbage collection's clock, and the auditor that may stop it.
 
 use crate::{MetaError, MetaHandle, backfill, paced::Paced};
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_core::limits::COLLECT_STEPS_MAX;
 use holdfast_meta_raft_machine::{
     audit::audit,

@@ -1,8 +1,8 @@
 //! The metadata, wherever it is.
 
 use crate::{BucketChange, MetaError, MetaHandle, RemoteMeta, Reply};
-use async_recursion::async_recursion as boxed;
 use futures::future::Either;
+use holdfast_boxed::boxed;
 use holdfast_core::ids::BucketId;
 use holdfast_meta_raft_machine::{
     ask::{AnyAnswer, Ask, BucketsAfter, ConfiguredBuckets, Question, Topology},

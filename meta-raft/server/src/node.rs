@@ -15,8 +15,8 @@ use crate::{
     store::{MetaStore, State},
     watermark,
 };
-use async_recursion::async_recursion as boxed;
 use crossbeam_channel::{Sender, TrySendError, bounded};
+use holdfast_boxed::boxed;
 use holdfast_core::{
     codec,
     ids::{HostId, PartitionId},

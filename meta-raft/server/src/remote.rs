@@ -12,10 +12,10 @@ use crate::{
     gate::Gated, health_delta::Report, partitions::wire, room::Room,
 };
 use arc_swap::{ArcSwap, ArcSwapOption};
-use async_recursion::async_recursion as boxed;
 use batching::Batcher;
 use bytes::Bytes;
 use futures::future::Either;
+use holdfast_boxed::boxed;
 use holdfast_core::{
     buffer::BufferPool,
     codec,

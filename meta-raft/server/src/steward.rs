@@ -9,7 +9,7 @@ mod pools;
 pub use partition::PartitionSteward;
 
 use crate::{Beats, MetaError, MetaHandle, NetPeers};
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_core::ids::{DeviceId, HostId};
 use holdfast_meta_raft_machine::{
     CLUSTER_VERSION,

@@ -7,7 +7,7 @@ use crate::{
     key::Key,
     listing::{Version, parse_time},
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_gateway_common::{
     clock::{rfc3339, unix_ms},
     s3_client::QUERY,

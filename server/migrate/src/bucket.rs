@@ -8,7 +8,7 @@ use crate::{
     run::Tally,
     settings::{self, AFTER_OBJECTS, BEFORE_OBJECTS},
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use reqwest::Method;
 use std::sync::{
     Arc, PoisonError,

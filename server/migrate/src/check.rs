@@ -10,8 +10,8 @@ use crate::{
     run::{Product, Tally},
     settings::{self, AFTER_OBJECTS, BEFORE_OBJECTS},
 };
-use async_recursion::async_recursion as boxed;
 use futures::{FutureExt, StreamExt, stream::FuturesUnordered};
+use holdfast_boxed::boxed;
 
 /// The storage classes whose content must be restored before it can be read.
 const ARCHIVES: [&str; 2] = ["GLACIER", "DEEP_ARCHIVE"];

@@ -12,9 +12,9 @@ use crate::{
     key::Key,
     listing::{NULL, Version},
 };
-use async_recursion::async_recursion as boxed;
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use futures::{StreamExt, TryStreamExt, stream};
+use holdfast_boxed::boxed;
 use holdfast_gateway_common::IMPORT_HEADER;
 use holdfast_meta_raft_machine::records::Import;
 use reqwest::{Body, Method, Response, header::HeaderMap};

@@ -2,9 +2,9 @@
 
 pub use holdfast_gateway_common::s3_client::{Request, header, text_of};
 
-use async_recursion::async_recursion as boxed;
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use bytes::Bytes;
+use holdfast_boxed::boxed;
 use holdfast_gateway_common::{
     outbound,
     s3_client::{self, Client, Failure, Refusal, Signer, store_address},

@@ -12,7 +12,7 @@ pub use export::Export;
 pub use policy::{Translated, translate};
 
 use crate::{Mode, Report};
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_identity::{IdentityError, OWNER_ACCOUNT, Records, change::change, current, root_key};
 use holdfast_meta_raft_machine::{ask::AccessKeys, cluster_version::MINIO_COMPATIBILITY};

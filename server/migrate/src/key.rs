@@ -9,7 +9,7 @@ use crate::{
     listing::{Listing, Version, id_prefix, source_id},
     plan::{Stored, plan},
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_gateway_common::IMPORT_HEADER;
 use reqwest::{Method, header::HeaderMap};
 use std::{

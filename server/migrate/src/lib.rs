@@ -25,8 +25,8 @@ pub use renames::Renames;
 pub use report::{Problem, Report, Totals};
 pub use run::Run;
 
-use async_recursion::async_recursion as boxed;
 use endpoint::{Endpoint, Request, Target, text_of};
+use holdfast_boxed::boxed;
 use holdfast_gateway_common::IMPORT_HEADER;
 use std::{
     collections::BTreeSet,

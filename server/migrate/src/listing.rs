@@ -3,7 +3,7 @@
 //! The XML is read in document order, because that alone tells how versions and delete markers interleave.
 
 use crate::endpoint::{Endpoint, Error, Request, children, text_of};
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_gateway_common::s3_client::QUERY;
 use percent_encoding::{percent_decode_str, utf8_percent_encode};
 use std::{

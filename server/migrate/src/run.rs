@@ -5,7 +5,7 @@ use crate::{
     endpoint::{Endpoint, Request, children, header, text_of},
     listing::History,
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_gateway_bucket::buckets::{is_reserved, is_valid_name};
 use serde_json::Value;
 use std::{

@@ -7,7 +7,7 @@ use crate::{
     lifecycle::{self, Rule},
     run::Product,
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use reqwest::Method;
 use serde_json::Value;
 use xmltree::Element;

@@ -15,7 +15,7 @@ use crate::{
     system::{SystemError, io_at, lock, refuse},
 };
 use archive::{Found, Sources};
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_core::{
     ids::{HostId, PartitionId},
     roles::{Role, Roles},

@@ -10,7 +10,7 @@ use crate::{
     recover,
     system::{SystemError, io_at, lock, refuse},
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_core::ids::HostId;
 use holdfast_gateway_identity::root_key;
 use holdfast_meta_raft_machine::{

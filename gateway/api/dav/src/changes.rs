@@ -7,7 +7,7 @@ use crate::{
     input::text,
     session::{Location, Session},
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_gateway_common::webdav::parse_mtime_ns;
 use holdfast_gateway_files::{ErrorKind, OnConflict, Placement, Space, WriteOptions};
 use hyper::{

@@ -10,7 +10,6 @@ use crate::{
     properties,
     session::{Location, Session},
 };
-use async_recursion::async_recursion as boxed;
 use dav_server::{
     davpath::DavPath,
     fs::{
@@ -23,6 +22,7 @@ use futures::{
     future::{BoxFuture, ready},
     stream,
 };
+use holdfast_boxed::boxed;
 use holdfast_gateway_files::{ErrorKind, WriteOptions, check_path};
 use hyper::StatusCode;
 use std::{collections::HashMap, sync::Arc};

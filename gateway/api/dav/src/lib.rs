@@ -14,12 +14,12 @@ mod propfind;
 mod session;
 mod spelling;
 
-use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
 use dav_server::{DavHandler, body::BodyType};
 use error::{Failure, Result, fail};
 use filesystem::FileSystem;
 use futures::{StreamExt, TryStreamExt};
+use holdfast_boxed::boxed;
 use holdfast_gateway_bucket::{
     admission::{Party, Work},
     rates::Payer,

@@ -4,12 +4,12 @@ use crate::{
     error::Result,
     session::{Location, Session},
 };
-use async_recursion::async_recursion as boxed;
 use dav_server::{
     davpath::DavPath,
     ls::{DavLock, DavLockSystem, LsFuture},
 };
 use futures::{FutureExt, future::ready};
+use holdfast_boxed::boxed;
 use holdfast_gateway_files::{Lock, NewLock};
 use std::{fmt, sync::Arc, time::Duration};
 use xmltree::{Element, EmitterConfig, Namespace};

@@ -5,8 +5,8 @@ use crate::{
     file::version_of,
     session::{Location, Session},
 };
-use async_recursion::async_recursion as boxed;
 use dav_server::{davpath::DavPath, fs::DavProp};
+use holdfast_boxed::boxed;
 use holdfast_gateway_files::{Change, CustomProperties, Entry};
 use hyper::StatusCode;
 use std::time::UNIX_EPOCH;

@@ -5,8 +5,8 @@ use crate::{
     error::{Failure, Result, fail},
     propfind::PropertyName,
 };
-use async_recursion::async_recursion as boxed;
 use dav_server::davpath::DavPath;
+use holdfast_boxed::boxed;
 use holdfast_gateway_common::BasePath;
 use holdfast_gateway_files::{Caller, CustomProperties, Entry, Files, Locks, Space, SpaceOverview};
 use hyper::{Method, StatusCode};

@@ -5,9 +5,9 @@ use crate::{
     error::{Result, fail},
     session::{Location, Session},
 };
-use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
 use futures::TryStreamExt;
+use holdfast_boxed::boxed;
 use holdfast_gateway_common::BasePath;
 use http_body_util::StreamBody;
 use hyper::{Response, StatusCode, Uri, body::Frame, header::HeaderValue, http::request::Parts};

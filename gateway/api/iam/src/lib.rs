@@ -12,8 +12,8 @@ pub use rest::Verified;
 
 use actions::{Call, Params, Records};
 use answer::Xml;
-use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
+use holdfast_boxed::boxed;
 use holdfast_core::seats::{Seat, Seats, address_of};
 use holdfast_gateway_common::{Peer, SMALL_BODY, clock::unix_ms};
 use holdfast_gateway_identity::{

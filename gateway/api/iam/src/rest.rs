@@ -1,7 +1,7 @@
 //! Authenticates a request to another interface on the S3 port that is signed over its whole body, as MinIO's admin calls are.
 
 use crate::{Iam, Refusal, signature::Signed, unknown_token};
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_identity::Who;
 use hyper::http::request::Parts;

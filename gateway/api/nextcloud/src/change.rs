@@ -8,7 +8,7 @@ use crate::{
     set_header,
     tree::{Place, Tree},
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_bucket::admission::Work;
 use holdfast_gateway_common::webdav::parse_mtime_ns;

@@ -8,7 +8,7 @@ use crate::{
     request::encode_path,
     search, set_header, trash, uploads, versions,
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use hyper::StatusCode;
 use percent_encoding::percent_decode_str;
 

@@ -8,8 +8,8 @@ use crate::{
     set_header,
     tree::Tree,
 };
-use async_recursion::async_recursion as boxed;
 use futures::TryStreamExt;
+use holdfast_boxed::boxed;
 use holdfast_gateway_bucket::{admission::Work, versions::WantedBytes};
 use holdfast_gateway_files::{ByteStream, OpenFile};
 use http_body_util::StreamBody;

@@ -25,9 +25,9 @@ mod tree;
 mod uploads;
 mod versions;
 
-use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
 use error::{Answer, Failure, Result, fail};
+use holdfast_boxed::boxed;
 use holdfast_gateway_bucket::{
     admission::{Party, Work},
     rates::Payer,

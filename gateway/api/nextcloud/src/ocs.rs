@@ -8,7 +8,7 @@ use crate::{
     request::Incoming,
     search, shares, with_body,
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use hyper::{Response, StatusCode};
 use serde_json::{Value, json};
 use std::fmt::Write as _;

@@ -12,7 +12,7 @@ use crate::{
     versions::{file_with_id, parse_file_id},
     with_body,
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_files::OpenFile;
 use holdfast_gateway_preview::{Failure as PreviewFailure, REVISION, Refusal, SIDES};

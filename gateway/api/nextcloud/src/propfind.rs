@@ -13,8 +13,8 @@ use crate::{
     request::encode_path,
     tree::{Branch, Place, Tree, try_again},
 };
-use async_recursion::async_recursion as boxed;
 use futures::future::try_join_all;
+use holdfast_boxed::boxed;
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_bucket::admission::Work;
 use holdfast_gateway_files::check_path;

@@ -8,7 +8,7 @@ use crate::{
     request::encode_path,
     tree::Tree,
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_gateway_bucket::admission::Work;
 use holdfast_gateway_common::webdav::{XML_EXPANSION, parse_mtime_ns};
 use holdfast_gateway_files::Change;

@@ -19,7 +19,7 @@ use crate::{
     propfind::{DEFAULT_PROPERTIES, describe},
     tree::Tree,
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_gateway_bucket::admission::Work;
 use holdfast_gateway_files::check_path;
 use holdfast_gateway_teamwork::{favourite_ids, favourites};

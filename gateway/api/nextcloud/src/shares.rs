@@ -11,7 +11,7 @@ use crate::{
     propfind::{GROUP, LINK, USER},
     tree::Tree,
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_gateway_bucket::admission::Work;
 use holdfast_gateway_files::{
     LinkAddress, LinkChange, LinkDetails, LinkKind, LinkPolicy, LinkSettings, NewLink, Role,

@@ -7,8 +7,8 @@ use crate::{
     multistatus::{Wanted, escape, http_date, multistatus, seconds, wants_children},
     tree::{Branch, Tree},
 };
-use async_recursion::async_recursion as boxed;
 use base64::{Engine as _, prelude::BASE64_URL_SAFE_NO_PAD};
+use holdfast_boxed::boxed;
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_bucket::{admission::Work, rates::Payer};
 use holdfast_gateway_files::{ErrorKind, OpenFile, Operation, TrashItem};

@@ -10,7 +10,7 @@ use crate::{
     item::{Item, MOUNT_IDS},
     mounts::{Mount, Mounts},
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_bucket::rates::Payer;
 use holdfast_gateway_files::{Caller, Files, Located, Space};

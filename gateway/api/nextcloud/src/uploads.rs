@@ -11,7 +11,7 @@ use crate::{
     request::encode_path,
     tree::Tree,
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_gateway_bucket::{admission::Work, rates::Payer};
 use holdfast_gateway_files::{ChunkInfo, ChunkedUpload, ErrorKind, WriteOptions};
 use hyper::StatusCode;

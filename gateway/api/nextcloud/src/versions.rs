@@ -12,7 +12,7 @@ use crate::{
     trash::{charge, require_restore_destination},
     tree::Tree,
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_core::ids::VersionId;
 use holdfast_gateway_bucket::admission::Work;
 use holdfast_gateway_files::VersionInfo;

@@ -24,12 +24,12 @@ use crate::{
     buckets::add_region,
     error, newer_checksums,
 };
-use async_recursion::async_recursion as boxed;
 use bodies::bounded;
 use details::Failed;
 use forms::{hide_type, is_like_form};
 use heard::{Answered, Heard};
 use hoisted::hoist;
+use holdfast_boxed::boxed;
 use holdfast_core::seats::{Seats, address_of};
 use holdfast_gateway_bucket::{BucketView, Gateway, access_log::AccessLog};
 use holdfast_gateway_common::{LINK_PREFIX, Operation, Peer, RequestIds};

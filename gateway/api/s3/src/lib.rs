@@ -181,9 +181,17 @@ macro_rules! operations {
         #[async_trait::async_trait]
         impl S3 for S3Door {
             $(
-                async fn $name(&self, request: S3Request<dto::$input>) -> S3Result<S3Response<dto::$output>> {
-                    digest::verify_body(&request)?;
-                    $module::$name(self, request).await
+                // Written without `async_trait`, under whose bounds the body would be slow to compile.
+                fn $name<'door: 'future, 'future>(
+                    &'door self,
+                    request: S3Request<dto::$input>,
+                ) -> futures::future::BoxFuture<'future, S3Result<S3Response<dto::$output>>> {
+                    #[holdfast_boxed::boxed]
+                    async fn run(door: &S3Door, request: S3Request<dto::$input>) -> S3Result<S3Response<dto::$output>> {
+                        digest::verify_body(&request)?;
+                        $module::$name(door, request).await
+                    }
+                    run(self, request)
                 }
             )*
             $(

@@ -3,7 +3,7 @@
 //! No index holds these IDs, so the key's versions are searched. A request with a Holdfast ID never searches.
 
 use crate::{S3Door, access::Scene, error};
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_core::ids::{BucketId, VersionId};
 use holdfast_gateway_bucket::{BucketView, settings::Ownership};
 use holdfast_gateway_identity::Who;

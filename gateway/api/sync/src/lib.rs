@@ -27,8 +27,8 @@ mod subscription;
 mod trash;
 
 use arc_swap::ArcSwapOption;
-use async_recursion::async_recursion as boxed;
 use futures::FutureExt;
+use holdfast_boxed::boxed;
 use holdfast_client_link::{
     FRAME_BYTES_MAX, Identity, LinkError, Listener, PATIENCE, Peer, Stream, decode, failure,
 };

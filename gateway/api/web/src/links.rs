@@ -22,8 +22,8 @@ mod thumbnails;
 mod upload;
 mod upload_page;
 
-use async_recursion::async_recursion as boxed;
 use base64::{Engine as _, prelude::BASE64_URL_SAFE_NO_PAD};
+use holdfast_boxed::boxed;
 use holdfast_core::seats::Seats;
 use holdfast_gateway_bucket::{
     admission::{Party, Throttled, Work},

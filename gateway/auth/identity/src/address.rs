@@ -5,7 +5,7 @@ use crate::{
     change::{change_indexed, invalid, read, write},
     invitations, mailed_links,
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_meta_raft_server::Meta;
 
 pub(crate) fn require_free(identities: &Identities, name: &str, address: &str) -> Result<(), IdentityError> {

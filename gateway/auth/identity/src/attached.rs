@@ -4,7 +4,7 @@
 //! is logged and treated as absent.
 
 use crate::{IdentityError, change::invalid};
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_core::ids::RequestId;
 pub use holdfast_meta_raft_machine::attached::{Edit, Expect, Holder};
 use holdfast_meta_raft_machine::{

@@ -5,7 +5,7 @@ use crate::{
     keyring::Keyring,
     session::{self, BadToken},
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_meta_raft_server::{Meta, MetaError};
 use s3s::auth::SecretKey;

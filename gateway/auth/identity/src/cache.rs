@@ -7,7 +7,7 @@ use crate::{
     paged::{PageFile, PagedMap},
 };
 use arc_swap::ArcSwap;
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_gateway_common::priority::spawn_shared;
 use holdfast_meta_raft_machine::{
     ask::{IdentitiesAfter, IdentitiesNow, IdentityChanges},

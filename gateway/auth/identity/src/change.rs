@@ -8,7 +8,7 @@ use crate::{
     revocation, root_key,
     targets::{BrokerAddress, BrokerKind, Remote, Webhook, backup_bucket, is_same_store},
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_gateway_common::{clock::unix_ms, s3_client::store_address};
 use holdfast_gateway_policy::check_identity_document;
 use holdfast_meta_raft_machine::{
@@ -111,7 +111,7 @@ pub(super) async fn change_indexed<T, E: From<IdentityError>>(
 }
 
 /// Returns false, after a pause, if another process has changed identities since `before`.
-#[async_recursion::async_recursion]
+#[holdfast_boxed::boxed]
 async fn commit(meta: &Meta, before: &Identities, mut after: Records) -> Result<bool, IdentityError> {
     let changed = after.take_touched().into_iter().filter(|name| before.records.get(name) != after.get(name));
     let changes: Vec<_> = changed.map(|name| (name.clone(), after.get(&name))).collect();

@@ -9,7 +9,7 @@ use crate::{
     Directory, external_keys,
     kms::{self, KmsKey, Wrapper},
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_gateway_common::seal::{Purpose, Seal};
 use holdfast_meta_raft_server::{Meta, MetaError};
 use lru::LruCache;

@@ -6,7 +6,7 @@ use crate::{
     Records, external_keys,
     keyring::{ACME_KEY, KeyService, KeyringError, LocalKeys, SESSION_KEY},
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_meta_raft_machine::cluster_version::EXTERNAL_KEYS;
 use holdfast_meta_raft_server::Meta;
 use serde::{Deserialize, Serialize};

@@ -9,7 +9,7 @@ use crate::{
     change::{change, change_indexed, check_name, invalid},
     logins::{new_secret, replace_password},
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_meta_raft_server::Meta;
 use serde::{Deserialize, Serialize};
 

@@ -8,9 +8,9 @@ use crate::{
     read_policy,
     revocation::{cut_off_of, is_cut_off},
 };
-use async_recursion::async_recursion as boxed;
 use base64::{Engine as _, prelude::BASE64_URL_SAFE_NO_PAD};
 use bytes::Bytes;
+use holdfast_boxed::boxed;
 use holdfast_gateway_common::{
     clock::{is_from_future, unix_ms},
     seal::Seal,

@@ -4,8 +4,8 @@ use crate::{
     ProviderError,
     tokens::{Discovery, Providers, client, fetch, send},
 };
-use async_recursion::async_recursion as boxed;
 use base64::{Engine as _, prelude::BASE64_URL_SAFE_NO_PAD};
+use holdfast_boxed::boxed;
 use holdfast_gateway_identity::sign_on::{CALLBACK_PATH, External, Oidc, Profile, is_private_channel};
 use jsonwebtoken::jwk::JwkSet;
 use reqwest::Url;

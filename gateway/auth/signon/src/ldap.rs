@@ -1,7 +1,7 @@
 //! Checks passwords and users against LDAP or Active Directory, always over TLS.
 
 use crate::ProviderError;
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_gateway_common::{clock::unix_ms, outbound};
 use holdfast_gateway_identity::sign_on::{External, LDAP, Ldap, Profile, directory_check::Finding};
 use ldap3::{LdapConnAsync, LdapConnSettings, Scope, SearchEntry, SearchOptions, ldap_escape};

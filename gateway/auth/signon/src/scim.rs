@@ -4,8 +4,8 @@ mod discovery;
 mod filter;
 mod patch;
 
-use async_recursion::async_recursion as boxed;
 use filter::{Filter, get};
+use holdfast_boxed::boxed;
 use holdfast_gateway_common::clock::rfc3339;
 use holdfast_gateway_identity::{
     IdentityError, Records, current,

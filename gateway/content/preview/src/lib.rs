@@ -19,8 +19,8 @@ use self::{
     rendition::{Body, Outcome, Rendition},
     single_flight::SingleFlight,
 };
-use async_recursion::async_recursion as boxed;
 use futures::{StreamExt, TryStreamExt};
+use holdfast_boxed::boxed;
 use holdfast_gateway_bucket::{
     Gateway,
     admission::{Party, Throttled, Work},

@@ -8,9 +8,9 @@ mod scan;
 mod scope;
 
 use crate::{EngineSettings, Search, SearchPage, SearchRequest, SearchResult, mode, mode::Mode};
-use async_recursion::async_recursion as boxed;
 use criteria::Criteria;
 use cursor::Cursor;
+use holdfast_boxed::boxed;
 use holdfast_core::ids::BucketId;
 use holdfast_gateway_bucket::{
     BucketView, ErrorKind, GatewayError, Result,

@@ -10,9 +10,9 @@ use crate::{
     location_batch::{BATCH_RUNS, LocationBatch},
     pack_io::Located,
 };
-use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
 use futures::{Stream, StreamExt, TryStreamExt, stream};
+use holdfast_boxed::boxed;
 use holdfast_core::{
     ids::{BucketId, ChunkId, DomainId, NodeId, VersionId},
     pack::Entry,

@@ -9,7 +9,7 @@ use crate::{
     placement::{DeviceSlots, Placement},
     read_cache::{ReadCache, ReadCacheConfig},
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_core::{
     buffer::BufferPool,
     ids::{BucketId, DomainId, LeaseId, PackId, PartitionId, PgId, PoolId, RequestId, SegmentId, UploadId},

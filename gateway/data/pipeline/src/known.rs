@@ -4,7 +4,7 @@ use crate::{
     BackupMode,
     engine::{EngineError, Shared},
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_core::ids::{ChunkId, DomainId, PackId};
 use holdfast_meta_raft_machine::{
     ask::{Deduplicates, Locate},

@@ -9,9 +9,9 @@ use crate::{
     engine::{EngineError, MIB, Shared},
     pack_io::{PLACEMENT_RETRIES, Written},
 };
-use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
 use futures::{FutureExt, future::BoxFuture};
+use holdfast_boxed::boxed;
 use holdfast_core::{
     ids::{ChunkId, DomainId},
     limits::PACK_BYTES,

@@ -13,9 +13,9 @@ use crate::{
     engine::{Engine, EngineError, MIB, Shared, new_segment_id},
     packer::Registration,
 };
-use async_recursion::async_recursion as boxed;
 use bytes::{Bytes, BytesMut};
 use futures::{Stream, StreamExt};
+use holdfast_boxed::boxed;
 use holdfast_core::{
     chunker::ChunkerProfile,
     ids::{BucketId, ChunkId, DomainId, PoolId},

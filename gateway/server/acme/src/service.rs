@@ -11,7 +11,7 @@ use crate::{
     state::{Challenge, LEASE_EXTENSION_INTERVAL, ORDER_TIMEOUT, State, StoredCertificate, best_substitute},
 };
 use arc_swap::{ArcSwap, ArcSwapOption};
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_core::{ids::HostId, text::in_one_line};
 use holdfast_gateway_common::clock::{rfc3339_s, unix_ms};
 use holdfast_gateway_identity::{

@@ -1,7 +1,7 @@
 //! Signing in through OpenID Connect or a directory, and requests from the provider through SCIM.
 
 use crate::{Accounts, Caller, LoginError, Via};
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_core::seats::address_of;
 use holdfast_gateway_bucket::{ErrorKind, GatewayError, Result};
 use holdfast_gateway_common::Peer;

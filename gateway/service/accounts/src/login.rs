@@ -70,7 +70,7 @@ impl Accounts {
     ///
     /// # Errors
     /// See [`LoginError`].
-    #[async_recursion::async_recursion]
+    #[holdfast_boxed::boxed]
     pub async fn sign_in(
         &self,
         user: &str,

@@ -5,8 +5,8 @@
 //! that names the session, and the poll creates the app password with that session's authority.
 
 use crate::{Accounts, Caller, Via, fail};
-use async_recursion::async_recursion as boxed;
 use base64::{Engine as _, prelude::BASE64_URL_SAFE_NO_PAD};
+use holdfast_boxed::boxed;
 use holdfast_gateway_bucket::{ErrorKind, GatewayError, Result};
 use holdfast_gateway_common::{Peer, clock::unix_ms, seal::Seal};
 use holdfast_gateway_identity::{

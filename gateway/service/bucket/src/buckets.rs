@@ -1,7 +1,7 @@
 //! Bucket names, regions and chunk sizes, and the removal of a bucket.
 
 use crate::BucketView;
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 pub use holdfast_core::bucket_names::is_valid_name;
 use holdfast_core::chunker::ChunkerProfile;
 use holdfast_gateway_common::REGION;

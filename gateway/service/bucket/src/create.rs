@@ -6,7 +6,7 @@ use crate::{
     ErrorKind, GatewayError,
     buckets::{LARGE_CHUNKS_NEED_UPGRADE, is_valid_name, supports_chunker},
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_core::{
     chunker::ChunkerProfile,
     ids::{PoolId, RequestId},

@@ -2,7 +2,7 @@
 
 use super::{BucketView, replication::Rule, xml::from_xml};
 use crate::{Action, AuthContext, ErrorKind, Gateway, GatewayError, Result};
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_gateway_common::seal::{Purpose, Seal};
 use holdfast_gateway_identity::{
     Who,

@@ -4,7 +4,7 @@ use crate::{
     BucketView, GatewayError, Result, admission::Budgets, buckets::is_hidden, encryption, rates::Rates,
     settings::Buckets,
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_gateway_common::priority::Callers;
 use holdfast_gateway_identity::{Authenticator, Credentials, OWNER_ACCOUNT};
 use holdfast_gateway_pipeline::Engine;

@@ -5,8 +5,8 @@ pub(crate) mod read;
 pub(crate) mod write;
 
 use crate::{Operation, Space, VersionRef, fail};
-use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
+use holdfast_boxed::boxed;
 use holdfast_gateway_bucket::{ErrorKind, GatewayError, Result, encryption::Encryption};
 use holdfast_gateway_common::seal::Seal;
 use holdfast_meta_raft_machine::{

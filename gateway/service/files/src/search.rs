@@ -6,7 +6,7 @@ use crate::{
     Entry, Operation, SearchRoot, Space, fail,
     tree::{listing::entry, paths::Node},
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_core::ids::{BucketId, NodeId};
 use holdfast_gateway_bucket::{ErrorKind, Result};
 use holdfast_meta_raft_machine::{

@@ -12,7 +12,7 @@ use crate::{
     share::issuer::is_active,
     tree::paths::{Node, not_found},
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_core::{
     ids::{BucketId, NodeId},
     limits::KEY_BYTES_MAX,

@@ -9,7 +9,7 @@ use crate::{
         parse_pinned,
     },
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_core::{
     ids::{BucketId, NodeId},
     limits::KEY_BYTES_MAX,

@@ -13,7 +13,7 @@ use crate::{
     spaces::{personal_space::personal_among, space_label::bucket_stem},
     tree::paths::explain,
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_core::ids::BucketId;
 use holdfast_gateway_bucket::{
     Action, AuthContext, ErrorKind, Result, buckets,
@@ -171,7 +171,7 @@ impl Files {
         self.spaces_of(caller, true).await
     }
 
-    #[async_recursion::async_recursion]
+    #[holdfast_boxed::boxed]
     async fn spaces_of(&self, caller: &Caller, provide_personal: bool) -> Result<SpaceList> {
         let (who, meta) = (self.identify(caller).await?, self.gateway().meta());
         let mut buckets = self.reachable_buckets(&who).await?;

@@ -1,7 +1,7 @@
 //! One user's notifications: an attached record for each, and a summary that every change compares and swaps.
 
 use crate::{Channels, DAY_MS, Event, HOUR_MS, MINUTE_MS};
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_gateway_identity::{
     IdentityError,
     attached::{Attached, Edit, Expect, to_text},

@@ -1,8 +1,8 @@
 //! Delivers an event to the lists of its recipients, and queues their mail.
 
 use crate::{Event, list, mail, preferences};
-use async_recursion::async_recursion as boxed;
 use futures::{StreamExt, stream};
+use holdfast_boxed::boxed;
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_identity::{Identities, IdentityError, attached::is_available, groups};
 use holdfast_meta_raft_server::{Meta, audit_log::outside_action};

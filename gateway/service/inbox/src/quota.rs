@@ -1,7 +1,7 @@
 //! Warns of quotas that are nearly full. It follows the buckets that change, so writes do no work for it.
 
 use crate::{Event, Target, notify};
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_core::ids::{BucketId, PartitionId};
 use holdfast_gateway_identity::{
     IdentityError,

@@ -6,7 +6,7 @@ use crate::{
     mentions::{mentioned_login, mentioned_words},
     readers::{Named, if_reachable, may_find, readers_among},
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_files::{

@@ -5,8 +5,8 @@ use crate::{
     home::favourite_ids,
     readers::{LOOKUPS_AT_ONCE, Named},
 };
-use async_recursion::async_recursion as boxed;
 use futures::future::try_join_all;
+use holdfast_boxed::boxed;
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_bucket::settings::Ownership;
 use holdfast_gateway_files::{Caller, ErrorKind, Files, GatewayError, Result, Role, Space};

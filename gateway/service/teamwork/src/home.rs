@@ -1,8 +1,8 @@
 //! The home page: favourites, recent files, and recent shares. Only ids are stored, and each request authorizes them.
 
 use crate::readers::{LOOKUPS_AT_ONCE, Named, if_reachable};
-use async_recursion::async_recursion as boxed;
 use futures::future::try_join_all;
+use holdfast_boxed::boxed;
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_files::{Caller, Entry, ErrorKind, EventKind, Files, GatewayError, Located, Result};

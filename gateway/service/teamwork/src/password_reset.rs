@@ -1,6 +1,6 @@
 //! Mails a link to a user who has forgotten the password. [`Files::accept_invitation`] takes its token.
 
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_core::seats::address_of;
 use holdfast_gateway_common::{Peer, clock::unix_ms};
 use holdfast_gateway_files::{ErrorKind, Files, GatewayError, Result};

@@ -3,7 +3,7 @@
 //! Shares, S3 grants and password resets go by the address, so a new one counts only after the link that is mailed to it
 //! has been used. Without a mail server it stays unconfirmed until an administrator sets it.
 
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_gateway_common::{Peer, clock::unix_ms};
 use holdfast_gateway_files::{Caller, ErrorKind, Files, GatewayError, LoginError, Result, Via};
 use holdfast_gateway_identity::{

@@ -1,7 +1,7 @@
 //! Decides who can read a file, and names people.
 
-use async_recursion::async_recursion as boxed;
 use futures::future::try_join_all;
+use holdfast_boxed::boxed;
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_files::{Caller, ErrorKind, Files, Result};
 use holdfast_gateway_identity::{Identities, discovery::Discovery, shown};

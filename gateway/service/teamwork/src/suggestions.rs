@@ -1,6 +1,6 @@
 //! Suggests people and groups to share with or to mention.
 
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_gateway_files::{Caller, ErrorKind, Files, GatewayError, Result};
 use holdfast_gateway_identity::search::{self, Found};
 

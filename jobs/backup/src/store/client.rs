@@ -3,8 +3,8 @@
 pub(super) use holdfast_gateway_common::s3_client::{header, text_of};
 
 use super::{OBJECT_BYTES_MAX, StoreError, location};
-use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
+use holdfast_boxed::boxed;
 use holdfast_gateway_common::{
     outbound,
     s3_client::{self, Refusal, Signer},

@@ -4,7 +4,7 @@
 
 use super::{Copier, Fault, Task, source_name};
 use crate::journal::{RETRY, Work, lanes};
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_gateway_bucket::replication::{
     SOURCE_HEADER,
     existing::{self, CopyProgress},

@@ -2,8 +2,8 @@
 
 use crate::{GroupClient, MetaError, MetaHandle, PartitionMembers, Reply, audit_log::outside_action};
 use arc_swap::ArcSwap;
-use async_recursion::async_recursion as boxed;
 use futures::future::Either;
+use holdfast_boxed::boxed;
 use holdfast_core::{
     buffer::BufferPool,
     ids::{PartitionId, RequestId},

@@ -1,7 +1,7 @@
 //! The root leader's care for partitions: their phases, members and weights, owners' allowances, and the audit log.
 
 use crate::{Beats, MetaError, MetaHandle, RemoteMeta};
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_core::{
     ids::{HostId, PartitionId},
     topology::Place,

@@ -2,7 +2,7 @@
 
 use crate::{MetaConfig, MetaError, MetaHandle, Restore};
 use arc_swap::ArcSwapOption;
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_core::ids::PartitionId;
 use holdfast_meta_raft_machine::{
     ask::Question,

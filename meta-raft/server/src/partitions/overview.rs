@@ -1,8 +1,8 @@
 //! Looks at all partitions, for health reports and background jobs. A partition that is down holds up none of this.
 
 use crate::{Meta, MetaError};
-use async_recursion::async_recursion as boxed;
 use futures::future::try_join_all;
+use holdfast_boxed::boxed;
 use holdfast_core::ids::{BucketId, DeviceId, PartitionId};
 use holdfast_meta_raft_machine::{
     ask::{Question, Topology},

@@ -2,7 +2,7 @@
 
 use super::{CATCH_UP, PACE, Steward};
 use crate::{MemberId, MetaError, RemoteMeta};
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_core::ids::HostId;
 use holdfast_meta_raft_machine::{
     ask::{BackupNow, MirrorNow, PartitionsNow, Topology},

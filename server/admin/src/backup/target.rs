@@ -2,9 +2,9 @@
 
 use super::{NewBackup, check_may_leave};
 use crate::{Admin, AdminError, Code, error::fail};
-use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
 use futures::TryStreamExt;
+use holdfast_boxed::boxed;
 use holdfast_gateway_backup::{
     Repository,
     store::{Location, MARKER, Protection, Store, normalize_prefix},

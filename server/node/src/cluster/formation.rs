@@ -14,8 +14,8 @@ use crate::{
     system::{SystemError, io_at, refuse, told_to_stop},
 };
 use admission::NewHost;
-use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
+use holdfast_boxed::boxed;
 use holdfast_core::{
     buffer::BufferPool,
     codec,

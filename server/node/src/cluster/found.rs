@@ -1,7 +1,7 @@
 //! Making a cluster, and joining one.
 
 use crate::system::{SystemError, io_at, lock, refuse};
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_core::{
     buffer::BufferPool,
     ids::HostId,

@@ -25,8 +25,8 @@ use crate::{
     single::SingleHost,
     system::{SystemError, flatten, io_at, panicked, refuse, told_to_stop},
 };
-use async_recursion::async_recursion as boxed;
 use futures::FutureExt;
+use holdfast_boxed::boxed;
 use holdfast_core::{buffer::BufferPool, ids::HostId, roles::Role, simd, size::MIB};
 use holdfast_gateway_backup::{Fallback, Shipper};
 use holdfast_gateway_bucket::Gateway;

@@ -7,7 +7,7 @@ use crate::{
     item::{Item, web_app_path},
     tree::Tree,
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_gateway_files::Located;
 use holdfast_gateway_search::{SearchRequest, SearchResult};
 use hyper::StatusCode;

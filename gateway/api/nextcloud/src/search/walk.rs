@@ -9,7 +9,7 @@ use crate::{
     propfind::mount_items,
     tree::Tree,
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_files::{Entry, EntryChange, is_space};
 use hyper::StatusCode;

@@ -12,8 +12,8 @@ use crate::{
     propfind::{GROUP, LINK, USER},
     tree::{Branch, Place, Tree},
 };
-use async_recursion::async_recursion as boxed;
 use futures::future::try_join_all;
+use holdfast_boxed::boxed;
 use holdfast_gateway_bucket::rates::Payer;
 use holdfast_gateway_common::clock::rfc3339_s;
 use holdfast_gateway_files::{LinkDetails, LinkKind, Role, check_path};

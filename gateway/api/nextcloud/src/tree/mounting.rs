@@ -5,8 +5,8 @@ use crate::{
     error::{Result, fail, if_found},
     mounts::{MOUNTS_MAX, Mount, Mounts, NAME_BYTES_MAX, is_allowed_name},
 };
-use async_recursion::async_recursion as boxed;
 use futures::future::try_join_all;
+use holdfast_boxed::boxed;
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_files::{Space, SpaceOverview, composed};
 use hyper::StatusCode;

@@ -8,7 +8,7 @@ use crate::{
     Session,
     error::{Result, fail},
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_gateway_bucket::lifecycle::RESUMABLE_UPLOAD_DAYS;
 use holdfast_gateway_files::{Checksum, ChunkInfo, ChunkedUpload};
 use holdfast_gateway_pipeline::digest::Sum;

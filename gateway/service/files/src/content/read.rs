@@ -1,12 +1,12 @@
 //! Streams the plain bytes of a file.
 
 use crate::{Operation, Properties, Space, activity::file_events::Recorder, no_such_file, tree::paths::Node};
-use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
 use futures::{
     FutureExt, StreamExt, TryStreamExt,
     stream::{self, BoxStream},
 };
+use holdfast_boxed::boxed;
 use holdfast_core::ids::VersionId;
 use holdfast_gateway_bucket::{
     ErrorKind, GatewayError, Result,

@@ -1,7 +1,7 @@
 //! Restores one version of a file, or all files of a directory as they were at a point in time.
 
 use crate::{Operation, Space, content::no_such_file, fail};
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_core::ids::VersionId;
 use holdfast_gateway_bucket::{
     ErrorKind, GatewayError, Result,

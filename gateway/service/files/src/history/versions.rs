@@ -1,7 +1,7 @@
 //! The version history of a file, and named versions.
 
 use crate::{Author, Operation, Space, content::no_such_file, fail};
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_core::ids::{NodeId, VersionId};
 use holdfast_gateway_bucket::{
     ErrorKind, Result,

@@ -11,7 +11,7 @@ use crate::{
     },
     uploads::{format_id, missing, parse_id},
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_gateway_bucket::{ErrorKind, GatewayError, LinkLimit, Result};
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_identity::attached::Attached;

@@ -8,7 +8,7 @@ use crate::{
         name_of,
     },
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_core::ids::BucketId;
 use holdfast_gateway_bucket::{ErrorKind, Result};
 use holdfast_gateway_common::{LINK_PREFIX, clock::unix_ms, seal::Seal};

@@ -7,9 +7,9 @@ use crate::{
     link::{link_limits::is_certain, name_of},
     tree::paths::{join, split},
 };
-use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
 use futures::{Stream, StreamExt, stream};
+use holdfast_boxed::boxed;
 use holdfast_core::{file_names::is_system_litter, ids::NodeId};
 use holdfast_gateway_bucket::{ErrorKind, GatewayError, Result, lifecycle::RESUMABLE_UPLOAD_DAYS};
 use holdfast_gateway_common::clock::unix_ms;

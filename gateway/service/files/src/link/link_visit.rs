@@ -4,8 +4,8 @@ use crate::{
     ArchiveItem, Caller, Files, LinkKind, LinkUse, OpenFile, Operation, Space,
     activity::file_events::Recorder, content::read::Reauthorize, fail, link::link_id,
 };
-use async_recursion::async_recursion as boxed;
 use futures::{FutureExt, stream::BoxStream};
+use holdfast_boxed::boxed;
 use holdfast_core::ids::BucketId;
 use holdfast_gateway_bucket::{
     AuthContext, BucketView, ErrorKind, Result,

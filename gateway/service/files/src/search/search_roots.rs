@@ -9,8 +9,8 @@ use crate::{
         share_listing::fair_selection,
     },
 };
-use async_recursion::async_recursion as boxed;
 use futures::future::try_join_all;
+use holdfast_boxed::boxed;
 use holdfast_core::ids::{BucketId, NodeId};
 use holdfast_gateway_bucket::{AuthContext, BucketView, ErrorKind, Result, buckets::is_hidden};
 use holdfast_meta_raft_machine::{ask::LookedUp, trash::is_suspended};

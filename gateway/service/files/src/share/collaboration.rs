@@ -5,7 +5,7 @@ use crate::{
     share::issuer::is_active,
     tree::paths::{Node, join, not_found, with_slash},
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_core::ids::{NodeId, VersionId};
 use holdfast_gateway_bucket::Result;
 use holdfast_gateway_identity::attached::{self, Attached, Edit, Expect, Holder};

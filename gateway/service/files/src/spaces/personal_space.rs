@@ -128,7 +128,7 @@ impl Files {
     /// Gives the caller a personal space if it has none. Returns whether its buckets may have changed.
     ///
     /// It never fails: a person whom a policy or a cap leaves without one can still use other spaces.
-    #[async_recursion::async_recursion]
+    #[holdfast_boxed::boxed]
     pub(crate) async fn provide_personal_space(&self, caller: &Caller) -> bool {
         self.adopt_or_create(caller).await.unwrap_or_else(|error| {
             tracing::warn!(%error, user = caller.user.as_str(), "could not create the personal space");

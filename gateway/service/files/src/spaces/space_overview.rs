@@ -9,7 +9,7 @@ use crate::{
         share_listing::fair_selection,
     },
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_gateway_bucket::Result;
 use holdfast_gateway_identity::shown;
 use holdfast_meta_raft_machine::records::BucketQuota;

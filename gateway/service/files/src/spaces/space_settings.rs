@@ -1,7 +1,7 @@
 //! Tells spaces from plain buckets, and lets an owner change a space's settings.
 
 use crate::{ErrorKind, OWNERSHIP, Result, Space, fail};
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_gateway_bucket::lifecycle::SPACING;
 use holdfast_meta_raft_machine::{command::Command, records::BucketConfig};
 

@@ -10,7 +10,7 @@ use crate::{
         walk::{Step, Walk},
     },
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_core::file_names::is_safe_save;
 use holdfast_gateway_bucket::{ErrorKind, Result};
 use holdfast_gateway_common::clock::unix_ms;

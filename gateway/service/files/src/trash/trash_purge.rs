@@ -4,7 +4,7 @@ use crate::{
     Space,
     trash::{EmptyTrashReport, delete::BATCH},
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_core::ids::{NodeId, VersionId};
 use holdfast_gateway_bucket::Result;
 use holdfast_meta_raft_machine::command::TreeChange;

@@ -8,7 +8,7 @@ use crate::{
     },
     tree::paths::{explain, kept_changing, lost_race, with_slash},
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_bucket::{ErrorKind, Result, lifecycle::aside::MARK};
 use holdfast_gateway_common::clock::unix_ms;

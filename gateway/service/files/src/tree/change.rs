@@ -1,7 +1,7 @@
 //! Changes to the tree of a space: new files, moves, deletions and properties. A batch applies whole or not at all.
 
 use crate::{Operation, PendingEvents, Properties, Space, fail};
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_core::ids::{NodeId, VersionId};
 use holdfast_gateway_bucket::{
     ErrorKind, GatewayError, Result,

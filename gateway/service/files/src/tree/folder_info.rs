@@ -8,7 +8,7 @@ use crate::{
     share::file_share::file_name,
     tree::paths::{Node, with_slash},
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_bucket::{Result, policy};
 use holdfast_meta_raft_machine::{

@@ -1,7 +1,7 @@
 //! Lists the names in a space, and follows their changes through the journal.
 
 use crate::{FolderInfo, Properties, Space, fail, spaces::CONFLICTS, tree::folder_info::Folders};
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_core::ids::{NodeId, VersionId};
 use holdfast_gateway_bucket::{ErrorKind, Result};
 use holdfast_gateway_common::meter::Meter;

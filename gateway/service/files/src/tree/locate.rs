@@ -5,7 +5,7 @@ use crate::{
     share::file_share::space_name,
     tree::paths::{ATTEMPTS, Node, kept_changing, split},
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_core::ids::{BucketId, NodeId};
 use holdfast_gateway_bucket::{ErrorKind, Result};
 use holdfast_meta_raft_machine::{ask::KeyOfNode, cluster_version::NODE_INDEX};

@@ -204,7 +204,7 @@ impl Space {
     }
 
     /// The tokens of other users' locks whose holders may no longer write what they locked. In doubt, a lock stands.
-    #[async_recursion::async_recursion]
+    #[holdfast_boxed::boxed]
     async fn lapsed_locks(&self, locks: &[Lock]) -> Vec<String> {
         let (mut holders, mut checks) = (BTreeSet::new(), Vec::new());
         for lock in locks {

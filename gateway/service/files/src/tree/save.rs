@@ -13,7 +13,7 @@ use crate::{
         walk::{Step, Walk},
     },
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_core::{
     file_names::{self, is_chosen_by_people, is_safe_save, is_temporary},
     ids::NodeId,

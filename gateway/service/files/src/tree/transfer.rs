@@ -17,7 +17,7 @@ use crate::{
         walk::{Step, Walk},
     },
 };
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_core::{
     ids::{NodeId, PoolId},
     limits::{KEY_BYTES_MAX, OBJECT_BYTES_MAX},

@@ -14,9 +14,9 @@ use crate::{
         format_id, missing, parse_id,
     },
 };
-use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
 use futures::{Stream, stream};
+use holdfast_boxed::boxed;
 use holdfast_core::{
     ids::{BucketId, NodeId, PoolId, UploadId, VersionId},
     limits::{OBJECT_BYTES_MAX, PARTS_MAX},

@@ -5,7 +5,7 @@
 
 use super::{check_address, settings};
 use crate::{Language, invalid, preferences};
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_identity::{
     IdentityError,

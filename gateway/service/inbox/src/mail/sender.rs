@@ -7,7 +7,7 @@ use super::{
     smtp::{Connection, Failure, SEND_TIMEOUT},
 };
 use crate::{DAY_MS, Event, HOUR_MS, MINUTE_MS, invalid, list, preferences, quota};
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_identity::{Identities, IdentityError, current, pause::are_jobs_paused};
 use holdfast_meta_raft_server::Meta;

@@ -2,7 +2,7 @@
 
 use super::outbox::wake_sender;
 use crate::invalid;
-use async_recursion::async_recursion as boxed;
+use holdfast_boxed::boxed;
 use holdfast_gateway_common::outbound::tls_config;
 use holdfast_gateway_identity::{
     Identities, IdentityError,
