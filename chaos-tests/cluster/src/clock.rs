@@ -5,7 +5,6 @@ use std::{
     fs::{self, File},
     os::unix::fs::FileExt,
     path::{Path, PathBuf},
-    process::Command,
     sync::{
         Arc,
         atomic::{AtomicI64, Ordering},
@@ -36,8 +35,9 @@ impl Clock {
         Ok(Self { library, file, offset: Arc::default() })
     }
 
-    pub fn attach(&self, command: &mut Command) {
-        command.env("LD_PRELOAD", &self.library).env("CHAOS_CLOCK", &self.file);
+    /// The variables that give a process this clock.
+    pub fn environment(&self) -> [(&'static str, &Path); 2] {
+        [("LD_PRELOAD", &self.library), ("CHAOS_CLOCK", &self.file)]
     }
 
     pub fn set(&self, seconds: i64) -> Result<(), String> {
@@ -55,6 +55,7 @@ impl Clock {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::process::Command;
 
     #[test]
     fn only_the_attached_process_sees_the_offset() {
@@ -66,7 +67,7 @@ mod tests {
         for days in [90, -90, 0] {
             clock.set(days * DAY).unwrap();
             let mut date = Command::new("date");
-            clock.attach(&mut date);
+            date.envs(clock.environment());
             let correct = now(&mut Command::new("date"));
             assert!(!clock.was_read());
             assert_eq!((now(&mut date) - correct + DAY / 2).div_euclid(DAY), days);

@@ -1,11 +1,11 @@
 //! Hosts in network namespaces: an address, a disk and a process each.
 
-use crate::{Client, clock::Clock, disk::Disk, retention::LIFECYCLE_DAY};
+use crate::{Client, clock::Clock, disk::Disk, harness, retention::LIFECYCLE_DAY};
 use std::{
     fs,
     net::{SocketAddr, TcpStream},
     path::{Path, PathBuf},
-    process::{Child, Command, Stdio},
+    process::Command,
     thread,
     time::{Duration, Instant},
 };
@@ -32,7 +32,7 @@ pub enum Role {
 impl Role {
     /// The directory that holds its metadata or its shards.
     fn disk(self) -> &'static str {
-        if self == Self::Meta { "data" } else { "disk" }
+        if self == Self::Meta { "data" } else { "disk-0" }
     }
 
     fn name(self) -> &'static str {
@@ -51,10 +51,7 @@ pub struct Host {
     pub rack: usize,
     pub address: String,
     namespace: String,
-    dir: PathBuf,
-    /// What it runs.
-    program: PathBuf,
-    process: Option<Child>,
+    server: harness::Host,
     clock: Option<Clock>,
     faulty_disk: Option<Disk>,
 }
@@ -98,11 +95,7 @@ fn command(program: &str, clock: Option<&Clock>) -> Command {
     let mut command = Command::new(program);
     let path = std::env::var("PATH").unwrap_or_default();
     command.env("PATH", format!("{path}:/usr/sbin:/sbin"));
-    // A gateway's read cache would hide lost data.
-    command.env("HOLDFAST_READ_CACHE", "0");
-    if let Some(clock) = clock {
-        clock.attach(&mut command);
-    }
+    command.envs(clock.into_iter().flat_map(Clock::environment));
     command
 }
 
@@ -154,7 +147,7 @@ impl Lab {
         let number = (1..200).find_map(|step| claim(step).ok()).map_or_else(|| claim(0), Ok)?;
         let mut lab = Self {
             dir: dir.to_owned(),
-            program: program.to_owned(),
+            program: std::path::absolute(program).map_err(|error| error.to_string())?,
             tag: format!("hf{number}"),
             subnet: format!("10.77.{number}"),
             hosts: Vec::new(),
@@ -177,7 +170,7 @@ impl Lab {
                 self.hosts.push(host);
             }
         }
-        self.found()
+        self.found().map_err(|error| error.to_string())
     }
 
     /// A namespace with a cable to the bridge, and a disk where the host keeps shards.
@@ -219,63 +212,41 @@ impl Lab {
             mounted?;
             let _none = fs::remove_dir(Path::new(&disk).join("lost+found"));
         }
-        let (rack, program) = ((number - 1) % 3 + 1, program.to_owned());
-        Ok(Host { name, role, rack, address, namespace, dir, program, process: None, clock, faulty_disk })
+        let mut server = harness::Host::new(program, &self.dir, &name);
+        server.namespace = Some(namespace.clone());
+        // A gateway's read cache would hide lost data.
+        server.set_environment([("HOLDFAST_READ_CACHE", "0")]);
+        server.set_environment(clock.iter().flat_map(Clock::environment));
+        Ok(Host { name, role, rack: (number - 1) % 3 + 1, address, namespace, server, clock, faulty_disk })
     }
 
-    fn configure(&self, host: &Host) -> Result<(), String> {
-        let Host { name, role, rack, address, dir, .. } = host;
-        let shown = dir.display();
-        let mut text = format!(
-            "data = \"{shown}/data\"\nname = \"{name}\"\nroles = [\"{}\"]\nplace = \"lab/rack-{rack}/{name}\"\n\
-             listen = \"{address}:{RPC}\"\nmetrics = \"{address}:9001\"\nout_after = \"15s\"\n",
-            role.name()
-        );
+    fn configure(&self, host: &Host) -> harness::Result {
+        let Host { role, rack, address, server, .. } = host;
+        let mut text =
+            server.membership(role.name(), &format!("lab/rack-{rack}"), &format!("{address}:{RPC}"));
+        text += &format!("metrics = '{address}:9001'\nout_after = '15s'\n");
         if self.lasting {
             // With a shorter grace, the polling for garbage overloads a debug build.
-            text.push_str(&format!("lifecycle_day = {LIFECYCLE_DAY}\ngc_grace = \"24s\"\n"));
+            text += &format!("lifecycle_day = {LIFECYCLE_DAY}\ngc_grace = '24s'\n");
         }
-        match role {
-            Role::Storage => text.push_str(&format!("[[device]]\ndir = \"{shown}/disk\"\n")),
-            Role::Gateway => text.push_str(&format!("s3 = \"{address}:{S3}\"\n")),
-            Role::Meta => {}
+        if *role == Role::Gateway {
+            text += &format!("s3 = '{address}:{S3}'\n");
         }
-        fs::write(dir.join("config.toml"), text).map_err(|error| error.to_string())
+        server.configure(&text, &server.dir, usize::from(*role == Role::Storage))
     }
 
-    fn found(&mut self) -> Result<(), String> {
-        for host in &self.hosts {
-            self.configure(host)?;
+    fn found(&mut self) -> harness::Result {
+        self.hosts.iter().try_for_each(|host| self.configure(host))?;
+        let (first, others) = self.hosts.split_first_mut().ok_or("the lab has no hosts")?;
+        first.server.init_cluster()?;
+        (self.access, self.secret) = first.server.root_key()?;
+        for Host { server, role, .. } in others {
+            server.join(&first.server, role.name())?;
+            server.wait_for("a host to join", |host| host.path("data/identity.toml").exists())?;
         }
-        let operator = self.operator();
-        let config = self.hosts[0].dir.join("config.toml").display().to_string();
-        let program = self.hosts[0].program.display().to_string();
-        let said = run(&program, &["cluster", "init", "--config", &config, "--operator", &operator])?;
-        let key = |name: &str| {
-            let line = said.lines().find_map(|line| line.trim().strip_prefix(&format!("export {name}=")));
-            line.map(str::to_owned).ok_or_else(|| format!("{name} is missing in {said}"))
-        };
-        (self.access, self.secret) = (key("AWS_ACCESS_KEY_ID")?, key("AWS_SECRET_ACCESS_KEY")?);
-        self.start(0)?;
-        let seed = format!("{}:{RPC}", self.hosts[0].address);
-        for at in 1..self.hosts.len() {
-            let (role, first_gateway) = (self.hosts[at].role, self.hosts[at - 1].role == Role::Storage);
-            if role == Role::Gateway && first_gateway {
-                let devices = || self.order(&["device", "list", "--json"]).unwrap_or_default();
-                until("six devices", || devices().matches("\"device\"").count() == 6)?;
-                self.order(&["pool", "create", "--profile", "4+2", "--domain", "rack"])?;
-            }
-            let mut token = String::new();
-            until("a token", || {
-                let made = self.order(&["cluster", "token", "create", "--role", role.name()]);
-                made.map(|text| token = text.trim().to_owned()).is_ok()
-            })?;
-            self.launch(at, &["--join", &seed, "--token", &token])?;
-            let identity = self.hosts[at].dir.join("data/identity.toml");
-            until("a host to join", || identity.exists())?;
-        }
+        first.server.create_pool(6, &["--profile", "4+2", "--domain", "rack"])?;
         self.until_healthy()?;
-        (0..self.hosts.len()).try_for_each(|at| self.until_serving(at))
+        Ok((0..self.hosts.len()).try_for_each(|at| self.until_serving(at))?)
     }
 
     fn operator(&self) -> String {
@@ -323,30 +294,13 @@ impl Lab {
         self.hosts[at].faulty_disk.clone().ok_or_else(|| "the host has no faulty disk".to_owned())
     }
 
-    fn launch(&mut self, at: usize, extra: &[&str]) -> Result<(), String> {
-        let host = &mut self.hosts[at];
-        let log = fs::OpenOptions::new().create(true).append(true).open(host.dir.join("log"));
-        let log = log.map_err(|error| error.to_string())?;
-        // Into its network alone: "ip netns exec" would also keep every file system mounted that is mounted now.
-        let child = command("nsenter", host.clock.as_ref())
-            .arg(network_of(&host.namespace))
-            .arg(&host.program)
-            .args(["server", "--config"])
-            .arg(host.dir.join("config.toml"))
-            .args(extra)
-            .stdout(Stdio::null())
-            .stderr(log)
-            .spawn();
-        host.process = Some(child.map_err(|error| error.to_string())?);
-        Ok(())
-    }
-
     /// Starts a host's process, where it does not run.
     ///
     /// # Errors
     /// Where it cannot be started.
     pub fn start(&mut self, at: usize) -> Result<(), String> {
-        if self.hosts[at].process.is_some() { Ok(()) } else { self.launch(at, &[]) }
+        let server = &mut self.hosts[at].server;
+        if server.process().is_some() { Ok(()) } else { server.spawn(&[]).map_err(|error| error.to_string()) }
     }
 
     /// Stops a host, starts it again, and waits until it serves and all is well.
@@ -374,15 +328,12 @@ impl Lab {
 
     /// Ends a host's process without a chance to do anything.
     pub fn kill(&mut self, at: usize) {
-        if let Some(mut child) = self.hosts[at].process.take() {
-            let _gone = child.kill();
-            let _gone = child.wait();
-        }
+        self.hosts[at].server.kill();
     }
 
     /// Whether a host runs an older version.
     pub fn is_old(&self, at: usize) -> bool {
-        self.hosts[at].program != self.program
+        self.hosts[at].server.program != self.program
     }
 
     /// Stops a host, and starts it with the current version.
@@ -390,23 +341,18 @@ impl Lab {
     /// # Errors
     /// Where it cannot be started, or the cluster does not become well.
     pub fn upgrade(&mut self, at: usize) -> Result<(), String> {
-        self.hosts[at].program = self.program.clone();
+        self.hosts[at].server.program = self.program.clone();
         self.restart(at)
     }
 
     /// SIGTERM, and waits.
     pub fn stop(&mut self, at: usize) {
-        self.signal(at, "TERM");
-        if let Some(mut child) = self.hosts[at].process.take() {
-            let _gone = child.wait();
-        }
+        let _gone = self.hosts[at].server.stop();
     }
 
     /// Sends a signal to a host's process.
     pub fn signal(&self, at: usize, signal: &str) {
-        if let Some(child) = &self.hosts[at].process {
-            let _gone = run("kill", &[&format!("-{signal}"), &child.id().to_string()]);
-        }
+        let _gone = self.hosts[at].server.process().map(|process| process.signal(signal));
     }
 
     fn nft(&self, at: usize, rule: &[&str]) -> Result<(), String> {
@@ -433,7 +379,7 @@ impl Lab {
 
     /// Where a host's disk is mounted.
     pub fn disk(&self, at: usize) -> PathBuf {
-        self.hosts[at].dir.join(self.hosts[at].role.disk())
+        self.hosts[at].server.dir.join(self.hosts[at].role.disk())
     }
 
     /// A storage node's devices, as `device list` shows them.
@@ -469,12 +415,7 @@ impl Lab {
 
     /// The ends of all logs.
     pub fn logs(&self) -> String {
-        let tail = |host: &Host| {
-            let text = fs::read_to_string(host.dir.join("log")).unwrap_or_default();
-            let lines: Vec<&str> = text.lines().collect();
-            format!("== {}\n{}\n", host.name, lines[lines.len().saturating_sub(10)..].join("\n"))
-        };
-        self.hosts.iter().map(tail).collect()
+        self.hosts.iter().map(|host| host.server.log_tail()).collect()
     }
 }
 
@@ -486,7 +427,7 @@ impl Drop for Lab {
             self.kill(at);
             let disk = self.disk(at).display().to_string();
             if self.hosts[at].faulty_disk.is_some() {
-                let image = self.hosts[at].dir.join("disk.img").display().to_string();
+                let image = self.hosts[at].server.dir.join("disk.img").display().to_string();
                 let _gone = run("umount", &["-l", &disk, &image]);
             } else if self.hosts[at].role == Role::Storage {
                 let _gone = run("umount", &["-l", &disk]);

@@ -12,6 +12,7 @@
 pub mod client;
 mod clock;
 mod disk;
+pub mod harness;
 pub mod history;
 mod lab;
 mod lasting;

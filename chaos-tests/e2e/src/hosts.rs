@@ -1,13 +1,15 @@
 //! Hosts that each have all roles and two disks, as a small installation has them.
 
-use super::{Client, SOON, free_address, holdfast};
+use super::{Client, SOON, free_address, harness, holdfast};
 use serde_json::Value;
 use std::{
-    fs,
+    ops::{Deref, DerefMut},
     path::{Path, PathBuf},
-    process::{Child, Command},
+    process::Command,
     time::{Duration, Instant},
 };
+
+pub const ALL_ROLES: &str = "meta,storage,gateway";
 
 /// Runs `holdfast` with an operator directory. Returns whether it succeeded, and its output.
 pub fn operate(operator: &Path, args: &[&str]) -> (bool, String) {
@@ -20,54 +22,40 @@ pub fn operate(operator: &Path, args: &[&str]) -> (bool, String) {
     (output.status.success(), text)
 }
 
-/// One host. Its process is killed when it is dropped.
+/// A host of the harness, whose errors fail the test. A failed test shows its log.
 pub struct Host {
-    pub name: String,
-    pub dir: PathBuf,
     pub listen: String,
     pub s3: String,
-    /// Variables for the next start.
-    pub environment: Vec<(&'static str, PathBuf)>,
-    process: Option<Child>,
+    host: harness::Host,
+}
+
+#[track_caller]
+fn check<T>(result: harness::Result<T>) -> T {
+    match result {
+        Ok(value) => value,
+        Err(error) => panic!("{error}"),
+    }
 }
 
 impl Host {
     /// Writes the configuration file of the host `name` below `root`.
     pub fn new(root: &Path, name: &str, extra: &str) -> Self {
-        let dir = root.join(name);
-        fs::create_dir_all(&dir).expect("a directory");
-        let host = Self {
-            name: name.to_owned(),
-            dir,
-            listen: free_address(),
-            s3: free_address(),
-            environment: Vec::new(),
-            process: None,
-        };
+        let mut host = harness::Host::new(Path::new(&holdfast()), root, name);
+        host.set_environment(super::resource_settings());
+        let host = Self { listen: free_address(), s3: free_address(), host };
         host.configure(extra, 2);
         host
     }
 
     /// Writes the file of a cluster host, with `extra` lines.
     pub fn configure(&self, extra: &str, disks: usize) {
-        let name = &self.name;
-        let keys = format!("name = '{name}'\nroles = ['meta', 'storage', 'gateway']\nplace = 'z/r/{name}'\n");
-        self.configure_single(&format!("{keys}listen = '{}'\n{extra}", self.listen), disks);
+        self.configure_single(&(self.membership(ALL_ROLES, "z/r", &self.listen) + extra), disks);
     }
 
     /// Writes the file of a single host, with `extra` lines.
     pub fn configure_single(&self, extra: &str, disks: usize) {
-        let (data, s3) = (self.data(), &self.s3);
-        let mut text = format!(
-            "data = '{}'\ns3 = '{s3}'\nmetrics = '127.0.0.1:0'\nsync = '127.0.0.1:0'\n{extra}\n",
-            data.display()
-        );
-        (0..disks).for_each(|disk| text += &format!("[[device]]\ndir = '{}'\n", self.disk(disk).display()));
-        fs::write(self.config(), text).expect("a file");
-    }
-
-    pub fn config(&self) -> String {
-        self.dir.join("config.toml").display().to_string()
+        let settings = format!("s3 = '{}'\nmetrics = '127.0.0.1:0'\nsync = '127.0.0.1:0'\n{extra}", self.s3);
+        check(self.host.configure(&settings, &self.dir, disks));
     }
 
     pub fn data(&self) -> PathBuf {
@@ -78,34 +66,15 @@ impl Host {
         self.dir.join(format!("disk-{number}"))
     }
 
-    pub fn log(&self) -> String {
-        fs::read_to_string(self.dir.join("log")).unwrap_or_default()
-    }
-
     /// Starts the process with an empty log, and does not wait for it.
     pub fn spawn(&mut self, args: &[&str]) {
-        let log = fs::File::create(self.dir.join("log")).expect("a log");
-        let mut command = Command::new(holdfast());
-        command.args(["server", "--config", &self.config()]).args(args).envs(super::resource_settings());
-        command.envs(self.environment.clone());
-        command.stdout(log.try_clone().expect("a log")).stderr(log);
-        self.process = Some(command.spawn().expect("it starts"));
+        check(self.host.spawn(args));
     }
 
     /// Waits until the running process has logged `text`.
     pub fn until_logged(&mut self, text: &str) {
-        let start = Instant::now();
-        while !self.log().contains(text) {
-            let ended =
-                self.process.as_mut().expect("it was started").try_wait().expect("its state").is_some();
-            assert!(
-                !ended && start.elapsed() < SOON,
-                "{} has not logged {text:?}:\n{}",
-                self.name,
-                self.log()
-            );
-            std::thread::park_timeout(Duration::from_millis(50));
-        }
+        let is_logged = check(self.poll(Instant::now() + SOON, |host| host.log().contains(text)));
+        assert!(is_logged, "{} has not logged {text:?}", self.name);
     }
 
     /// Starts the process and waits until it serves.
@@ -116,26 +85,28 @@ impl Host {
 
     /// Stops the process with SIGTERM.
     pub fn stop(&mut self) {
-        let mut process = self.process.take().expect("it runs");
-        assert!(Command::new("kill").arg(process.id().to_string()).status().expect("kill runs").success());
-        assert!(process.wait().expect("it ends").success(), "{}", self.log());
+        check(self.host.stop());
     }
+}
 
-    pub fn kill(&mut self) {
-        if let Some(mut process) = self.process.take() {
-            let _already_ended = process.kill();
-            let _already_ended = process.wait();
-        }
+impl Deref for Host {
+    type Target = harness::Host;
+
+    fn deref(&self) -> &harness::Host {
+        &self.host
+    }
+}
+
+impl DerefMut for Host {
+    fn deref_mut(&mut self) -> &mut harness::Host {
+        &mut self.host
     }
 }
 
 impl Drop for Host {
     fn drop(&mut self) {
-        self.kill();
         if std::thread::panicking() {
-            let log = self.log();
-            let lines: Vec<&str> = log.lines().collect();
-            println!("== {}\n{}", self.name, lines[lines.len().saturating_sub(25)..].join("\n"));
+            print!("{}", self.log_tail());
         }
     }
 }
@@ -150,15 +121,8 @@ pub struct Operator {
 impl Operator {
     /// The operator with the identity in `dir`, and the root key that was printed in `output`.
     pub fn new(dir: PathBuf, output: &str) -> Self {
-        let value = |name: &str| {
-            let found = output.lines().find_map(|line| line.trim().strip_prefix(name));
-            found.unwrap_or_else(|| panic!("{name} is missing in {output}")).to_owned()
-        };
-        Self {
-            dir,
-            access_key: value("export AWS_ACCESS_KEY_ID="),
-            secret_key: value("export AWS_SECRET_ACCESS_KEY="),
-        }
+        let (access_key, secret_key) = check(harness::root_key(output));
+        Self { dir, access_key, secret_key }
     }
 
     /// Starts a healthy cluster of three hosts with a 2+2 pool.
@@ -168,12 +132,10 @@ impl Operator {
 
     /// The same with hosts that the caller has prepared.
     pub fn of_hosts(root: &Path, mut hosts: [Host; 3]) -> (Self, [Host; 3]) {
-        let dir = root.join("operator");
-        let (succeeded, text) = operate(&dir, &["cluster", "init", "--config", &hosts[0].config()]);
-        assert!(succeeded, "{text}");
-        let operator = Self::new(dir, &text);
         let [first, others @ ..] = &mut hosts;
-        first.spawn(&[]);
+        check(first.init_cluster());
+        let (access_key, secret_key) = check(first.root_key());
+        let operator = Self { dir: root.join("operator"), access_key, secret_key };
         others.iter_mut().for_each(|host| operator.join(host, &first.listen));
         operator.until("six disks and three voters", |status| {
             length(&status["devices"]) == 6 && length(&status["voters"]) == 3
@@ -186,7 +148,7 @@ impl Operator {
 
     /// Starts `host` with a new join token.
     pub fn join(&self, host: &mut Host, seed: &str) {
-        let token = self.order(&["cluster", "token", "create", "--role", "meta,storage,gateway"]);
+        let token = self.order(&["cluster", "token", "create", "--role", ALL_ROLES]);
         host.spawn(&["--join", seed, "--token", token.trim()]);
     }
 

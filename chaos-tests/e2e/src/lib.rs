@@ -22,7 +22,10 @@ pub mod suites;
 pub mod token_issuer;
 
 pub use binaries::{binary, holdfast, workspace_root};
-pub use holdfast_chaos_tests_cluster::client::{self, Client};
+pub use holdfast_chaos_tests_cluster::{
+    client::{self, Client},
+    harness,
+};
 
 use std::{
     io::{BufRead, BufReader},

@@ -1,94 +1,46 @@
 //! Starts six Holdfast hosts that each have all roles and one disk, and serve S3 over TLS.
 
 use crate::{
-    process::{self, Daemon},
-    systems::{POLL_INTERVAL, System, Tuning},
+    systems::{System, Tuning},
     tls::Certificate,
 };
 use holdfast_e2e::{
     free_address,
-    hosts::{Operator, length},
+    harness::{Host, Result},
+    hosts::{ALL_ROLES, length},
 };
-use serde_json::Value;
-use std::{fs, io, path::Path, process::Command};
+use std::path::Path;
 use tempfile::TempDir;
 
 const HOSTS: usize = 6;
 
-pub fn start(bin: &Path, tuning: Tuning, dir: TempDir) -> io::Result<System> {
-    let root = dir.path();
-    let certificate = Certificate::create(root)?;
-    let listen: Vec<_> = (0..HOSTS).map(|_| free_address()).collect();
+pub fn start(bin: &Path, tuning: Tuning, dir: TempDir) -> Result<System> {
+    let certificate = Certificate::create(dir.path())?;
     let s3: Vec<_> = (0..HOSTS).map(|_| free_address()).collect();
-    let config = |host: usize| root.join(format!("host-{host}.toml"));
-    for (host, (listen, s3)) in listen.iter().zip(&s3).enumerate() {
-        let name = format!("host-{host}");
-        fs::create_dir(root.join(&name))?;
-        fs::write(config(host), config_text(root, &name, listen, s3, &certificate))?;
+    let mut hosts: Vec<Host> = Vec::new();
+    for (number, s3) in s3.iter().enumerate() {
+        let mut host = Host::new(&bin.join("holdfast"), dir.path(), &format!("host-{number}"));
+        let settings = format!(
+            "{}s3 = '{s3}'\nmetrics = '127.0.0.1:0'\ntls_cert = '{}'\ntls_key = '{}'",
+            host.membership(ALL_ROLES, "local/rack", &free_address()),
+            certificate.dir.join(Certificate::CHAIN_FILE).display(),
+            certificate.dir.join(Certificate::KEY_FILE).display(),
+        );
+        host.configure(&settings, &host.dir, 1)?;
+        host.set_environment(tuning.environment());
+        match hosts.first() {
+            None => host.init_cluster()?,
+            Some(first) => host.join(first, ALL_ROLES)?,
+        }
+        host.wait_for_status("a new voter", |status| length(&status["voters"]) > number)?;
+        hosts.push(host);
     }
-    let operator = |arguments: &[&str]| {
-        let mut command = Command::new(bin.join("holdfast"));
-        command.arg("--operator").arg(root.join("operator")).args(arguments);
-        command
-    };
-    let spawn = |host: usize, arguments: &[&str]| {
-        let mut command = Command::new(bin.join("holdfast"));
-        command.args(["server", "--config"]).arg(config(host)).args(arguments);
-        tuning.apply(&mut command);
-        Daemon::spawn(&mut command, root.join(format!("host-{host}.log")))
-    };
-    // The status command fails while the cluster is unhealthy, but still prints the status.
-    let have_joined = |count: usize| {
-        let stdout = operator(&["status", "--json"]).output().map(|output| output.stdout).unwrap_or_default();
-        let status: Value = serde_json::from_slice(&stdout).unwrap_or_default();
-        length(&status["devices"]) == count && length(&status["voters"]) == count
-    };
+    hosts[0].create_pool(HOSTS as u64, &["--profile", "4+2", "--domain", "node"])?;
+    hosts.iter_mut().try_for_each(Host::wait_until_ready)?;
 
-    let printed = process::output(operator(&["cluster", "init", "--config"]).arg(config(0)))?;
-    let keys = Operator::new(root.join("operator"), &printed);
-    let mut daemons = vec![spawn(0, &[])?];
-    process::wait_until("the first host", POLL_INTERVAL, &mut daemons, || have_joined(1))?;
-    for host in 1..HOSTS {
-        let token = process::output(&mut operator(&[
-            "cluster",
-            "token",
-            "create",
-            "--role",
-            "meta,storage,gateway",
-        ]))?;
-        daemons.push(spawn(host, &["--join", &listen[0], "--token", token.trim()])?);
-        process::wait_until("a host to join", POLL_INTERVAL, &mut daemons, || have_joined(host + 1))?;
-    }
-    process::output(&mut operator(&["pool", "create", "--profile", "4+2", "--domain", "node"]))?;
-    daemons.iter_mut().try_for_each(Daemon::wait_until_ready)?;
-
-    let mut system = System::new(s3, daemons, dir);
-    system.endpoint.access_key = keys.access_key;
-    system.endpoint.secret_key = keys.secret_key;
+    let root_key = hosts[0].root_key()?;
+    let mut system = System::new(s3, hosts.into_iter().filter_map(Host::into_process).collect(), dir);
+    (system.endpoint.access_key, system.endpoint.secret_key) = root_key;
     system.endpoint.tls = Some(certificate.client);
     Ok(system)
-}
-
-fn config_text(root: &Path, name: &str, listen: &str, s3: &str, certificate: &Certificate) -> String {
-    // A JSON string is also a TOML string.
-    let quoted = |dir: &Path, file: &str| Value::from(dir.join(file).display().to_string());
-    format!(
-        r#"name = "{name}"
-roles = ["meta", "storage", "gateway"]
-place = "local/rack/{name}"
-data = {data}
-listen = "{listen}"
-s3 = "{s3}"
-metrics = "127.0.0.1:0"
-tls_cert = {chain}
-tls_key = {key}
-
-[[device]]
-dir = {disk}
-"#,
-        data = quoted(&root.join(name), "data"),
-        disk = quoted(&root.join(name), "disk"),
-        chain = quoted(&certificate.dir, Certificate::CHAIN_FILE),
-        key = quoted(&certificate.dir, Certificate::KEY_FILE),
-    )
 }

@@ -108,7 +108,9 @@ impl Spec {
         let mut system = match self {
             Self::Holdfast { bin, topology: Topology::Single, tuning, .. } => holdfast(bin, *tuning, dir),
             Self::Holdfast { bin, topology: Topology::Cluster, tuning, .. } => cluster(bin, *tuning, dir)?,
-            Self::Holdfast { bin, topology: Topology::Hosts, tuning, .. } => hosts::start(bin, *tuning, dir)?,
+            Self::Holdfast { bin, topology: Topology::Hosts, tuning, .. } => {
+                hosts::start(bin, *tuning, dir).map_err(io::Error::other)?
+            }
             Self::Minio { bin, topology } => minio(bin, *topology, dir)?,
             Self::Seaweed { bin } => seaweed(bin, dir)?,
             Self::BackupTarget { bin } => backup_target(bin, dir)?,
@@ -187,17 +189,17 @@ fn sum_series(page: &str, name: &str) -> f64 {
 }
 
 impl Tuning {
-    pub fn apply(self, command: &mut Command) {
+    pub fn environment(self) -> Vec<(&'static str, String)> {
         match self {
-            Self::Uncached => command.env("HOLDFAST_READ_CACHE", "0"),
-            Self::ReadCacheMib(mib) => command.env("HOLDFAST_READ_CACHE", format!("{mib}MiB")),
-            Self::FixedBudgets => command.envs([
-                ("HOLDFAST_READ_CACHE", "0"),
-                ("HOLDFAST_UPLOAD_MEMORY", "256MiB"),
-                ("HOLDFAST_DOWNLOAD_MEMORY", "256MiB"),
-                ("HOLDFAST_METADATA_CACHE", "64MiB"),
-            ]),
-        };
+            Self::Uncached => vec![("HOLDFAST_READ_CACHE", "0".into())],
+            Self::ReadCacheMib(mib) => vec![("HOLDFAST_READ_CACHE", format!("{mib}MiB"))],
+            Self::FixedBudgets => vec![
+                ("HOLDFAST_READ_CACHE", "0".into()),
+                ("HOLDFAST_UPLOAD_MEMORY", "256MiB".into()),
+                ("HOLDFAST_DOWNLOAD_MEMORY", "256MiB".into()),
+                ("HOLDFAST_METADATA_CACHE", "64MiB".into()),
+            ],
+        }
     }
 }
 
@@ -217,7 +219,7 @@ fn spawn_dev(bin: &Path, tuning: Tuning, dir: &Path, arguments: &[&str]) -> Serv
     command.args(["dev", "--s3", "127.0.0.1:0", "--metrics", "127.0.0.1:0"]);
     command.args(arguments).arg("--data").arg(&data);
     command.env("HOLDFAST_ACCESS_KEY", ACCESS_KEY).env("HOLDFAST_SECRET_KEY", SECRET_KEY);
-    tuning.apply(&mut command);
+    command.envs(tuning.environment());
     Server::spawn(command, &data)
 }
 
@@ -230,7 +232,7 @@ fn cluster(bin: &Path, tuning: Tuning, dir: TempDir) -> io::Result<System> {
     let mut command = Command::new(holdfast_e2e::workspace_root().join("deploy/local/cluster"));
     command.args(["up", "--meta", "3", "--storage", "6", "--gateways", "1", "--profile", "4+2"]);
     command.arg("--data").arg(&nodes.0).env("HOLDFAST_BIN", bin.join("holdfast"));
-    tuning.apply(&mut command);
+    command.envs(tuning.environment());
     let printed = process::output(&mut command)?;
     let gateway = fs::read_to_string(nodes.0.join("gateway-1/config.toml"))?;
     let mut system = System::new(vec![value_after(&printed, "S3_ENDPOINTS=")?], Vec::new(), dir);

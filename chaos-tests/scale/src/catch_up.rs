@@ -42,14 +42,14 @@ const CHECK_EVERY: usize = 100;
 const APPLIED: &str = "holdfast_raft_applied_index";
 
 fn prepare(run: &Run) -> Result {
-    let mut first = Host::create(run, HOSTS[0], "meta,storage,gateway", DISKS, "")?;
+    let mut first = run.create_host(HOSTS[0], "meta,storage,gateway", DISKS, "")?;
     first.init_cluster()?;
     first.create_pool(DISKS, &["--profile", "2+1", "--domain", "device"])?;
     first.wait_until_ready()?;
     first.client()?.create_bucket(BUCKET);
     let mut others = Vec::new();
     for name in &HOSTS[1..] {
-        let mut host = Host::create(run, name, "meta", 0, "")?;
+        let mut host = run.create_host(name, "meta", 0, "")?;
         host.join(&first, "meta")?;
         others.push(host);
     }
@@ -58,7 +58,7 @@ fn prepare(run: &Run) -> Result {
 }
 
 fn measure(run: &Run, cells: &mut Cells) -> Result {
-    let mut hosts = HOSTS.map(|name| Host::open(run, name));
+    let mut hosts = HOSTS.map(|name| run.host(name));
     hosts.iter_mut().try_for_each(|host| host.spawn(&[]))?;
     hosts.iter_mut().try_for_each(Host::wait_until_ready)?;
     // The leader raises the cluster version only while all hosts are up.

@@ -64,7 +64,7 @@ const ARCHIVE_QUIET: Duration = Duration::from_secs(3);
 const REWRITE_TIMEOUT: Duration = Duration::from_secs(15);
 
 fn prepare(run: &Run) -> Result {
-    let mut host = Host::create(run, HOST, "meta,storage,gateway", DISKS, SETTINGS)?;
+    let mut host = run.create_host(HOST, "meta,storage,gateway", DISKS, SETTINGS)?;
     host.init_cluster()?;
     host.create_pool(DISKS, &["--profile", "4+2", "--domain", "device"])?;
     host.wait_until_ready()?;
@@ -79,7 +79,7 @@ fn prepare(run: &Run) -> Result {
 }
 
 fn measure(run: &Run, cells: &mut Cells) -> Result {
-    let mut host = Host::open(run, HOST);
+    let mut host = run.host(HOST);
     let is_archived = first_start(run, &mut host, cells)?;
     request_costs(run, &host, cells)?;
     if !is_archived {

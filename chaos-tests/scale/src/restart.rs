@@ -81,10 +81,10 @@ enum Place {
 }
 
 fn prepare(run: &Run) -> Result {
-    let mut member = Host::create(run, MEMBER, "meta,storage", MEMBER_DISKS, "out_after = '365d'")?;
+    let mut member = run.create_host(MEMBER, "meta,storage", MEMBER_DISKS, "out_after = '365d'")?;
     member.init_cluster()?;
     // The synthetic shards belong to no pack, and must not be removed as orphans.
-    let mut storage = Host::create(run, STORAGE, "storage", STORAGE_DISKS, "gc_grace = '365d'")?;
+    let mut storage = run.create_host(STORAGE, "storage", STORAGE_DISKS, "gc_grace = '365d'")?;
     storage.join(&member, "storage")?;
     member.wait_for_disks(MEMBER_DISKS + STORAGE_DISKS)?;
     let disks = member.json(&["device", "list"])?;
@@ -167,7 +167,7 @@ fn fill_index(dir: &Path, segments: u64) -> Result {
 }
 
 fn measure(run: &Run, cells: &mut Cells) -> Result {
-    let (mut member, mut storage) = (Host::open(run, MEMBER), Host::open(run, STORAGE));
+    let (mut member, mut storage) = (run.host(MEMBER), run.host(STORAGE));
     member.start()?;
     for (heartbeat_row, serving_row) in
         [(&FIRST_HEARTBEAT, &FIRST_SERVING), (&SECOND_HEARTBEAT, &SECOND_SERVING)]

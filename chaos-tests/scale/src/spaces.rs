@@ -81,7 +81,7 @@ fn space_name(space: u64) -> String {
 }
 
 fn prepare(run: &Run) -> Result {
-    let mut host = Host::create(run, HOST, "meta,storage,gateway", DISKS, "")?;
+    let mut host = run.create_host(HOST, "meta,storage,gateway", DISKS, "")?;
     host.init_cluster()?;
     host.create_pool(DISKS, &["--profile", "2+1", "--domain", "device"])?;
     host.wait_until_ready()?;
@@ -147,7 +147,7 @@ async fn connect(run: &Run, address: &str, user: String) -> Result<Connection> {
 }
 
 fn measure(run: &Run, cells: &mut Cells) -> Result {
-    let mut host = Host::open(run, HOST);
+    let mut host = run.host(HOST);
     host.start()?;
     pause(SETTLE);
     cells.record(&IDLE, idle_cpu_percent(host.pid(), PERIOD / 2));

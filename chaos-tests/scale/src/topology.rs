@@ -45,11 +45,11 @@ fn name(host: u64) -> String {
 }
 
 fn prepare(run: &Run) -> Result {
-    let mut leader = Host::create(run, &name(0), "meta,storage", HOST_DISKS, "")?;
+    let mut leader = run.create_host(&name(0), "meta,storage", HOST_DISKS, "")?;
     leader.init_cluster()?;
     let mut others = Vec::new();
     for number in 1..host_count(run) {
-        let mut host = Host::create(run, &name(number), "storage", HOST_DISKS, "")?;
+        let mut host = run.create_host(&name(number), "storage", HOST_DISKS, "")?;
         host.join(&leader, "storage")?;
         others.push(host);
     }
@@ -61,7 +61,7 @@ fn prepare(run: &Run) -> Result {
 }
 
 fn measure(run: &Run, cells: &mut Cells) -> Result {
-    let mut hosts: Vec<Host> = (0..host_count(run)).map(|number| Host::open(run, &name(number))).collect();
+    let mut hosts: Vec<Host> = (0..host_count(run)).map(|number| run.host(&name(number))).collect();
     hosts.iter_mut().try_for_each(|host| host.spawn(&[]))?;
     hosts.iter_mut().try_for_each(Host::wait_until_ready)?;
     let (leader, count) = (hosts[0].pid(), hosts.len() as f64);

@@ -4,7 +4,7 @@ use crate::{
     Result,
     cost::cpu_per_request_us,
     fill::Metadata,
-    host::{Host, parallel, request},
+    host::{parallel, request},
     row::Target,
     scenario::{Cells, Measure, Run, Scenario},
 };
@@ -65,10 +65,10 @@ fn records(user: u64) -> [(String, Value); 4] {
 }
 
 fn prepare(run: &Run) -> Result {
-    let mut member = Host::create(run, "member", "meta,storage", DISKS, "")?;
+    let mut member = run.create_host("member", "meta,storage", DISKS, "")?;
     member.init_cluster()?;
     member.create_pool(DISKS, &["--profile", "2+1", "--domain", "device"])?;
-    let mut gateway = Host::create(run, "gateway", "gateway", 0, "")?;
+    let mut gateway = run.create_host("gateway", "gateway", 0, "")?;
     gateway.join(&member, "gateway")?;
     gateway.wait_until_ready()?;
     gateway.stop()?;
@@ -82,7 +82,7 @@ fn prepare(run: &Run) -> Result {
 }
 
 fn measure(run: &Run, cells: &mut Cells) -> Result {
-    let [mut member, mut gateway] = ["member", "gateway"].map(|name| Host::open(run, name));
+    let [mut member, mut gateway] = ["member", "gateway"].map(|name| run.host(name));
     member.start()?;
     let (address, began, mut rng) = (gateway.address("s3")?, Instant::now(), Rng::new(CLIENTS));
     let list = |rng: &mut Rng| {

@@ -139,7 +139,7 @@ fn a_leader_with_a_wrong_clock_hands_over_and_a_jump_of_all_clocks_leaves_no_tra
     let dir = tempfile::tempdir().expect("a temporary directory");
     let mut hosts = ["h1", "h2", "h3"].map(|name| Host::new(dir.path(), name, "lifecycle_day = 1"));
     let clocks = hosts.each_ref().map(|host| Clock::new(&host.dir));
-    hosts.iter_mut().zip(&clocks).for_each(|(host, clock)| host.environment = clock.environment());
+    hosts.iter_mut().zip(&clocks).for_each(|(host, clock)| host.set_environment(clock.environment()));
     let (operator, mut hosts) = Operator::of_hosts(dir.path(), hosts);
     let client = operator.client(&hosts[1]);
     create_buckets(&client);
@@ -155,12 +155,19 @@ fn a_leader_with_a_wrong_clock_hands_over_and_a_jump_of_all_clocks_leaves_no_tra
         status["leader"].as_u64() > Some(1) && reason(status, "clock_skew").is_some()
     });
     assert!(operator.refused(&["meta", "transfer-leader", "h1"]).contains("clock"));
+    // A leader that stops would choose h1 first.
+    for host in &mut hosts[1..] {
+        host.stop();
+        assert!(!host.log().contains("handed over the metadata leadership successor=1"));
+        host.start(&[]);
+        operator.until("another leader", |status| status["leader"].as_u64() > Some(1));
+    }
 
     clocks.iter().for_each(|clock| clock.set(100));
     hosts.iter_mut().for_each(|host| host.until_logged("host certificate renewed"));
     operator.until("a warning", |status| reason(status, "clock_jump").is_some());
     assert_eq!(survivors(&at(100, client.clone()), &versions), (2, 2));
-    hosts.iter_mut().for_each(Host::kill);
+    hosts.iter_mut().for_each(|host| host.kill());
     clocks.iter().for_each(|clock| clock.set(0));
     hosts.iter_mut().for_each(|host| host.spawn(&[]));
     hosts.iter_mut().for_each(|host| host.until_logged("ready "));

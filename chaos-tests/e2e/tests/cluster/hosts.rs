@@ -206,7 +206,7 @@ fn hosts_with_all_roles_recover_from_the_loss_of_all_metadata() {
         };
         eventually("the host knows all members", || members() == 3);
     }
-    hosts.iter_mut().for_each(Host::kill);
+    hosts.iter_mut().for_each(|host| host.kill());
     let [h1, h2, h3] = &mut hosts;
     for lost in [h1.data().join("meta"), h2.data().join("meta"), h3.data()] {
         fs::remove_dir_all(lost).expect("a removal");

@@ -213,7 +213,7 @@ fn a_cluster_replaces_a_lost_copy_and_recovers_from_the_loss_of_all_members() {
     check(&operator.client(&h3));
     until_archived(&order);
 
-    [&mut h1, &mut h2, &mut h3].into_iter().for_each(Host::kill);
+    [&mut h1, &mut h2, &mut h3].into_iter().for_each(|host| host.kill());
     fs::remove_dir_all(h1.data().join("meta")).expect("a removal");
     serve_disks([&mut h2, &mut h3]);
     order(&["recover", "--from-devices", "--config", &h1.config()]);
@@ -256,7 +256,7 @@ fn a_partition_without_a_quorum_affects_only_its_buckets_and_a_survivor_recovers
         assert_eq!(refused.map(|request| request.join().expect("an answer")), [503, 503]);
     });
 
-    [&mut h1, &mut h2, &mut h3].into_iter().for_each(Host::kill);
+    [&mut h1, &mut h2, &mut h3].into_iter().for_each(|host| host.kill());
     serve_disks([&mut h2, &mut h3]);
     order(&["recover", "--force-survivor", "--config", &h1.config()]);
     h1.start(&[]);

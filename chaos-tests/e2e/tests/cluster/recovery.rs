@@ -220,7 +220,7 @@ fn a_cluster_is_recovered_at_new_addresses_without_the_operator_identity() {
     put_all(&operator.client(&hosts[0]), 0..3);
     let now = now_ms();
     operator.until("archived metadata", |status| status["archived_until_ms"].as_u64() > Some(now));
-    hosts.iter_mut().for_each(Host::kill);
+    hosts.iter_mut().for_each(|host| host.kill());
     for host in &mut hosts {
         wipe(&host.data());
         host.listen = free_address();

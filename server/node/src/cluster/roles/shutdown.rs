@@ -55,7 +55,7 @@ async fn hand_over(host: &Host, member: &MetaHandle) {
             }
         };
         if timeout(TRANSFER_TIMEOUT, taken_over).await.is_ok() {
-            tracing::info!("handed over the metadata leadership");
+            tracing::info!(successor = other.host, "handed over the metadata leadership");
             return;
         }
     }
