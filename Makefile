@@ -108,7 +108,7 @@ test: ## Run the linters and the regular tests; SUITE=web and FILTER='test(name)
 		deploy/stages.sh $(BUILD_AND_LINT) test-rust test-deploy test-web)
 
 SUITES = s3 sync web cluster
-PARTS = build lint unit $(SUITES) partitions sim sdk browser deploy fuzz cross lasting upgrade
+PARTS = build lint unit $(SUITES) partitions sim sdk browser deploy fuzz cross lasting upgrade install
 LAST_RELEASE = 8042028
 
 test-all: ## Run the linters and all tests against release builds; PARTS='s3 sim' runs only some parts
@@ -135,6 +135,9 @@ part-lasting:
 	@status=0; for seed in {1..10}; do \
 		$(MAKE) --no-print-directory chaos FAULTS=lasting SECONDS=0 SEED=$$seed ARGS="--dir target/chaos-$$seed --report target/chaos-$$seed.md" && \
 		rm -r target/chaos-$$seed || status=1; done; exit $$status
+
+part-install: setup-test
+	@deploy/tests/cargo-install.sh
 
 part-upgrade:
 	@$(MAKE) --no-print-directory chaos PREVIOUS=$(LAST_RELEASE) PARTITIONS=2
