@@ -367,3 +367,8 @@ fn planted_bugs_between_partitions_are_found() {
         assert_eq!(found.as_deref(), Some(violation), "{planted:?}");
     }
 }
+
+#[test]
+fn a_viewers_edit_outlasts_the_rename_that_is_taken_back() {
+    devices::upheavals::edit_after_refused_rename();
+}

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from support.sandbox import BINARY, ROOT, run
 
-SERVER_BYTES_MAX = 110_000_000
+SERVER_BYTES_MAX = 80_000_000
 
 
 def package(kind: str, directory: Path, *variables: str) -> None:

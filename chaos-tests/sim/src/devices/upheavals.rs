@@ -1,7 +1,7 @@
 //! What happens seldom, among people at work and all the usual faults: directories are unselected, the server refuses a device or
 //! is put back from a backup, a device's directory is emptied.
 
-use super::{DEVICES, Device, Report, Turn, World, cluster::Backup, files::Body, people::seen};
+use super::{DEVICES, Device, Report, Turn, World, cluster::Backup, files::Body, names, people::seen};
 use holdfast_client_engine::{Dirty, error::Error, state::shown, system::Names};
 use holdfast_proto::sync::failure::Code;
 use std::collections::BTreeSet;
@@ -197,34 +197,32 @@ pub fn run(seed: u64) -> Report {
     world.report()
 }
 
-#[cfg(test)]
-mod tests {
-    use super::{super::names, *};
-
-    #[test]
-    fn a_viewers_edit_outlasts_the_rename_that_is_taken_back() {
-        let mut world = World::new(1, "copy");
-        let files = world.devices[0].files.clone();
-        let write = |path: &str, text: &str| files.state().write_over(&names(path), text.as_bytes());
-        write("plan", "the owner's").expect("a disk writes");
-        world.settle();
-        // Without a network the device sees the rename, and then the edit.
-        world.cluster().loss = 100;
-        files.state().move_over(&names("plan"), &names("mine")).expect("a disk renames");
-        world.devices[0].notify(Dirty::All);
-        while matches!(world.devices[0].turn(), Turn::Goes) {}
-        write("mine", "the viewer's").expect("a disk writes");
-        // No further copy is made under this name: the rename is given up before the edit is safe.
-        for day in 1..=5 {
-            write(&format!("mine (conflicted copy, desk, 2026-01-0{day})"), "older").expect("a disk writes");
-        }
-        world.devices[0].notify(Dirty::All);
-        world.cluster().refused.insert(DEVICES[0].to_owned(), Code::Denied);
-        world.end_faults();
-        world.look(0);
-        world.look(0);
-        let tree = world.devices[0].tree();
-        let is_copy = |line: &String| line.starts_with("plan (conflicted") && line.ends_with("=the viewer's");
-        assert!(tree.contains(&"plan=the owner's".to_owned()) && tree.iter().any(is_copy), "{tree:?}");
+/// A viewer renames a file and edits it, and the server refuses both.
+///
+/// # Panics
+/// If the edit is lost.
+pub fn edit_after_refused_rename() {
+    let mut world = World::new(1, "copy");
+    let files = world.devices[0].files.clone();
+    let write = |path: &str, text: &str| files.state().write_over(&names(path), text.as_bytes());
+    write("plan", "the owner's").expect("a disk writes");
+    world.settle();
+    // Without a network the device sees the rename, and then the edit.
+    world.cluster().loss = 100;
+    files.state().move_over(&names("plan"), &names("mine")).expect("a disk renames");
+    world.devices[0].notify(Dirty::All);
+    while matches!(world.devices[0].turn(), Turn::Goes) {}
+    write("mine", "the viewer's").expect("a disk writes");
+    // No further copy is made under this name: the rename is given up before the edit is safe.
+    for day in 1..=5 {
+        write(&format!("mine (conflicted copy, desk, 2026-01-0{day})"), "older").expect("a disk writes");
     }
+    world.devices[0].notify(Dirty::All);
+    world.cluster().refused.insert(DEVICES[0].to_owned(), Code::Denied);
+    world.end_faults();
+    world.look(0);
+    world.look(0);
+    let tree = world.devices[0].tree();
+    let is_copy = |line: &String| line.starts_with("plan (conflicted") && line.ends_with("=the viewer's");
+    assert!(tree.contains(&"plan=the owner's".to_owned()) && tree.iter().any(is_copy), "{tree:?}");
 }

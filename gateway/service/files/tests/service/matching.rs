@@ -1,12 +1,9 @@
 //! A sync client learns only of versions that its user may read.
 
-#[expect(dead_code, reason = "the other test binaries use the rest")]
-mod support;
-
+use crate::support::{Service, write};
 use holdfast_gateway_files::{LocalFile, Placement, Role, Space};
 use holdfast_meta_raft_machine::command::{Command, ConfigChange};
 use serde_json::json;
-use support::{Service, write};
 
 /// Whether the history has a version of this size for the path.
 async fn finds(space: &Space, path: &str, bytes: u64) -> bool {

@@ -1,13 +1,11 @@
 //! The file service, called directly on a real metadata member and real disks, with no socket.
 
-mod support;
-
+use crate::support::{PEER, Service, kind, names, read, write};
 use holdfast_core::ids::BucketId;
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_files::{Change, EntryChange, ErrorKind, NewLink, Role};
 use holdfast_gateway_identity::{User, change::change_user, devices};
 use holdfast_meta_raft_machine::command::{Command, ConfigChange};
-use support::{PEER, Service, kind, names, read, write};
 
 #[tokio::test]
 async fn files_are_listed_and_moved() {

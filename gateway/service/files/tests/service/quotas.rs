@@ -1,14 +1,11 @@
 //! A space's quota, and the owner's control over unfinished uploads.
 
-#[expect(dead_code, reason = "the other test binaries use the rest")]
-mod support;
-
+use crate::support::{Service, kind, write};
 use holdfast_gateway_files::{ErrorKind, NewUpload, OnConflict};
 use holdfast_meta_raft_machine::{
     command::{Command, ConfigChange},
     records::{BucketQuota, QUOTA},
 };
-use support::{Service, kind, write};
 
 #[tokio::test]
 async fn a_spaces_quota_is_enforced_explained_and_shown() {

@@ -1,14 +1,11 @@
 //! After an upgrade, the metadata leader gives existing folders their totals and makes existing ids resolvable.
 
-#[expect(dead_code, reason = "the other test binaries use the rest")]
-mod support;
-
+use crate::support::{Service, write};
 use holdfast_meta_raft_machine::{
     ask::NodesIndexed, cluster_version::NODE_INDEX, command::Command, nodes::BACKFILL_STEP_MAX,
 };
 use holdfast_meta_raft_server::{Collector, CollectorConfig, Meta};
 use std::time::Duration;
-use support::{Service, write};
 
 /// The folders above each file. They make many entries of few writes.
 const DEPTH: u64 = 20;

@@ -1,12 +1,9 @@
 //! Reads and changes reach the file log, and refused changes do not.
 
-#[expect(dead_code, reason = "the other test binaries use the rest")]
-mod support;
-
+use crate::support::{Service, write};
 use holdfast_gateway_files::Change;
 use holdfast_meta_raft_machine::{ask::FileLogEntries, file_log::FileLogFilter};
 use std::sync::atomic::{AtomicUsize, Ordering};
-use support::{Service, write};
 
 #[tokio::test]
 async fn the_life_of_a_file_is_logged() {

@@ -1,8 +1,6 @@
 //! Personal spaces, display names, and names that differ only in Unicode form.
 
-#[expect(dead_code, reason = "the other test binaries use the rest")]
-mod support;
-
+use crate::support::{Service, kind, names, read, write};
 use bytes::Bytes;
 use futures::stream;
 use holdfast_gateway_files::{
@@ -15,7 +13,6 @@ use holdfast_meta_raft_machine::{
     records::Caps,
 };
 use serde_json::json;
-use support::{Service, kind, names, read, write};
 
 const NFC: &str = "caf\u{e9}";
 const NFD: &str = "cafe\u{301}";

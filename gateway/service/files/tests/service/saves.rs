@@ -1,8 +1,6 @@
 //! The ways in which programs save a file, and the locks that they hold meanwhile.
 
-#[expect(dead_code, reason = "the other test binaries use the rest")]
-mod support;
-
+use crate::support::{Service, kind, names, read, write, write_with};
 use bytes::Bytes;
 use futures::stream;
 use holdfast_gateway_files::{
@@ -14,7 +12,6 @@ use holdfast_meta_raft_machine::{
     command::{Command, ConfigChange},
     records::{BucketQuota, Extra, IMPORT, QUOTA},
 };
-use support::{Service, kind, names, read, write, write_with};
 
 const REPLACE: Placement =
     Placement { on_conflict: OnConflict::Replace, create_parents: true, expected: None };

@@ -1,8 +1,6 @@
 //! Checksums, and uploads in chunks that the client names.
 
-#[expect(dead_code, reason = "the other test binaries use the rest")]
-mod support;
-
+use crate::support::{Service, kind, names, write};
 use bytes::Bytes;
 use futures::{Stream, TryStreamExt, future::join_all, stream};
 use holdfast_gateway_files::{
@@ -11,7 +9,6 @@ use holdfast_gateway_files::{
 };
 use holdfast_gateway_pipeline::upload::BoxError;
 use holdfast_meta_raft_machine::command::Command;
-use support::{Service, kind, names, write};
 
 const TEXT: &str = "hello world";
 const SHA1: &str = "SHA1:2aae6c35c94fcfb415dbe95f408b9ce91ee846ed";

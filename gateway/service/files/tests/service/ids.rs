@@ -1,15 +1,12 @@
 //! One id opens the same file for everybody with access, and folders have totals and tags.
 
-#[expect(dead_code, reason = "the other test binaries use the rest")]
-mod support;
-
+use crate::support::{Service, kind, read, write};
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_files::{ErrorKind, FolderInfo, Placement, Role, Space};
 use holdfast_gateway_identity::{
     change::{NewUser, create_user},
     groups,
 };
-use support::{Service, kind, read, write};
 
 async fn folder(space: &Space, path: &str) -> FolderInfo {
     let entry = space.stat_with_totals(path.as_bytes()).await.expect("an answer");

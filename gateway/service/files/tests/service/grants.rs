@@ -1,8 +1,6 @@
 //! Shares, links and transfers never allow more than their issuer may do now.
 
-#[expect(dead_code, reason = "the other test binary uses the rest")]
-mod support;
-
+use crate::support::{PEER, Service, kind, read, write};
 use base64::{Engine as _, prelude::BASE64_URL_SAFE_NO_PAD};
 use bytes::Bytes;
 use futures::{StreamExt, TryStreamExt, stream};
@@ -17,7 +15,6 @@ use holdfast_gateway_identity::{
 use holdfast_gateway_pipeline::upload::BoxError;
 use holdfast_meta_raft_machine::command::{Command, ConfigChange};
 use serde_json::json;
-use support::{PEER, Service, kind, read, write};
 
 async fn open(service: &Service, user: &str, name: &str) -> holdfast_gateway_files::Result<Space> {
     service.files.open(&Service::caller(user), name).await

@@ -1,7 +1,6 @@
 //! Deleting, restoring and purging, and what the trash and the activity say about them.
 
-mod support;
-
+use crate::support::{Service, kind, names, read, write};
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_files::{Change, ErrorKind, EventKind, NewLink, Role, Space, TrashItem, Via};
 use holdfast_meta_raft_machine::{
@@ -9,7 +8,6 @@ use holdfast_meta_raft_machine::{
     records::{NOTIFICATION, REPLICATION},
     trash::PURGE_RESERVED,
 };
-use support::{Service, kind, names, read, write};
 
 async fn items(space: &Space) -> Vec<TrashItem> {
     space.list_trash_items(b"").await.expect("the trash").items
