@@ -148,7 +148,7 @@ pub(crate) fn store_client() -> Result<Client, String> {
     let url = Url::parse(&address).ok().filter(|url| ["http", "https"].contains(&url.scheme()));
     // The address may hold a password, so the error does not repeat it.
     let proxy = url.and_then(|url| Proxy::all(url).ok());
-    let proxy = proxy.ok_or("HOLDFAST_S3_PROXY is not valid: use http://[USER:PASSWORD@]HOST:PORT")?;
+    let proxy = proxy.ok_or("HOLDFAST_S3_PROXY is not valid: use http://[USER:PASSWORD@]HOST:PORT, with a percent-encoded password")?;
     let listed = variable("NO_PROXY").or_else(|| variable("no_proxy")).unwrap_or_default();
     let proxy = proxy.no_proxy(NoProxy::from_string(&format!("localhost,127.0.0.0/8,::1,{listed}")));
     build(|| base_builder().proxy(proxy.clone())).map_err(explain)

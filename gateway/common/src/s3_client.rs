@@ -2,6 +2,7 @@
 //!
 //! It sends one attempt, ends it when it stalls, and classifies the failure. Callers decide how long to retry.
 
+mod origin;
 mod refusal;
 mod signer;
 
@@ -22,7 +23,7 @@ use std::{
 };
 use thiserror::Error;
 use tokio::{
-    sync::Notify,
+    sync::{Notify, OnceCell},
     time::{sleep, timeout},
 };
 use xmltree::Element;
@@ -45,6 +46,12 @@ const BYTES_PER_SECOND_MIN: u64 = 4 << 10;
 
 const ERROR_BYTES_MAX: u64 = 1 << 20;
 
+const NOT_THE_STORE: &str =
+    "the answer is not an S3 store's: check any proxy on the way, and that the address is the store's S3 API";
+const PATH_STYLE: &str =
+    "the store ignores the bucket in the host name: remove \"{bucket}.\" from its address";
+const PROXY_PASSWORD: &str = "the proxy needs a valid user and password: set them in HOLDFAST_S3_PROXY";
+
 /// Shared, so that connections outlive a client and the CA certificates are loaded once.
 static HTTP: OnceLock<reqwest::Client> = OnceLock::new();
 
@@ -59,6 +66,9 @@ pub enum Failure {
     /// [`outbound::explain`] names the cause.
     #[error("the connection failed")]
     Connection(reqwest::Error),
+    /// The request did not reach its bucket. The text names the cause and the fix.
+    #[error("{0}")]
+    Misrouted(&'static str),
     #[error("the response is larger than {} KiB", .0 >> 10)]
     TooLarge(u64),
     #[error("the store answered {} {}", .0.status, .0)]
@@ -95,6 +105,7 @@ impl<'a> Request<'a> {
 pub struct Client {
     http: &'static reqwest::Client,
     signer: Signer,
+    checked_virtual_host: OnceCell<()>,
 }
 
 impl Client {
@@ -105,7 +116,7 @@ impl Client {
             Some(http) => http,
             None => outbound::store_client().map(|built| HTTP.get_or_init(|| built))?,
         };
-        Ok(Self { http, signer })
+        Ok(Self { http, signer, checked_virtual_host: OnceCell::new() })
     }
 
     /// Sends a request, with a body and its length if it has one, and waits for the response's headers. The signature does not
@@ -120,6 +131,36 @@ impl Client {
         request: &Request<'_>,
         body: Option<(Body, u64)>,
     ) -> Result<Response, Failure> {
+        if self.signer.is_bucket_in_host(request.bucket, request.key) {
+            self.checked_virtual_host.get_or_try_init(|| self.check_virtual_host(request.bucket)).await?;
+        }
+        self.send_unchecked(method, request, body).await
+    }
+
+    /// A store that ignores the host name would take the start of a key for the bucket. It answers this with its list of buckets.
+    async fn check_virtual_host(&self, bucket: &str) -> Result<(), Failure> {
+        let request = Request::new(bucket, "").query("versioning", "");
+        match self.send_unchecked(Method::GET, &request, None).await {
+            Ok(mut response) => {
+                let reading = timeout(STALL, read_document(&mut response, ERROR_BYTES_MAX));
+                let document = reading.await.map_err(|_| Failure::Stalled)??;
+                match refusal::has_root(&document, "ListAllMyBucketsResult") {
+                    true => Err(Failure::Misrouted(PATH_STYLE)),
+                    false => Ok(()),
+                }
+            }
+            // The bucket may not exist yet, the key may lack this permission, and some stores have no versioning.
+            Err(Failure::Refused(Refusal { status: 403..=405 | 501, .. })) => Ok(()),
+            Err(failure) => Err(failure),
+        }
+    }
+
+    async fn send_unchecked(
+        &self,
+        method: Method,
+        request: &Request<'_>,
+        body: Option<(Body, u64)>,
+    ) -> Result<Response, Failure> {
         let query: Vec<_> = request.query.iter().map(|(name, value)| (*name, value.as_str())).collect();
         let url = self.signer.url(request.bucket, request.key, &query).ok_or(Failure::Key)?;
         let signed_body = body.is_none().then_some(&[][..]);
@@ -127,6 +168,12 @@ impl Client {
             self.signer.sign(&method, &url, &request.headers, signed_body).map_err(Failure::Header)?;
         let mut response = exchange(self.http.request(method.clone(), url).headers(headers), body).await?;
         let status = response.status();
+        if status == 407 {
+            return Err(Failure::Misrouted(PROXY_PASSWORD));
+        }
+        if status.is_success() && !origin::is_from_store(&method, request, status, response.headers()) {
+            return Err(Failure::Misrouted(NOT_THE_STORE));
+        }
         let is_marker = method == Method::HEAD
             && status == 405
             && query.iter().any(|(name, _)| *name == "versionId")
@@ -221,10 +268,13 @@ pub async fn read(response: &mut Response, bytes_max: u64) -> Result<Vec<u8>, Fa
 /// [`read`] for a body that the store wrote, as opposed to an object.
 ///
 /// # Errors
-/// Also if it is an error document, which can come with status 200.
+/// Also if it is a web page or an error document, which can come with status 200.
 pub async fn read_document(response: &mut Response, bytes_max: u64) -> Result<Vec<u8>, Failure> {
     let body = read(response, bytes_max).await?;
-    if refusal::is_error_document(&body) {
+    if origin::is_web_page(&body) {
+        return Err(Failure::Misrouted(NOT_THE_STORE));
+    }
+    if refusal::has_root(&body, "Error") {
         return Err(Failure::Refused(Refusal::new(response.status().as_u16(), response.headers(), &body)));
     }
     Ok(body)

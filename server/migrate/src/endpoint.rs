@@ -168,6 +168,9 @@ impl Endpoint {
                 let cause = outbound::explain_with(error, "run the command again");
                 Error::Temporary(format!("the connection to {name} at {base} failed: {cause}"))
             }
+            Failure::Misrouted(cause) => {
+                Error::Temporary(format!("{name} at {base} cannot be reached: {cause}"))
+            }
             Failure::TooLarge(bytes) => {
                 Error::Unsupported(format!("{name} sent a document of more than {} MiB", bytes >> 20))
             }

@@ -68,12 +68,14 @@ impl fmt::Display for Refusal {
     }
 }
 
-/// Whether the root of an XML document is `Error`.
-pub(super) fn is_error_document(body: &[u8]) -> bool {
+/// Whether the root of an XML document has this name.
+pub(super) fn has_root(body: &[u8], name: &str) -> bool {
     let mut reader = Reader::from_reader(body);
     loop {
         match reader.read_event() {
-            Ok(Event::Start(root) | Event::Empty(root)) => return root.local_name().as_ref() == b"Error",
+            Ok(Event::Start(root) | Event::Empty(root)) => {
+                return root.local_name().as_ref() == name.as_bytes();
+            }
             Ok(Event::Text(text)) if text.trim_ascii().is_empty() => {}
             Ok(Event::Decl(_) | Event::Comment(_)) => {}
             Ok(_) | Err(_) => return false,
@@ -133,13 +135,13 @@ mod tests {
     #[test]
     fn a_refusal_shows_the_stores_message_in_one_line() {
         let body = b"  <?xml version='1.0'?>\n<Error><Code>NotImplemented</Code><Message>KMS is\nnot configured</Message></Error>";
-        assert!(is_error_document(body));
+        assert!(has_root(body, "Error"));
         assert_eq!(
             Refusal::new(501, &HeaderMap::new(), body).to_string(),
             "NotImplemented: KMS is not configured"
         );
         for other in ["", "<ErrorDocument/>", "<Result><Error/></Result>", r#"{"key": "<Error>"}"#] {
-            assert!(!is_error_document(other.as_bytes()), "{other}");
+            assert!(!has_root(other.as_bytes(), "Error"), "{other}");
         }
     }
 }

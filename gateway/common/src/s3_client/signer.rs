@@ -70,11 +70,15 @@ impl Signer {
         Self { credentials, ..self }
     }
 
+    pub(super) fn is_bucket_in_host(&self, bucket: &str, key: &str) -> bool {
+        let is_minio_admin = bucket == "minio" && key.starts_with("admin/v3/");
+        self.is_virtual_hosted && is_dns_label(bucket) && !is_minio_admin
+    }
+
     /// `None` for a key with `.` or `..` between slashes, which a URL cannot hold.
     pub fn url(&self, bucket: &str, key: &str, query: &[(&str, &str)]) -> Option<Url> {
         let encoded = utf8_percent_encode(key, PATH);
-        let is_minio_admin = bucket == "minio" && key.starts_with("admin/v3/");
-        let (mut url, path) = if self.is_virtual_hosted && is_dns_label(bucket) && !is_minio_admin {
+        let (mut url, path) = if self.is_bucket_in_host(bucket, key) {
             (with_host(&self.base, &format!("{bucket}.{}", self.base.host_str()?))?, format!("/{encoded}"))
         } else if key.is_empty() {
             (self.base.clone(), format!("/{bucket}"))

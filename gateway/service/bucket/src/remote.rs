@@ -59,7 +59,7 @@ impl From<Failure> for Fault {
         match failure {
             Failure::Key => Self::Key,
             Failure::Header(error) => Self::Headers(error.to_string()),
-            Failure::Stalled => Self::Unreachable(failure.to_string()),
+            Failure::Stalled | Failure::Misrouted(_) => Self::Unreachable(failure.to_string()),
             Failure::Connection(error) => Self::Unreachable(outbound::explain(error)),
             Failure::TooLarge(_) => Self::Response(failure.to_string()),
             Failure::Refused(refusal) => Self::Refused(refusal),
@@ -186,9 +186,9 @@ pub fn is_from_holdfast(headers: &HeaderMap) -> bool {
 /// An answer's text.
 ///
 /// # Errors
-/// Where it does not come, or is longer than any that is expected.
+/// If it does not come, is too long, or reports an error.
 pub async fn text_of(mut answer: Response) -> Result<String, Fault> {
-    Ok(String::from_utf8_lossy(&s3_client::read(&mut answer, ANSWER_MAX).await?).into_owned())
+    Ok(String::from_utf8_lossy(&s3_client::read_document(&mut answer, ANSWER_MAX).await?).into_owned())
 }
 
 #[cfg(test)]

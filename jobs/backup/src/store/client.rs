@@ -162,7 +162,7 @@ impl Client {
 }
 
 fn explain(request: &Request, failure: s3_client::Failure) -> Failure {
-    use s3_client::Failure::{Connection, Header, Key, Refused, Stalled, TooLarge};
+    use s3_client::Failure::{Connection, Header, Key, Misrouted, Refused, Stalled, TooLarge};
     match failure {
         Key => Failure::permanent(format!("cannot hold the name {:?}", request.key)),
         Header(error) => Failure::permanent(format!(
@@ -176,9 +176,10 @@ fn explain(request: &Request, failure: s3_client::Failure) -> Failure {
             let problem = if error.is_connect() { "cannot be reached" } else { "broke the connection" };
             let cause = outbound::explain(error);
             Failure::temporary(format!(
-                "{problem}: {cause}. Check the address, the network and that the store is running"
+                "{problem}: {cause}. Check the address, the network, any proxy and that the store is running"
             ))
         }
+        Misrouted(cause) => Failure::temporary(format!("cannot be reached: {cause}")),
         TooLarge(bytes) => Failure::permanent(format!(
             "sent more than {} MiB, which is too large for a part of a backup",
             bytes >> 20

@@ -306,10 +306,6 @@ impl Outgoing<'_> {
         let is_holdfast = is_from_holdfast(answer.headers());
         let is_encrypted = answer.headers().contains_key("x-amz-server-side-encryption");
         let text = text_of(answer).await?;
-        // S3 may begin to answer before it knows.
-        if let Some(code) = child_text(&text, "Code") {
-            return Err(Fault::Response(format!("completing the upload failed with {code}")));
-        }
         // Parts need not have checksums of their own: the whole has this one, unless it is under a key there.
         let no_tag = || Fault::Response("it has no ETag for the completed upload".to_owned());
         let tag = child_text(&text, "ETag").ok_or_else(no_tag)?.replace('"', "");
