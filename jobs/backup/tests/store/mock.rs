@@ -161,7 +161,8 @@ impl Bucket {
                         self.add(key, body, Answer::new(200, "<CopyObjectResult/>"))
                     }
                     None if header("content-md5") == Some(md5(&body).as_str()) => {
-                        self.add(key, Some(body), Answer::new(200, ""))
+                        let answer = Answer::new(200, "").with(true, "etag", md5(&body));
+                        self.add(key, Some(body), answer)
                     }
                     None => Answer::error(400, "InvalidDigest"),
                 }
@@ -178,7 +179,7 @@ impl Bucket {
                 Answer::new(204, "")
             }
             (_, _) => match self.keys.get(key).and_then(|versions| versions.first()?.body.clone()) {
-                Some(body) => Answer::new(200, body).with(
+                Some(body) => Answer::new(200, body.clone()).with(true, "etag", md5(&body)).with(
                     self.is_locked,
                     "x-amz-object-lock-retain-until-date",
                     rfc3339_ms(1),
