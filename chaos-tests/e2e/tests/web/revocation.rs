@@ -126,15 +126,27 @@ fn test_column(site: &Site, column: usize, event: Event) -> Vec<String> {
     wrong.into_iter().map(|cell| format!("{event:?}: {cell}")).collect()
 }
 
-#[test]
-fn every_credential_ends_when_it_should() {
+fn test_columns(columns: std::ops::Range<usize>) {
     let site = Site::start();
     let mut wrong = Vec::new();
-    for (column, event) in EVENTS.into_iter().enumerate() {
-        let cells = test_column(&site, column, event);
+    for column in columns {
+        let cells = test_column(&site, column, EVENTS[column]);
         // A later column may fail in its setup.
         cells.iter().for_each(|cell| println!("{cell}"));
         wrong.extend(cells);
     }
     assert!(wrong.is_empty(), "{} wrong cells:\n{}", wrong.len(), wrong.join("\n"));
+}
+
+/// The first so many [`EVENTS`] change an account, and the others its rights.
+const ACCOUNT_EVENTS: usize = 6;
+
+#[test]
+fn every_credential_follows_changes_of_its_account() {
+    test_columns(0..ACCOUNT_EVENTS);
+}
+
+#[test]
+fn every_credential_follows_changes_of_rights() {
+    test_columns(ACCOUNT_EVENTS..EVENTS.len());
 }
