@@ -112,6 +112,7 @@ fn a_hung_disk_holds_up_no_write_that_another_group_can_take() {
     assert_eq!(server.stop(), Some(0));
     let server = start_failing(&data, "fdatasync", "delay_enter=28s", segments(&data));
     (0..10).for_each(|n| put(&server, n));
-    assert_eq!(bytes_written_to_first_disk(&server), 0, "a write waited for the disk");
+    // Less than one shard of these objects. The small shards of the metadata archive need no sync of a segment.
+    assert!(bytes_written_to_first_disk(&server) < 70_000 / 2, "a write waited for the disk");
     check(&server, 0..10);
 }
