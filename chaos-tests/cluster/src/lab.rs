@@ -214,6 +214,7 @@ impl Lab {
         }
         let mut server = harness::Host::new(program, &self.dir, &name);
         server.namespace = Some(namespace.clone());
+        server.timeout = SOON;
         // A gateway's read cache would hide lost data.
         server.set_environment([("HOLDFAST_READ_CACHE", "0")]);
         server.set_environment(clock.iter().flat_map(Clock::environment));

@@ -42,6 +42,7 @@ impl Host {
     pub fn new(root: &Path, name: &str, extra: &str) -> Self {
         let mut host = harness::Host::new(Path::new(&holdfast()), root, name);
         host.set_environment(super::resource_settings());
+        host.timeout = SOON;
         let host = Self { listen: free_address(), s3: free_address(), host };
         host.configure(extra, 2);
         host

@@ -27,6 +27,8 @@ pub struct Host {
     pub program: PathBuf,
     /// The network namespace in which the server runs.
     pub namespace: Option<String>,
+    /// The limit of [`Host::wait_for`].
+    pub timeout: Duration,
     environment: BTreeMap<&'static str, OsString>,
     process: Option<Daemon>,
 }
@@ -40,6 +42,7 @@ impl Host {
             dir: absolute(&root.join(name)),
             program: absolute(program),
             namespace: None,
+            timeout: WAIT_MAX,
             environment: BTreeMap::new(),
             process: None,
         }
@@ -174,9 +177,9 @@ impl Host {
         self.wait_for(what, |host| host.json(&["status"]).is_ok_and(|status| wanted(&status)))
     }
 
-    /// Polls until `done` is true. Fails after [`WAIT_MAX`].
+    /// Polls until `done` is true. Fails after the timeout.
     pub fn wait_for(&mut self, what: &str, done: impl FnMut(&Self) -> bool) -> Result {
-        match self.poll(Instant::now() + WAIT_MAX, done)? {
+        match self.poll(Instant::now() + self.timeout, done)? {
             true => Ok(()),
             false => Err(format!("timed out waiting for {what}\n{}", self.log_tail()).into()),
         }
