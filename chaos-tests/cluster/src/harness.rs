@@ -1,5 +1,6 @@
 //! Starts the hosts of a cluster for the end-to-end tests, the fault injection and the benchmarks.
 
+pub mod clock;
 mod host;
 pub mod process;
 

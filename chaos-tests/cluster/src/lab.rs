@@ -1,6 +1,11 @@
 //! Hosts in network namespaces: an address, a disk and a process each.
 
-use crate::{Client, clock::Clock, disk::Disk, harness, retention::LIFECYCLE_DAY};
+use crate::{
+    Client,
+    disk::Disk,
+    harness::{self, clock::Clock, process::poll},
+    retention::LIFECYCLE_DAY,
+};
 use std::{
     fs,
     net::{SocketAddr, TcpStream},
@@ -120,14 +125,8 @@ pub(crate) fn until(what: &str, check: impl FnMut() -> bool) -> Result<(), Strin
 }
 
 pub(crate) fn within(limit: Duration, what: &str, mut check: impl FnMut() -> bool) -> Result<(), String> {
-    let start = Instant::now();
-    while !check() {
-        if start.elapsed() > limit {
-            return Err(format!("timed out waiting for {what}"));
-        }
-        thread::park_timeout(Duration::from_millis(100));
-    }
-    Ok(())
+    let done = poll::<String>(Instant::now() + limit, Duration::from_millis(100), || Ok(check()))?;
+    if done { Ok(()) } else { Err(format!("timed out waiting for {what}")) }
 }
 
 impl Lab {

@@ -3,8 +3,8 @@
 
 use crate::{
     Lab,
-    clock::DAY,
     disk::DiskFault::{self, Hung, Slow, Unreadable},
+    harness::clock::DAY,
     lab::{Role, run, until, within},
     load::Load,
     nemesis::empty,

@@ -10,7 +10,6 @@
 //! [`verify`] runs the same workload and checks against an operator's own cluster, and injects no faults.
 
 pub mod client;
-mod clock;
 mod disk;
 pub mod harness;
 pub mod history;

@@ -3,7 +3,7 @@
 use crate::{
     Client,
     client::{Response, amz_date},
-    clock::DAY,
+    harness::clock::DAY,
     lab::until,
 };
 

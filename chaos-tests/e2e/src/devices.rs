@@ -190,14 +190,14 @@ impl Device {
     }
 
     /// Restarts the daemon with a preloaded library, which is compiled from the C source `code`.
-    pub fn restart_with_preload(&mut self, code: &str, variables: &[(&str, &Path)]) {
+    pub fn restart_with_preload(&mut self, code: &str) {
         let [source, library] =
             ["preload.c", "preload.so"].map(|name| self.home.join(name).display().to_string());
         fs::write(&source, code).expect("it is written");
         assert!(succeeds("clang", &["-shared", "-fPIC", "-o", &library, &source]));
         self.kill();
         let mut daemon = self.command(&["daemon"]);
-        self.start_as(daemon.env("LD_PRELOAD", library).envs(variables.iter().copied()));
+        self.start_as(daemon.env("LD_PRELOAD", library));
     }
 
     pub fn kill(&mut self) {

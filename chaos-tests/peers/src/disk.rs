@@ -46,7 +46,7 @@ fn run(scratch: &Path, config: &Config) -> io::Result<f64> {
             file.sync_data()?;
             bytes += MIB;
         }
-        Ok(bytes)
+        io::Result::Ok(bytes)
     })?;
     Ok(written.iter().sum::<u64>() as f64 / 1e6 / start.elapsed().as_secs_f64())
 }

@@ -182,7 +182,7 @@ pub fn drive(
             request(&mut connection, &mut rng, index as usize)?;
             count += 1;
         }
-        Ok(count)
+        io::Result::Ok(count)
     })?;
     Ok(Sample {
         operations: counts.iter().sum(),

@@ -57,9 +57,5 @@ pub fn request(
 
 /// Runs `work` on `count` threads, each with its number, and returns the first error.
 pub fn parallel(count: u64, work: impl Fn(u64) -> Result + Sync) -> Result {
-    std::thread::scope(|scope| {
-        let work = &work;
-        let threads: Vec<_> = (0..count).map(|number| scope.spawn(move || work(number))).collect();
-        threads.into_iter().try_for_each(|thread| thread.join().expect("workers do not panic"))
-    })
+    holdfast_e2e::harness::process::parallel(0..count, work).map(drop)
 }

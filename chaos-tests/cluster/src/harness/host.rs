@@ -2,7 +2,7 @@
 
 use super::{
     Result,
-    process::{self, Daemon, WAIT_MAX, pause},
+    process::{self, Daemon, WAIT_MAX},
 };
 use crate::{Client, client};
 use std::{
@@ -187,17 +187,10 @@ impl Host {
 
     /// Whether `done` became true before the deadline. Fails if the process exits first.
     pub fn poll(&mut self, deadline: Instant, mut done: impl FnMut(&Self) -> bool) -> Result<bool> {
-        loop {
+        process::poll(deadline, POLL_INTERVAL, || {
             let running = self.process.iter_mut().try_for_each(Daemon::check_running);
-            if done(self) {
-                return Ok(true);
-            }
-            running?;
-            if Instant::now() >= deadline {
-                return Ok(false);
-            }
-            pause(POLL_INTERVAL);
-        }
+            if done(self) { Ok(true) } else { Ok(running.map(|()| false)?) }
+        })
     }
 
     /// Stops the process with SIGTERM. Fails unless it exits cleanly.

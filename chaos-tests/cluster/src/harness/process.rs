@@ -95,15 +95,40 @@ pub fn wait_until(
     daemons: &mut [Daemon],
     mut done: impl FnMut() -> bool,
 ) -> io::Result<()> {
-    let start = Instant::now();
-    while !done() {
-        daemons.iter_mut().try_for_each(Daemon::check_running)?;
-        if start.elapsed() > WAIT_MAX {
-            return Err(io::Error::other(format!("timed out waiting for {what}")));
+    let check = || {
+        if done() { Ok(true) } else { daemons.iter_mut().try_for_each(Daemon::check_running).map(|()| false) }
+    };
+    match poll(Instant::now() + WAIT_MAX, interval, check)? {
+        true => Ok(()),
+        false => Err(io::Error::other(format!("timed out waiting for {what}"))),
+    }
+}
+
+/// Whether `done` became true before the deadline. Its first error ends the wait.
+pub fn poll<E>(
+    deadline: Instant,
+    interval: Duration,
+    mut done: impl FnMut() -> Result<bool, E>,
+) -> Result<bool, E> {
+    while !done()? {
+        if Instant::now() >= deadline {
+            return Ok(false);
         }
         pause(interval);
     }
-    Ok(())
+    Ok(true)
+}
+
+/// Runs `work` on one thread for each input, and returns the results or the first error.
+pub fn parallel<I: Send, T: Send, E: Send>(
+    inputs: impl IntoIterator<Item = I>,
+    work: impl Fn(I) -> Result<T, E> + Sync,
+) -> Result<Vec<T>, E> {
+    std::thread::scope(|scope| {
+        let work = &work;
+        let threads: Vec<_> = inputs.into_iter().map(|input| scope.spawn(move || work(input))).collect();
+        threads.into_iter().map(|thread| thread.join().expect("workers do not panic")).collect()
+    })
 }
 
 pub fn pause(duration: Duration) {

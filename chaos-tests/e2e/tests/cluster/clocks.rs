@@ -2,45 +2,14 @@
 
 use crate::common::{
     Client, Server, command, eventually,
+    harness::clock::{Clock, DAY},
     hosts::{Host, Operator},
-    succeeds,
 };
 use serde_json::Value;
-use std::{
-    fs,
-    path::{Path, PathBuf},
-    sync::{Arc, atomic::AtomicI64},
-};
-
-const DAY_S: i64 = 86_400;
-
-/// The wall clock of the processes that start with its environment.
-struct Clock(PathBuf);
-
-impl Clock {
-    fn new(dir: &Path) -> Self {
-        let source = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/shifted_clock.c");
-        assert!(succeeds(
-            "clang",
-            &["-shared", "-fPIC", "-o", &dir.join("clock.so").to_string_lossy(), source]
-        ));
-        let clock = Self(dir.to_owned());
-        clock.set(0);
-        clock
-    }
-
-    fn environment(&self) -> Vec<(&'static str, PathBuf)> {
-        vec![("LD_PRELOAD", self.0.join("clock.so")), ("CLOCK_OFFSET", self.0.join("clock"))]
-    }
-
-    fn set(&self, days: i64) {
-        fs::write(self.0.join("clock.next"), (days * DAY_S).to_string()).expect("it is written");
-        fs::rename(self.0.join("clock.next"), self.0.join("clock")).expect("it is renamed");
-    }
-}
+use std::sync::{Arc, atomic::AtomicI64};
 
 fn at(days: i64, client: Client) -> Client {
-    client.with_clock(Arc::new(AtomicI64::new(days * DAY_S)))
+    client.with_clock(Arc::new(AtomicI64::new(days * DAY)))
 }
 
 /// Buckets that lock and expire for 30 real days, on a server whose lifecycle day is a second.
@@ -55,7 +24,7 @@ fn create_buckets(client: &Client) {
             "<Rule><Filter><Prefix>{prefix}</Prefix></Filter><Status>Enabled</Status><Expiration>{when}</Expiration></Rule>"
         )
     };
-    let rules = rule("file", &format!("<Days>{}</Days>", 30 * DAY_S))
+    let rules = rule("file", &format!("<Days>{}</Days>", 30 * DAY))
         + &rule("marker", "<Date>2001-01-01T00:00:00Z</Date>");
     let rules = format!("<LifecycleConfiguration>{rules}</LifecycleConfiguration>");
     for (path, setting, body) in [("/locked", "object-lock", lock), ("/nightly", "lifecycle", &rules)] {
@@ -92,7 +61,7 @@ fn reason<'a>(status: &'a Value, code: &str) -> Option<&'a Value> {
 #[test]
 fn on_a_single_host_expiry_waits_until_the_time_is_confirmed() {
     let dir = tempfile::tempdir().expect("a temporary directory");
-    let (clock, data) = (Clock::new(dir.path()), dir.path().join("data"));
+    let (clock, data) = (Clock::new(dir.path(), "dev").unwrap(), dir.path().join("data"));
     let start = || {
         let mut dev = command(&data, &["--lifecycle-day", "1"]);
         dev.envs(clock.environment());
@@ -109,17 +78,17 @@ fn on_a_single_host_expiry_waits_until_the_time_is_confirmed() {
     server.order(&["partition", "close", "0"]);
     create_buckets(&server.client());
     let mut versions = vec![write(&server.client())];
-    clock.set(-40);
+    clock.set(-40 * DAY).unwrap();
     versions.push(write(&at(-40, server.client())));
     for days in [-40, 0, 4000] {
-        clock.set(days);
+        clock.set(days * DAY).unwrap();
         assert_eq!(survivors(&at(days, server.client()), &versions), (2, 2), "{days} days");
     }
     eventually("a warning", || jump(&server) == Some(false));
     eventually("the jump is recorded", || data.join("clock-jump").exists());
     assert_eq!(server.stop(), Some(0));
 
-    clock.set(31);
+    clock.set(31 * DAY).unwrap();
     let server = start();
     eventually("the warning outlasts the restart", || jump(&server) == Some(false));
     assert_eq!(survivors(&at(31, server.client()), &versions), (2, 2));
@@ -129,7 +98,7 @@ fn on_a_single_host_expiry_waits_until_the_time_is_confirmed() {
     eventually("the jump is forgotten", || !data.join("clock-jump").exists());
     assert_eq!(server.stop(), Some(0));
 
-    clock.set(61);
+    clock.set(61 * DAY).unwrap();
     let server = start();
     eventually("a stop of a month gives only advice", || jump(&server) == Some(true));
 }
@@ -138,7 +107,7 @@ fn on_a_single_host_expiry_waits_until_the_time_is_confirmed() {
 fn a_leader_with_a_wrong_clock_hands_over_and_a_jump_of_all_clocks_leaves_no_trace() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let mut hosts = ["h1", "h2", "h3"].map(|name| Host::new(dir.path(), name, "lifecycle_day = 1"));
-    let clocks = hosts.each_ref().map(|host| Clock::new(&host.dir));
+    let clocks = hosts.each_ref().map(|host| Clock::new(&host.dir, &host.name).unwrap());
     hosts.iter_mut().zip(&clocks).for_each(|(host, clock)| host.set_environment(clock.environment()));
     let (operator, mut hosts) = Operator::of_hosts(dir.path(), hosts);
     let client = operator.client(&hosts[1]);
@@ -148,7 +117,7 @@ fn a_leader_with_a_wrong_clock_hands_over_and_a_jump_of_all_clocks_leaves_no_tra
         operator.json(&["status"])["leader"] == 1
     });
     let mut versions = vec![write(&client)];
-    clocks[0].set(40);
+    clocks[0].set(40 * DAY).unwrap();
     versions.push(write(&client));
     assert_eq!(survivors(&client, &versions), (2, 2));
     operator.until("another leader", |status| {
@@ -163,12 +132,12 @@ fn a_leader_with_a_wrong_clock_hands_over_and_a_jump_of_all_clocks_leaves_no_tra
         operator.until("another leader", |status| status["leader"].as_u64() > Some(1));
     }
 
-    clocks.iter().for_each(|clock| clock.set(100));
+    clocks.iter().for_each(|clock| clock.set(100 * DAY).unwrap());
     hosts.iter_mut().for_each(|host| host.until_logged("host certificate renewed"));
     operator.until("a warning", |status| reason(status, "clock_jump").is_some());
     assert_eq!(survivors(&at(100, client.clone()), &versions), (2, 2));
     hosts.iter_mut().for_each(|host| host.kill());
-    clocks.iter().for_each(|clock| clock.set(0));
+    clocks.iter().for_each(|clock| clock.set(0).unwrap());
     hosts.iter_mut().for_each(|host| host.spawn(&[]));
     hosts.iter_mut().for_each(|host| host.until_logged("ready "));
     operator.until("health", |status| status["healthy"] == true && reason(status, "clock_jump").is_none());

@@ -9,7 +9,7 @@ use std::{thread::park_timeout, time::Duration};
 const NO_INOTIFY: &str = "#include <errno.h>\nint inotify_init1(int flags) { errno = EMFILE; return -1; }";
 
 fn restart_unwatched(device: &mut Device) {
-    device.restart_with_preload(NO_INOTIFY, &[]);
+    device.restart_with_preload(NO_INOTIFY);
     device.wait();
     assert!(device.run(&["sync", "status"]).contains("a scan every 30 s"));
 }

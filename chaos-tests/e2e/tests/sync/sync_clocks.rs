@@ -1,38 +1,29 @@
 //! Daemons whose clocks are wrong, and are set while they work.
 
 use crate::common;
-use common::devices::{Device, World, agree};
-use std::{fs, path::PathBuf, time::UNIX_EPOCH};
-
-const SHIFTED: &str = include_str!("../../fixtures/shifted_clock.c");
+use common::{
+    devices::{Device, World, agree},
+    harness::clock::Clock,
+};
+use std::time::UNIX_EPOCH;
 
 const HOUR: i64 = 3600;
 const YEAR: i64 = 365 * 24 * HOUR;
 
-/// The clock of one daemon.
-struct Clock(PathBuf);
-
-impl Clock {
-    /// Starts a device's daemon again, with a clock that is so many seconds ahead.
-    fn of(device: &mut Device, ahead: i64) -> Self {
-        let clock = Self(device.home.join("clock"));
-        clock.set(ahead);
-        device.restart_with_preload(SHIFTED, &[("CLOCK_OFFSET", &clock.0)]);
-        clock
-    }
-
-    fn set(&self, ahead: i64) {
-        let next = self.0.with_extension("next");
-        fs::write(&next, ahead.to_string()).expect("it is written");
-        fs::rename(next, &self.0).expect("it is there");
-    }
+/// Restarts a device's daemon with a clock that is `ahead` seconds fast.
+fn restart_with_clock(device: &mut Device, ahead: i64) -> Clock {
+    let clock = Clock::new(&device.home, "daemon").expect("a clock");
+    clock.set(ahead).expect("the offset is written");
+    device.kill();
+    device.start_as(device.command(&["daemon"]).envs(clock.environment()));
+    clock
 }
 
 #[test]
 fn clocks_that_are_decades_apart_decide_nothing() {
     let world = World::new();
     let [mut early, mut late] = world.devices(["laptop", "desk"]);
-    let _clocks = [Clock::of(&mut early, -10 * YEAR), Clock::of(&mut late, 30 * YEAR)];
+    let _clocks = [restart_with_clock(&mut early, -10 * YEAR), restart_with_clock(&mut late, 30 * YEAR)];
     for round in 0..2 {
         for (writer, reader) in [(&late, &early), (&early, &late)] {
             let text = format!("{round} {}", writer.root.ends_with("desk"));
@@ -59,14 +50,14 @@ fn clocks_that_are_decades_apart_decide_nothing() {
 fn a_clock_that_jumps_while_files_are_synced_loses_no_edit() {
     let world = World::new();
     let [mut a, b] = world.devices(["laptop", "desk"]);
-    let clock = Clock::of(&mut a, 0);
+    let clock = restart_with_clock(&mut a, 0);
     for (round, ahead) in [-7 * HOUR, 9 * HOUR, -YEAR, 0].into_iter().enumerate() {
         for number in 0..200 {
             // Each is as long as the one before.
             a.write(&format!("from a/{number}"), &format!("round {round}"));
             b.write(&format!("from b/{number}"), &format!("round {round}"));
             if number == 100 {
-                clock.set(ahead);
+                clock.set(ahead).unwrap();
             }
         }
         agree(&[&a, &b]);

@@ -1,4 +1,5 @@
 // Preloaded into a process to move its wall clock. clock.rs describes the file that CHAOS_CLOCK names.
+// libfaketime would do the same, but deadlocks with jemalloc.
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <fcntl.h>

@@ -1,10 +1,11 @@
 //! The wall clock of one process, moved by a preloaded library. The machine's clock is never changed.
 
-use crate::lab::run;
+use super::process::output;
 use std::{
     fs::{self, File},
     os::unix::fs::FileExt,
     path::{Path, PathBuf},
+    process::Command,
     sync::{
         Arc,
         atomic::{AtomicI64, Ordering},
@@ -26,9 +27,9 @@ impl Clock {
     pub fn new(dir: &Path, name: &str) -> Result<Self, String> {
         let (library, file) = (dir.join("clock.so"), dir.join(format!("{name}.clock")));
         if !library.exists() {
-            let source = dir.join("clock.c").display().to_string();
+            let source = dir.join("clock.c");
             fs::write(&source, include_str!("clock.c")).map_err(|error| error.to_string())?;
-            run("cc", &["-shared", "-fPIC", "-o", &library.display().to_string(), &source, "-ldl"])
+            output(Command::new("cc").args(["-shared", "-fPIC", "-o"]).args([&library, &source]).arg("-ldl"))
                 .map_err(|error| format!("wrong clocks need a C compiler: {error}"))?;
         }
         fs::write(&file, [0; 16]).map_err(|error| error.to_string())?;
@@ -55,7 +56,6 @@ impl Clock {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::process::Command;
 
     #[test]
     fn only_the_attached_process_sees_the_offset() {
