@@ -143,7 +143,9 @@ test("the forms change a bucket's settings @long", DESKTOP, async ({ page, admin
   await button(page, 'Set quota').click();
   await field(dialog, 'Quota').fill('2.5');
   await confirm(page, 'Save');
-  await expect(card(page, 'Owner and quota')).toContainText('OwnerheirQuota2.5 GB');
+  await expect(card(page, 'Owner and quota')).toContainText(
+    'OwnerheirKeys of the root accountKeep accessQuota2.5 GB',
+  );
   await checkScreen(page, 'console-bucket');
 
   await openTab(page, 'Protection');
