@@ -12,7 +12,7 @@ step() { # description, its length in a first build, make targets
 step "1/3 Installing the build tools" "2 minutes" setup
 deploy/packages.sh run
 step "2/3 Building RocksDB and the web app" "5 minutes" rocksdb web
-step "3/3 Building the server" "25 minutes" server
+step "3/3 Building the server" "30 minutes" server
 
 echo "== Building $bin/hf in the background. \"make hf\" waits for it."
 {
