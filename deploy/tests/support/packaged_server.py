@@ -44,7 +44,7 @@ class Client:
 
     def expect_web_app(self) -> None:
         page = self.http("http://127.0.0.1:9003/", "--compressed", "-H", "accept: text/html")
-        script = re.search(r'src="(/[^"]+\.js)', page)
+        script = re.search(r'src="\.(/[^"]+\.js)', page)
         assert script, f"the page loads no script: {page}"
         self.http(f"http://127.0.0.1:9003{script[1]}", "--compressed", "--output", "/dev/null")
 
