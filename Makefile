@@ -108,7 +108,8 @@ test: ## Run the linters and the regular tests; SUITE=web and FILTER='test(name)
 		deploy/stages.sh $(BUILD_AND_LINT) test-rust test-deploy test-web)
 
 SUITES = s3 sync web cluster
-PARTS = build lint unit $(SUITES) partitions sim sdk browser deploy fuzz cross lasting upgrade install
+DEPLOY_FOLDERS = packages integrations windows
+PARTS = build lint unit $(SUITES) partitions sim sdk browser $(DEPLOY_FOLDERS) fuzz cross lasting upgrade install
 LAST_RELEASE = 8042028
 
 test-all: ## Run the linters and all tests against release builds; PARTS='s3 sim' runs only some parts
@@ -120,7 +121,6 @@ part-partitions: test-partitions
 part-sim: test-sim
 part-sdk: test-sdk
 part-browser: test-web
-part-deploy: test-deploy
 part-fuzz: fuzz
 part-cross: check-cross
 
@@ -129,6 +129,9 @@ part-unit:
 
 $(SUITES:%=part-%):
 	@$(MAKE) --no-print-directory test-rust FILTER='binary_id(holdfast-e2e::$(@:part-%=%))'
+
+$(DEPLOY_FOLDERS:%=part-%):
+	@$(MAKE) --no-print-directory test-deploy FOLDER=$(@:part-%=%)
 
 # Each seed starts with another kind of fault.
 part-lasting:
@@ -160,7 +163,7 @@ test-web: setup-test web $(NEEDS_PROGRAMS) ## Run the web app's unit and browser
 	@$(WITH_PROGRAMS) && $(NPM) test -- $(WEB_TIER) $(if $(FILTER),--grep '$(FILTER)')
 
 test-deploy: setup-test $(NEEDS_PROGRAMS) ## Run the checks in deploy/tests; FILTER=text selects some; needs root or sudo
-	@$(WITH_PROGRAMS) && deploy/tests/run $(DEPLOY_TIER) $(if $(FILTER),-k '$(FILTER)')
+	@$(WITH_PROGRAMS) && deploy/tests/run $(FOLDER:%=deploy/tests/%) $(DEPLOY_TIER) $(if $(FILTER),-k '$(FILTER)')
 
 quick: PACKAGE = holdfast-$(or $(CRATE),$(error name a crate, as in: make quick CRATE=gateway-files))
 quick: setup-test ## Test one crate: make quick CRATE=gateway-files
