@@ -74,7 +74,9 @@ def test_only_sampled_requests_have_spans_and_they_form_one_tree(work: Path) -> 
     upload = ["-X", "PUT", "--data-binary", "@-"]
     commit = "PutObject > metadata write > metadata Submit"
     small = "PutObject > shared pack > shard write > storage PutShard"
-    check_request(key, f"{bucket}/small", upload, secrets.token_hex(50_000), [commit, small])
+    # The commit can share one call with the pack's registration. That call's span belongs to the registration, which is first.
+    writes = ["PutObject > metadata write", "PutObject > shared pack > metadata write > metadata Submit"]
+    check_request(key, f"{bucket}/small", upload, secrets.token_hex(50_000), [*writes, small])
     large = "PutObject > shard write > storage PutShard"
     check_request(key, f"{bucket}/large", upload, secrets.token_hex(10_000_000), [commit, large])
     reads = ["GetObject > metadata read > metadata Ask", "GetObject > shard read > storage ReadShard"]

@@ -104,18 +104,19 @@ fn the_backup_and_replication_reach_virtual_hosts_through_a_proxy() {
     let output = enable.env("HOLDFAST_S3_PROXY", &proxy).output().expect("it runs");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     backup::wait(&near);
+    // The packs of other partitions than the first have a prefix.
+    let has_pack = |sent: &str| {
+        sent.lines().any(|line| line.contains("PUT http://vault.store.test/") && line.contains("/packs/"))
+    };
     let sent = std::mem::take(&mut state().sent);
-    assert!(
-        sent.contains("PUT http://copy.store.test/file ")
-            && sent.contains("PUT http://vault.store.test/packs/")
-    );
+    assert!(sent.contains("PUT http://copy.store.test/file ") && has_pack(&sent));
 
     // A proxy's own page must not count as a stored copy.
     state().shows_page = true;
     here.put("/box/later", &noise(2, 90_000));
     eventually("the proxy has answered both uploads", || {
         let sent = &state().sent;
-        sent.contains("http://copy.store.test/") && sent.contains("PUT http://vault.store.test/packs/")
+        sent.contains("http://copy.store.test/") && has_pack(sent)
     });
     state().shows_page = false;
     eventually("the object is replicated", || is_copied(&here, "/box/later"));
