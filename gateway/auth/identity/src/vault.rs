@@ -21,6 +21,10 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 /// The shortest pause before a refusal leads to another login, so that many refused keys share one login.
 const LOGIN_PAUSE: Duration = Duration::from_secs(5);
 
+/// The pause before a refused secret ID is sent again. Vault locks a role after five failures with less than 15 minutes
+/// between them, and all hosts share the role. A replaced secret ID is tried at once.
+const REFUSED_SECRET_PAUSE: Duration = Duration::from_secs(20 * 60);
+
 /// The longest time between two logins or renewals. A replaced credential file is read at the next one.
 const RENEWAL_PAUSE_MAX: Duration = Duration::from_secs(3600);
 
@@ -134,6 +138,8 @@ pub struct Vault {
     config: VaultConfig,
     client: Client,
     session: Mutex<Option<Session>>,
+    /// The hash of the last secret ID that was refused, with the time and the cause.
+    refused: Mutex<Option<(blake3::Hash, Instant, String)>>,
 }
 
 impl Vault {
@@ -146,7 +152,7 @@ impl Vault {
             Some(ca) => outbound::client_with_only_ca(TIMEOUT, ca)?,
             None => outbound::client(TIMEOUT).map_err(outbound::explain)?,
         };
-        Ok(Self { config, client, session: Mutex::new(None) })
+        Ok(Self { config, client, session: Mutex::new(None), refused: Mutex::new(None) })
     }
 
     async fn post(&self, path: &str, token: Option<&str>, body: &Value) -> Result<Value, KeyringError> {
@@ -192,7 +198,17 @@ impl Vault {
                 (mount, json!({ "role": role, "jwt": jwt }))
             }
         };
-        let answer = self.post(&format!("auth/{mount}/login"), None, &body).await?;
+        let (mut refused, hash) = (self.refused.lock().await, blake3::hash(body.to_string().as_bytes()));
+        if let Some((_, _, cause)) =
+            refused.as_ref().filter(|(known, at, _)| *known == hash && at.elapsed() < REFUSED_SECRET_PAUSE)
+        {
+            return Err(KeyringError::Refused(cause.clone()));
+        }
+        let answer = self.post(&format!("auth/{mount}/login"), None, &body).await;
+        if let (Err(KeyringError::Refused(cause)), Login::AppRole { .. }) = (&answer, &self.config.login) {
+            *refused = Some((hash, Instant::now(), cause.clone()));
+        }
+        let answer = answer?;
         let token = answer["auth"]["client_token"].as_str().ok_or_else(unexpected_answer)?;
         Ok((token.to_owned(), half_of_lease(&answer)))
     }
