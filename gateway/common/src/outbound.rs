@@ -7,11 +7,7 @@ use reqwest::{
     dns::{Addrs, Name, Resolve, Resolving},
     redirect::Policy,
 };
-use rustls::{
-    ClientConfig, RootCertStore,
-    crypto::aws_lc_rs,
-    pki_types::{CertificateDer, pem::PemObject},
-};
+use rustls::{ClientConfig, RootCertStore};
 use std::{
     error::Error,
     io,
@@ -40,6 +36,13 @@ fn builder(patience: Duration) -> ClientBuilder {
 
 /// Builds a client that trusts the host's CAs. On a host without any, the client trusts no CA: `http` works, `https` fails.
 fn build(builder: impl Fn() -> ClientBuilder) -> Result<Client, reqwest::Error> {
+    // The file can hold a server's self-signed certificate.
+    if std::env::var_os("SSL_CERT_FILE").is_some()
+        && let Ok(verifier) = self_signed::Verifier::new(rustls_native_certs::load_native_certs().certs)
+        && let Ok(config) = verifier.into_config()
+    {
+        return builder().tls_backend_preconfigured(config).build();
+    }
     builder().build().or_else(|_| {
         let client = builder().tls_certs_only([]).build()?;
         LACKS_CA_CERTIFICATES.store(true, Ordering::Relaxed);
@@ -53,7 +56,10 @@ const UNKNOWN_ISSUER: &str = "UnknownIssuer";
 const KNOWN_CAUSES: [(&str, &str); 7] = [
     (UNKNOWN_ISSUER, "the server's certificate is not signed by a trusted CA"),
     ("BadSignature", "the server's certificate has a signature that no trusted CA matches"),
-    ("CaUsedAsEndEntity", "the server uses a CA certificate as its own: issue it a server certificate"),
+    (
+        "CaUsedAsEndEntity",
+        "the server uses a CA certificate as its own: trust that certificate, or issue it a server certificate",
+    ),
     ("NotValidForName", "the server's certificate is for a different host name"),
     ("certificate: Expired", "the server's certificate has expired"),
     ("InvalidContentType", "the server did not answer with TLS: check the URL's scheme and port"),
@@ -110,11 +116,10 @@ pub fn client_with_only_ca(patience: Duration, ca: &str) -> Result<Client, Strin
 }
 
 fn build_with_only_ca(builder: ClientBuilder, ca: &str) -> Result<Client, String> {
-    let certificates = reqwest::Certificate::from_pem_bundle(ca.as_bytes()).unwrap_or_default();
-    if certificates.is_empty() {
-        return Err("no PEM certificate was found".to_owned());
-    }
-    builder.tls_certs_only(certificates).build().map_err(explain)
+    builder
+        .tls_backend_preconfigured(self_signed::Verifier::of_pem(ca)?.into_config()?)
+        .build()
+        .map_err(explain)
 }
 
 /// The same, which reaches public addresses alone: what names lead to is chosen by strangers.
@@ -166,27 +171,29 @@ fn is_loopback(url: &str) -> bool {
 /// # Errors
 /// If `ca` holds no PEM certificate.
 pub async fn tls_config(ca: &str) -> Result<ClientConfig, String> {
-    let certificates: Vec<CertificateDer<'static>> = match ca.is_empty() {
-        true => {
-            tokio::task::spawn_blocking(rustls_native_certs::load_native_certs)
-                .await
-                .map_err(|error| error.to_string())?
-                .certs
-        }
-        false => CertificateDer::pem_slice_iter(ca.as_bytes()).flatten().collect(),
-    };
-    let mut roots = RootCertStore::empty();
-    if roots.add_parsable_certificates(certificates.iter().cloned()).0 == 0 && !ca.is_empty() {
-        return Err("no PEM certificate was found".to_owned());
+    if !ca.is_empty() {
+        return self_signed::Verifier::of_pem(ca)?.into_config();
     }
-    let provider = Arc::new(aws_lc_rs::default_provider());
-    let builder = ClientConfig::builder_with_provider(provider.clone());
-    let builder = builder.with_safe_default_protocol_versions().map_err(|error| error.to_string())?;
-    if ca.is_empty() {
-        return Ok(builder.with_root_certificates(roots).with_no_client_auth());
+    tokio::task::spawn_blocking(host_tls_config).await.map_err(|error| error.to_string())?
+}
+
+/// Blocks while it reads the host's CA certificates.
+fn host_tls_config() -> Result<ClientConfig, String> {
+    match self_signed::Verifier::new(rustls_native_certs::load_native_certs().certs) {
+        Ok(verifier) => verifier.into_config(),
+        // Connections without TLS must work on a host that has no CAs.
+        Err(_) => Ok(self_signed::config_builder()?
+            .with_root_certificates(RootCertStore::empty())
+            .with_no_client_auth()),
     }
-    let verifier = self_signed::Verifier::new(roots, certificates, provider)?;
-    Ok(builder.dangerous().with_custom_certificate_verifier(Arc::new(verifier)).with_no_client_auth())
+}
+
+/// Checks the certificates that `host` has presented as [`tls_config`] does, for a library that takes no verifier.
+///
+/// # Errors
+/// If `ca` does not vouch for them.
+pub fn verify_chain(ca: &str, host: &str, chain: Vec<Vec<u8>>) -> Result<(), String> {
+    self_signed::Verifier::of_pem(ca)?.verify(host, chain).map_err(|cause| plain_cause(&cause))
 }
 
 /// Whether a URL is one for [`public_client`]: its resolver is not asked about addresses.

@@ -3,14 +3,15 @@
 //! `openssl req -x509` marks its certificates as authorities, and webpki refuses those for servers.
 
 use rustls::{
-    CertificateError, DigitallySignedStruct, Error, RootCertStore, SignatureScheme,
+    CertificateError, ClientConfig, ConfigBuilder, DigitallySignedStruct, Error, RootCertStore,
+    SignatureScheme, WantsVerifier,
     client::{
         WebPkiServerVerifier,
         danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier},
         verify_server_name,
     },
-    crypto::CryptoProvider,
-    pki_types::{CertificateDer, ServerName, UnixTime},
+    crypto::aws_lc_rs::default_provider,
+    pki_types::{CertificateDer, ServerName, UnixTime, pem::PemObject},
     server::ParsedCertificate,
 };
 use std::sync::Arc;
@@ -21,14 +22,39 @@ pub(super) struct Verifier {
     trusted: Vec<CertificateDer<'static>>,
 }
 
+pub(super) fn config_builder() -> Result<ConfigBuilder<ClientConfig, WantsVerifier>, String> {
+    let builder = ClientConfig::builder_with_provider(Arc::new(default_provider()));
+    builder.with_safe_default_protocol_versions().map_err(|error| error.to_string())
+}
+
 impl Verifier {
-    pub(super) fn new(
-        roots: RootCertStore,
-        trusted: Vec<CertificateDer<'static>>,
-        provider: Arc<CryptoProvider>,
-    ) -> Result<Self, String> {
-        let webpki = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider).build();
-        Ok(Self { webpki: webpki.map_err(|error| error.to_string())?, trusted })
+    pub(super) fn new(trusted: Vec<CertificateDer<'static>>) -> Result<Self, String> {
+        let mut roots = RootCertStore::empty();
+        roots.add_parsable_certificates(trusted.iter().cloned());
+        let webpki =
+            WebPkiServerVerifier::builder_with_provider(Arc::new(roots), Arc::new(default_provider()))
+                .build();
+        Ok(Self { webpki: webpki.map_err(|_| "no PEM certificate was found")?, trusted })
+    }
+
+    pub(super) fn of_pem(pem: &str) -> Result<Self, String> {
+        Self::new(CertificateDer::pem_slice_iter(pem.as_bytes()).flatten().collect())
+    }
+
+    pub(super) fn into_config(self) -> Result<ClientConfig, String> {
+        Ok(config_builder()?
+            .dangerous()
+            .with_custom_certificate_verifier(Arc::new(self))
+            .with_no_client_auth())
+    }
+
+    pub(super) fn verify(&self, host: &str, chain: Vec<Vec<u8>>) -> Result<(), String> {
+        let chain = Vec::from_iter(chain.into_iter().map(CertificateDer::from));
+        let (own, intermediates) = chain.split_first().ok_or("the server sent no certificate")?;
+        let name = ServerName::try_from(host).map_err(|error| error.to_string())?;
+        self.verify_server_cert(own, intermediates, &name, &[], UnixTime::now())
+            .map(drop)
+            .map_err(|error| error.to_string())
     }
 }
 

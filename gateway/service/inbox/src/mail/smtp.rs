@@ -1,7 +1,7 @@
 //! One connection to the mail server. It tells a failure of the server from the refusal of one mail.
 
 use super::{Security, Settings};
-use holdfast_gateway_common::outbound::plain_cause;
+use holdfast_gateway_common::outbound::{plain_cause, verify_chain};
 use lettre::{
     Message,
     transport::smtp::{
@@ -85,7 +85,10 @@ fn describe(error: &Error) -> String {
 fn tls_parameters(host: String, ca: Option<String>) -> Result<TlsParameters, Error> {
     let builder = TlsParameters::builder(host);
     match ca {
+        // lettre refuses most self-signed certificates. It still checks the handshake's signature, and `Connection::connect`
+        // checks the chain before it sends a password or a mail.
         Some(ca) => builder
+            .dangerous_accept_invalid_certs(true)
             .certificate_store(CertificateStore::None)
             .add_root_certificate(Certificate::from_pem(ca.as_bytes())?)
             .build(),
@@ -105,25 +108,34 @@ impl Connection {
             Some(built.map_err(|error| Failure::Server(error.to_string()))?.map_err(Failure::of_server)?)
         };
         match timeout(CONNECT_TIMEOUT, Self::connect(settings, tls)).await {
-            Ok(connected) => connected.map_err(Failure::of_server),
+            Ok(connected) => connected,
             Err(_) => Err(Failure::Server(TIMED_OUT.to_owned())),
         }
     }
 
-    async fn connect(settings: &Settings, tls: Option<TlsParameters>) -> Result<Self, Error> {
+    async fn connect(settings: &Settings, tls: Option<TlsParameters>) -> Result<Self, Failure> {
         let domain = Url::parse(&settings.web_url).ok().and_then(|url| url.domain().map(str::to_owned));
         let hello = domain.map(ClientId::Domain).unwrap_or_default();
         let (at_once, later) = if settings.security == Security::Tls { (tls, None) } else { (None, tls) };
         let server = (settings.host.clone(), settings.port);
-        let mut connection = AsyncSmtpConnection::connect_tokio1(server, None, &hello, at_once, None).await?;
+        let mut connection = AsyncSmtpConnection::connect_tokio1(server, None, &hello, at_once, None)
+            .await
+            .map_err(Failure::of_server)?;
         if let Some(tls) = later {
-            connection.starttls(tls, &hello).await?;
+            connection.starttls(tls, &hello).await.map_err(Failure::of_server)?;
+        }
+        if let Some(ca) = settings.ca_pem.as_ref().filter(|_| settings.security != Security::None) {
+            let chain = connection.certificate_chain().map_err(Failure::of_server)?;
+            verify_chain(ca, &settings.host, chain).map_err(Failure::Server)?;
         }
         if let (Some(user), Some(password), true) =
             (&settings.username, &settings.password, connection.is_encrypted())
         {
             let credentials = Credentials::new(user.clone(), password.clone());
-            connection.auth(&[Mechanism::Plain, Mechanism::Login], &credentials).await?;
+            connection
+                .auth(&[Mechanism::Plain, Mechanism::Login], &credentials)
+                .await
+                .map_err(Failure::of_server)?;
         }
         Ok(Self(connection))
     }
