@@ -483,7 +483,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: holdfast}
             exp_annotations:
-              summary: The backup has not been verified for 3 days.
+              summary: The backup has not been verified for 3 days, or its drill failed or is overdue.
               runbook_url: docs/operations/runbook.md#holdfastbackupunverified
 
   - interval: 1m

@@ -79,7 +79,8 @@ impl Offsite {
         Self { url: url.as_ref().to_string_lossy().into_owned(), key: server.data.join("recovery.key") }
     }
 
-    fn run(&self, data: &Path, args: &[&str]) -> (bool, String) {
+    /// Runs `holdfast recover --from-backup`. Returns whether it succeeded, and its output.
+    pub fn run(&self, data: &Path, args: &[&str]) -> (bool, String) {
         let mut command = Command::new(holdfast());
         command.args(["recover", "--from-backup", &self.url, "--key"]).arg(&self.key);
         command.arg("--data").arg(data).args(args).envs(resource_settings());
@@ -122,4 +123,23 @@ pub fn flip(path: &Path) {
     let middle = bytes.len() / 2;
     bytes[middle] = !bytes[middle];
     fs::write(path, bytes).expect("a write");
+}
+
+/// The second copy of an object in a directory target, or in a partition's part of it.
+pub fn second_copy(part: &Path, object: &Path) -> PathBuf {
+    part.join("copies").join(object.strip_prefix(part).expect("an object of this part"))
+}
+
+/// Adds a partition after the one numbered `last`, and sends new buckets there.
+pub fn add_partition(server: &Server, last: usize) {
+    server.order(&["partition", "add"]);
+    eventually("the partition opens", || operate(&server.data, &["partition", "close", &last.to_string()]).0);
+}
+
+/// Waits until no verification or drill is about to start by itself.
+pub fn until_drilled(server: &Server) {
+    eventually("the first drill has ended", || {
+        let status = status(server);
+        status["drill"].is_object() && status["verification"].is_object()
+    });
 }

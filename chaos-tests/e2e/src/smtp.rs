@@ -65,7 +65,9 @@ impl Smtp {
         }
         let dir = tempfile::tempdir().expect("a temporary directory");
         let key = rcgen::KeyPair::generate().expect("a key");
-        let params = rcgen::CertificateParams::new(vec!["127.0.0.1".to_owned()]).expect("a name");
+        let mut params = rcgen::CertificateParams::new(vec!["127.0.0.1".to_owned()]).expect("a name");
+        // As `openssl req -x509` makes it.
+        params.is_ca = rcgen::IsCa::Ca(rcgen::BasicConstraints::Unconstrained);
         let ca_pem = pem("CERTIFICATE", params.self_signed(&key).expect("a certificate").der());
         let key_pem = pem("PRIVATE KEY", &key.serialize_der());
         for (name, text) in

@@ -3,7 +3,7 @@
 
 use holdfast_meta_raft_archive::{
     ArchiveKey, RecoveryKey,
-    backup::{CheckpointName, Envelope, Name, OpenedKeys, open, open_checkpoint, open_piece, seal},
+    backup::{CheckpointName, Envelope, Name, OpenedKeys, Point, open, open_checkpoint, open_piece, seal},
 };
 use holdfast_meta_raft_machine::records::{BackupKey, BackupStream, Generation, Keyring};
 
@@ -23,6 +23,9 @@ libfuzzer_sys::fuzz_target!(|data: &[u8]| {
     {
         assert_eq!(name.to_string(), text);
     }
+    if let Ok(point) = String::from_utf8_lossy(data).parse::<Point>() {
+        assert_eq!(point.to_string().parse(), Ok(point));
+    }
 
     let (recovery, archive) = (RecoveryKey::new([3; 32]), ArchiveKey::new([4; 32]));
     assert!(Envelope::open(data, &recovery).is_err());
@@ -31,6 +34,7 @@ libfuzzer_sys::fuzz_target!(|data: &[u8]| {
     let mut damaged = Envelope::seal(&keys, [6; 12]);
     damaged.iter_mut().zip(data).for_each(|(byte, flip)| *byte ^= flip);
     assert!(Envelope::open(&damaged, &recovery).ok().is_none_or(|opened| opened == keys));
+    assert!(!Envelope::holds(&damaged, &keys) || Envelope::open(&damaged, &recovery).is_ok());
 
     // A fuzzer cannot guess a tag, so the input is also sealed. It then reaches the decoders.
     let checkpoint = CheckpointName { generation: GENERATION, snapshot_index: 1, index: 2, clock_ms: 3 };

@@ -1,5 +1,6 @@
 //! The rows that measure the backup, and the commands that they share. The target is a MinIO with one drive.
 
+pub mod folder;
 pub mod puts;
 pub mod restore;
 

@@ -29,6 +29,7 @@ pub enum Work {
     Memory,
     BackupPuts,
     BackupRestore,
+    BackupFolder,
     Disk,
 }
 
@@ -100,15 +101,18 @@ impl Row {
             } => Some("weed"),
             Work::S3 { .. } | Work::BackupPuts | Work::BackupRestore => Some("minio"),
             Work::Sync(_) | Work::SlowSync(_) => Some("syncthing"),
-            Work::Zipf | Work::Memory | Work::Disk => None,
+            Work::Zipf | Work::Memory | Work::Disk | Work::BackupFolder => None,
         }
     }
 
     pub fn holdfast_programs(&self) -> &'static [&'static str] {
         match self.work {
-            Work::S3 { .. } | Work::Zipf | Work::Memory | Work::BackupPuts | Work::BackupRestore => {
-                &["holdfast"]
-            }
+            Work::S3 { .. }
+            | Work::Zipf
+            | Work::Memory
+            | Work::BackupPuts
+            | Work::BackupRestore
+            | Work::BackupFolder => &["holdfast"],
             Work::Sync(_) | Work::SlowSync(_) => &["holdfast", "hf"],
             Work::Disk => &[],
         }
@@ -117,7 +121,7 @@ impl Row {
     fn is_default(&self, against_baseline: bool) -> bool {
         match against_baseline {
             // The backup rows compare with restic and with a server without a backup, and need MinIO.
-            true => !matches!(self.work, Work::BackupPuts | Work::BackupRestore),
+            true => !matches!(self.work, Work::BackupPuts | Work::BackupRestore | Work::BackupFolder),
             false => PEER_ROWS.iter().any(|(name, _)| *name == self.name),
         }
     }
@@ -151,6 +155,7 @@ fn all(file_bytes: u64) -> Vec<Row> {
         ("memory", "Memory with 64 uploads of 1 GiB at once", Work::Memory),
         ("backup-put", "PUTs during a backup", Work::BackupPuts),
         ("backup-restore", "Backup and restore", Work::BackupRestore),
+        ("backup-folder", "One folder from the backup", Work::BackupFolder),
         ("disk", "Disk alone", Work::Disk),
     ];
     rows.extend(others.map(|(name, title, work)| Row { name: name.into(), title: title.into(), work }));

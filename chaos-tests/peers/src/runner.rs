@@ -57,6 +57,7 @@ impl<'a> Runner<'a> {
             Work::Memory => self.note(Tuning::FixedBudgets, |system| memory::measure(system, config)),
             Work::BackupPuts => backup::puts::measure(self.scratch, config),
             Work::BackupRestore => backup::restore::measure(self.scratch, config),
+            Work::BackupFolder => backup::folder::measure(self.scratch, config),
             Work::Disk => disk::measure(self.scratch, config),
         }
     }

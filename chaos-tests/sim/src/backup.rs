@@ -15,7 +15,7 @@ use crate::Rng;
 use holdfast_meta_raft_archive::backup::{CHECKPOINTS, CheckpointName, GENERATIONS, METADATA, Name, PACKS};
 use holdfast_meta_raft_machine::{
     command::{BackupChange, BackupStep},
-    records::{BackupKey, BackupLimits, BackupPhase, BackupTarget, Checkpoint, Generation},
+    records::{BackupKey, BackupLimits, BackupPhase, BackupTarget, Checkpoint, Generation, LogMark},
 };
 use leader::Leader;
 use shipper::Shipper;
@@ -97,6 +97,8 @@ struct Env {
     histories: BTreeMap<Generation, History>,
     /// Each application of the retention: its recovery point, and the checkpoints that it retained.
     plans: Vec<(CheckpointName, Vec<CheckpointName>)>,
+    /// The mark before which each generation's times have expired.
+    floors: BTreeMap<Generation, LogMark>,
     /// This generation and earlier ones were lost with the target.
     wiped: Option<Generation>,
     report: Report,
@@ -186,6 +188,7 @@ pub fn run(seed: u64, planted: Planted) -> Report {
         target: Target::default(),
         histories: BTreeMap::new(),
         plans: Vec::new(),
+        floors: BTreeMap::new(),
         wiped: None,
         report: Report::default(),
     };

@@ -2,31 +2,38 @@
 
 mod backlog;
 mod following;
+mod root_gate;
+mod steps;
+
+pub(crate) use steps::Steps;
 
 use crate::{
-    BackupError, Repository,
+    BackupError, Repository, history,
     pacer::{PACE, QUICK_PACE},
     problems::Problems,
 };
 use backlog::Backlog;
 use following::Following;
 use holdfast_boxed::boxed;
+use holdfast_core::ids::PartitionId;
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_identity::targets::{Remote, is_same_store};
 use holdfast_gateway_pipeline::engine::Engine;
-use holdfast_meta_raft_archive::backup::{CheckpointName, Envelope, Name, OpenedKeys};
 use holdfast_meta_raft_machine::{
-    ask::{BackupNow, BackupStateNow, HeaderNow, IdentitiesAfter, KeyringNow},
+    ask::{BackupHistoryNow, BackupNow, BackupStateNow, IdentitiesAfter},
     backup::{BackupState, PACKS_MAX},
-    command::{BackupChange, BackupStep, Rejection, Request},
-    records::{Backup, BackupPhase, BackupTarget, Checkpoint, Generation, RemoteAccess},
+    command::{BackupChange, BackupStep, Request},
+    records::{Backup, BackupPhase, BackupTarget, Checkpoint, RemoteAccess},
 };
 use holdfast_meta_raft_server::MetaHandle;
 use holdfast_net_timers::next_tick;
+use root_gate::RootGate;
 use std::{
     collections::BTreeSet,
+    path::PathBuf,
     time::{Duration, Instant},
 };
+use steps::submit;
 use tokio::time::sleep;
 
 /// How often the target is checked while there is no checkpoint to write.
@@ -34,9 +41,6 @@ const CHECK_EVERY: Duration = Duration::from_secs(30);
 
 /// The scan of existing packs pauses while this many are queued.
 const SCAN_AHEAD: u64 = 20_000;
-
-/// A check writes the newest checkpoint again if it is this old. It is more than the time between an idle cluster's checkpoints.
-const REWRITE_AFTER_MS: u64 = 45 * 1000;
 
 /// With fewer queued packs, an awaited checkpoint is near, and the leader looks at the quick pace.
 const NEARLY_SHIPPED: u64 = 500;
@@ -46,102 +50,18 @@ pub struct Coordinator {
     meta: MetaHandle,
     engine: Engine,
     cluster: String,
-}
-
-/// Submits the leader's steps in one run of the backup. Cheap to clone.
-#[derive(Clone)]
-pub(crate) struct Steps {
-    pub meta: MetaHandle,
-    pub repository: Repository,
-    run: u64,
-    generation: Generation,
+    scratch: PathBuf,
 }
 
 /// One leader's work under one version of the settings.
 struct Session {
     term: u64,
-    backup: Backup,
     steps: Steps,
+    gate: RootGate,
     /// No pack is queued below this index.
     queued_from: u64,
     checked: Option<Instant>,
     following: Option<Following>,
-}
-
-async fn submit(meta: &MetaHandle, run: u64, step: BackupStep) -> Result<(), BackupError> {
-    meta.request(Request::idempotent(BackupChange::Step { run, step }.into())).await?.accepted()?;
-    Ok(())
-}
-
-impl Steps {
-    pub async fn submit(&self, step: BackupStep) -> Result<(), BackupError> {
-        submit(&self.meta, self.run, step).await
-    }
-
-    /// Submits a step after which the current work must not go on.
-    async fn stop_with<T>(&self, step: BackupStep) -> Result<T, BackupError> {
-        self.submit(step).await?;
-        Err(Rejection::PreconditionFailed.into())
-    }
-
-    /// Fails, and makes this site read-only, if another site has started a later generation. Returns the listed generations
-    /// without the later ones whose markers are not authentic.
-    async fn check_not_superseded(&self, listed: Vec<Generation>) -> Result<Vec<Generation>, BackupError> {
-        let (own, mut generations) = (self.generation, Vec::new());
-        for generation in listed {
-            if generation <= own || self.repository.is_authentic(generation).await? {
-                generations.push(generation);
-            }
-        }
-        if generations.last().is_some_and(|last| *last > own && last.site != own.site) {
-            // A takeover happens on a target that this site has written to.
-            if generations.iter().all(|generation| generation.site != own.site) {
-                return Err(BackupError::OtherSite);
-            }
-            tracing::error!(
-                "another site was restored from this cluster's backup, so this cluster is now read-only"
-            );
-            return self.stop_with(BackupStep::Superseded).await;
-        }
-        Ok(generations)
-    }
-
-    /// Fails unless this run may still write to the target.
-    pub async fn check_generation(&self) -> Result<(), BackupError> {
-        let generations = self.check_not_superseded(self.repository.generations().await?).await?;
-        if generations.iter().rfind(|own| own.site == self.generation.site) == Some(&self.generation) {
-            return Ok(());
-        }
-        self.restart().await
-    }
-
-    /// Restarts the backup if this generation has a checkpoint that is ahead of the log: the cluster's disks were reverted to a
-    /// snapshot, and a restore would choose the abandoned history. `listed` was read before the call.
-    pub async fn check_not_rolled_back(&self, listed: &[CheckpointName]) -> Result<(), BackupError> {
-        let applied = self.meta.ask(HeaderNow {}).await?.map_or(u64::MAX, |header| header.applied_index);
-        if listed.iter().any(|name| name.generation == self.generation && name.index > applied) {
-            return self.restart().await;
-        }
-        Ok(())
-    }
-
-    /// Shows a restore that this site is running, although its recovery point does not advance.
-    async fn rewrite_checkpoint(&self, last: &Checkpoint, now_ms: u64) -> Result<(), BackupError> {
-        if now_ms.saturating_sub(last.written_ms) > REWRITE_AFTER_MS
-            && self.repository.exists(Name::Checkpoint(CheckpointName::of(last))).await?
-        {
-            self.repository.put_checkpoint(&Checkpoint { written_ms: now_ms, ..last.clone() }).await?;
-        }
-        Ok(())
-    }
-
-    /// The target was emptied, exchanged or rolled back, or this cluster was.
-    async fn restart<T>(&self) -> Result<T, BackupError> {
-        tracing::warn!(
-            "the backup's target does not match what this cluster wrote to it last; checking every pack again"
-        );
-        self.stop_with(BackupStep::Restart).await
-    }
 }
 
 /// Whether the two differ in nothing that a session depends on.
@@ -150,9 +70,9 @@ fn is_same_session(a: &Backup, b: &Backup) -> bool {
 }
 
 impl Coordinator {
-    /// `cluster` is the cluster's name for itself.
-    pub fn new(meta: MetaHandle, engine: Engine, cluster: String) -> Self {
-        Self { meta: meta.with_reserve(), engine, cluster }
+    /// `cluster` is the cluster's name for itself. Drills replay the metadata below `scratch`.
+    pub fn new(meta: MetaHandle, engine: Engine, cluster: String, scratch: PathBuf) -> Self {
+        Self { meta: meta.with_reserve(), engine, cluster, scratch }
     }
 
     /// Works until the future is dropped.
@@ -299,22 +219,28 @@ impl Coordinator {
             return Ok(PACE);
         };
         let session = match slot.take() {
-            Some(session) if session.term == status.term && is_same_session(&session.backup, &backup) => {
+            Some(session)
+                if session.term == status.term && is_same_session(&session.steps.backup, &backup) =>
+            {
                 session
             }
             Some(_) | None => {
-                let repository = Repository::of(&backup, self.meta.partition())?;
-                let steps = Steps {
-                    meta: self.meta.clone(),
-                    repository,
-                    run: backup.run,
-                    generation: backup.generation,
-                };
-                Session { term: status.term, backup, steps, queued_from: 0, checked: None, following: None }
+                let (meta, whole) = (self.meta.clone(), Repository::of(&backup, PartitionId::ROOT)?);
+                let repository = whole.part(meta.partition(), backup.key);
+                let (cluster, scratch) = (self.cluster.clone(), self.scratch.clone());
+                let steps = Steps { meta, repository, whole, backup, cluster, scratch };
+                Session {
+                    term: status.term,
+                    steps,
+                    gate: RootGate::default(),
+                    queued_from: 0,
+                    checked: None,
+                    following: None,
+                }
             }
         };
         let session = slot.insert(session);
-        if !session.backup.is_claimed {
+        if !session.steps.backup.is_claimed {
             return self.claim(session).await.map(|()| QUICK_PACE);
         }
         let is_check_due = session.checked.is_none_or(|at| at.elapsed() > CHECK_EVERY);
@@ -324,36 +250,50 @@ impl Coordinator {
                 let listed = session.steps.repository.checkpoint_names().await?;
                 session.steps.check_not_rolled_back(&listed).await?;
             }
-            self.keep_keys(session).await?;
-            session.checked = Some(Instant::now());
         }
         // The time is taken first: every change that was acknowledged before it is in the answer.
         let time_ms = unix_ms();
         let state = self.meta.ask(BackupStateNow { queued_from: session.queued_from }).await?;
-        let Some(state) = state.filter(|state| is_same_session(&state.backup, &session.backup)) else {
+        let Some(mut state) = state.filter(|state| is_same_session(&state.backup, &session.steps.backup))
+        else {
             return Ok(QUICK_PACE);
         };
         let progress = &state.progress;
-        if is_check_due && let Some(last) = &progress.checkpoint {
-            session.steps.rewrite_checkpoint(last, time_ms).await?;
-        }
         let is_awaited = (progress.checkpoint.is_none() || progress.checkpoint_request.is_some())
             && state.totals.queued_packs < NEARLY_SHIPPED;
         let pause = if is_awaited { QUICK_PACE } else { PACE };
         session.queued_from = state.oldest_queued.unwrap_or(state.header.applied_index);
+        if !self.meta.partition().is_root() {
+            let held = session.gate.held_from(self.meta.root(), state.header.applied_index).await?;
+            if held.is_some() && is_awaited {
+                root_gate::hurry(self.meta.root(), self.engine.meta()).await?;
+            }
+            state.oldest_queued = state.oldest_queued.into_iter().chain(held).min();
+        }
         if !session.following.as_mut().is_some_and(|following| following.observe(&state, time_ms)) {
             session.following = Following::new(session.steps.clone(), &state, session.term, time_ms)?;
         }
-        let Some(following) = &mut session.following else { return Ok(pause) };
-        if !following.step(&state).await? {
+        // This comes before any write, because it frees a full target.
+        let upkeep = session.following.as_mut().map_or(Ok(()), |following| following.tend_upkeep(&state));
+        if is_check_due {
+            session.steps.keep_keys().await?;
+            if let Some(last) = &state.progress.checkpoint {
+                session.steps.rewrite_checkpoint(last, time_ms).await?;
+            }
+            session.checked = Some(Instant::now());
+        }
+        if let Some(following) = &mut session.following
+            && !following.step(&state).await?
+        {
             session.following = None;
         }
+        upkeep?;
         Ok(pause)
     }
 
     /// Starts this site's next generation.
     async fn claim(&self, session: &Session) -> Result<(), BackupError> {
-        let Session { steps, backup, .. } = session;
+        let (steps, backup) = (&session.steps, &session.steps.backup);
         let listed = steps.repository.generations().await?;
         // This site's own marker counts by its name, so damage to it does not stop the backup.
         if !listed.iter().any(|own| own.site == backup.generation.site) {
@@ -367,20 +307,14 @@ impl Coordinator {
             return steps.restart().await;
         }
         let newest = generations.last().map_or(0, |last| last.number);
-        self.keep_keys(session).await?;
+        if self.meta.ask(BackupHistoryNow {}).await?.0.clearing_run == Some(backup.run) {
+            history::clear(steps).await?;
+        }
+        history::Listing::read(steps).await?;
+        steps.keep_keys().await?;
+        steps.whole.keep_marker().await?;
         let generation =
             steps.repository.claim(backup.generation.site, newest.max(backup.generation.number)).await?;
         steps.submit(BackupStep::Claimed(generation.number)).await
-    }
-
-    /// Makes sure that the current recovery key opens the backup. A new session replaces an envelope that may be damaged.
-    async fn keep_keys(&self, session: &Session) -> Result<(), BackupError> {
-        let repository = &session.steps.repository;
-        let Some(keyring) = self.meta.ask(KeyringNow {}).await? else { return Ok(()) };
-        if session.checked.is_none() || !repository.exists(Envelope::name(&keyring)).await? {
-            let keys = OpenedKeys { key: session.backup.key, cluster: self.cluster.clone(), keyring };
-            repository.put_keys(&keys).await?;
-        }
-        Ok(())
     }
 }

@@ -2,6 +2,7 @@
 
 use crate::store::StoreError;
 use holdfast_core::kv::KvError;
+use holdfast_gateway_bucket::GatewayError;
 use holdfast_gateway_pipeline::engine::EngineError;
 use holdfast_meta_raft_archive::{SealError, backup::Name};
 use holdfast_meta_raft_machine::command::Rejection;
@@ -35,6 +36,14 @@ pub enum BackupError {
     OtherSite,
     #[error("the backup's metadata is inconsistent: {0}")]
     Inconsistent(String),
+    /// The backup does not have the wanted time or point.
+    #[error("{0}")]
+    NotOffered(String),
+    #[error("{0}")]
+    Scratch(String),
+    /// A request that cannot be carried out as it is.
+    #[error("{0}")]
+    Refused(String),
     #[error(transparent)]
     Seal(#[from] SealError),
     #[error(transparent)]
@@ -43,6 +52,8 @@ pub enum BackupError {
     Meta(#[from] MetaError),
     #[error(transparent)]
     Engine(#[from] EngineError),
+    #[error(transparent)]
+    Gateway(#[from] GatewayError),
 }
 
 impl From<KvError> for BackupError {
@@ -57,10 +68,23 @@ impl From<tokio::task::JoinError> for BackupError {
     }
 }
 
+/// `None` if the object is missing or damaged.
+pub(crate) fn unless_damaged<T>(result: Result<T, BackupError>) -> Result<Option<T>, BackupError> {
+    match result {
+        Err(error) if error.is_damage() => Ok(None),
+        result => result.map(Some),
+    }
+}
+
 impl BackupError {
     /// Whether the target answered, and the object is missing or damaged there.
     pub fn is_damage(&self) -> bool {
-        matches!(self, Self::Missing(_) | Self::Damaged(_))
+        matches!(self, Self::Missing(_) | Self::Damaged(_) | Self::Inconsistent(_))
+    }
+
+    /// The error of an object whose two copies have failed. It is damage only if the target answered for both.
+    pub(crate) fn or(self, other: Self) -> Self {
+        if !self.is_damage() || matches!(other, Self::Missing(_)) { self } else { other }
     }
 
     /// Whether a change of the leader or of the settings explains it, so that the operator need not hear of it.

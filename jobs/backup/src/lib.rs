@@ -4,22 +4,31 @@
 //! which ships the metadata, writes checkpoints, deletes expired objects and verifies the target. The format and the
 //! decisions are in `holdfast_meta_raft_archive::backup`.
 
+mod catalog;
 mod coordinator;
 mod error;
 mod fallback;
+mod history;
 mod pacer;
+mod pack_listing;
 mod problems;
 mod prune;
+mod recovery;
 mod replay;
 mod repository;
+pub mod restore;
+mod scratch;
 mod shipper;
 mod snapshot;
 pub mod store;
 mod verify;
 
+pub use catalog::{Catalog, show_time};
 pub use coordinator::Coordinator;
 pub use error::BackupError;
 pub use fallback::{Fallback, is_refilled};
-pub use replay::{Catalog, PackCheck, Replayed};
+pub use pack_listing::PackCheck;
+pub use recovery::{LostPart, Origin, Part, Recovery, Wanted, Workspace};
 pub use repository::{Packs, Repository};
+pub use scratch::{SCRATCH_DIR, Scratch};
 pub use shipper::Shipper;

@@ -1,21 +1,28 @@
 //! Deletes the objects that no time within the retention needs.
 
-use crate::{BackupError, coordinator::Steps};
-use futures::{StreamExt, TryStreamExt, future::ready};
+use crate::{BackupError, coordinator::Steps, error::unless_damaged, history::Listing, store::says_full};
 use holdfast_meta_raft_archive::backup::{
     CheckpointName, Envelope, KEYS, METADATA, Name, is_piece_needed, plan_expiry,
 };
 use holdfast_meta_raft_machine::{
-    ask::{BackupDeletions, KeyringNow},
+    ask::{BackupDeletions, BackupHistoryNow, BackupNow, KeyringNow},
     command::BackupStep,
-    records::Checkpoint,
+    records::{Checkpoint, LogMark},
 };
+use holdfast_meta_raft_server::MetaHandle;
 
-const DELETIONS_AT_ONCE: usize = 16;
+/// The retention that applies now. A shortened one waits for the end of its hold.
+pub(crate) fn retention_ms(root: &MetaHandle) -> Result<u64, BackupError> {
+    // In this order, because one entry sets the hold and shortens the limit.
+    let limit_ms = root.glance(&BackupNow {})?.map_or(u64::MAX, |backup| backup.limits.retention_ms);
+    let (history, clock_ms) = root.glance(&BackupHistoryNow {})?;
+    Ok(history.hold_at(clock_ms).map_or(limit_ms, |hold| hold.retention_ms.max(limit_ms)))
+}
 
-/// Deletes expired objects, and records the earliest restorable time or the failure. `current` is the recovery point.
-pub(crate) async fn run(steps: Steps, current: Checkpoint, retention_ms: u64) -> Result<(), BackupError> {
-    let result = match prune(&steps, &current, retention_ms).await {
+/// Deletes expired objects, and records the earliest restorable time or the failure. `current` is the recovery point, and
+/// `clock_ms` the metadata's clock.
+pub(crate) async fn run(steps: Steps, current: Checkpoint, clock_ms: u64) -> Result<(), BackupError> {
+    let result = match prune(&steps, &current, clock_ms).await {
         Err(error) if error.is_routine() => return Err(error),
         result => result
             .inspect_err(|error| tracing::warn!(%error, "cannot delete expired backup objects; will retry")),
@@ -23,17 +30,19 @@ pub(crate) async fn run(steps: Steps, current: Checkpoint, retention_ms: u64) ->
     steps.submit(BackupStep::Pruned(result.map_err(|error| error.to_string()))).await
 }
 
-async fn prune(steps: &Steps, current: &Checkpoint, retention_ms: u64) -> Result<u64, BackupError> {
+async fn prune(steps: &Steps, current: &Checkpoint, clock_ms: u64) -> Result<u64, BackupError> {
     let repository = &steps.repository;
     // Two clusters can claim an empty target at the same time, and each would delete the other's objects.
     repository.check_not_foreign(&repository.generations().await?, current.generation.site).await?;
-    let names = repository.checkpoint_names().await?;
-    steps.check_not_rolled_back(&names).await?;
-    let expiry = plan_expiry(names, CheckpointName::of(current), retention_ms);
+    let listing = Listing::read(steps).await?;
+    steps.check_not_rolled_back(&listing.names).await?;
+    let retention_ms = retention_ms(steps.meta.root())?;
+    let expiry = plan_expiry(listing.names.clone(), CheckpointName::of(current), clock_ms, retention_ms);
     if expiry.retained.is_empty() {
         return Err(BackupError::Missing(Name::Checkpoint(CheckpointName::of(current))));
     }
-    delete(steps, expiry.checkpoints.into_iter().map(Name::Checkpoint).collect()).await?;
+    listing.offer(steps, &expiry.retained).await?;
+    steps.delete(expiry.checkpoints.into_iter().map(Name::Checkpoint).collect()).await?;
     let (mut retained, mut knows_all) = (Vec::new(), true);
     for name in expiry.retained {
         match repository.checkpoint(name).await {
@@ -44,23 +53,36 @@ async fn prune(steps: &Steps, current: &Checkpoint, retention_ms: u64) -> Result
         }
     }
     if knows_all {
-        let is_expired = |name| matches!(name, Name::Piece(generation, stream, number) if !is_piece_needed(&retained, generation, stream, number));
-        let expired =
-            repository.list(METADATA).try_filter_map(|(name, _)| ready(Ok(is_expired(name).then_some(name))));
-        let mut batches = expired.boxed().try_chunks(1000);
-        while let Some(names) = batches.try_next().await.map_err(|failed| failed.1)? {
-            delete(steps, names).await?;
-        }
+        let mut expired = repository.names(METADATA).await?;
+        expired.retain(|name| {
+            matches!(*name, Name::Piece(generation, stream, number) if !is_piece_needed(&retained, generation, stream, number))
+        });
+        steps.delete(expired).await?;
     }
-    if let Some(upto) = expiry.packs_upto {
+    if let Some(name) = expiry.floor {
+        if let Some(floor) = unless_damaged(repository.checkpoint(name).await)? {
+            expire_before(steps, floor.mark).await?;
+        }
+    } else if let Some(upto) = expiry.packs_upto {
         delete_packs(steps, upto).await?;
     }
     delete_old_keys(steps).await?;
-    Ok(retained
-        .iter()
-        .map(|checkpoint| checkpoint.snapshot.time_ms)
-        .min()
-        .unwrap_or(current.snapshot.time_ms))
+    Ok(repository.catalog().await?.chains.first().map_or(current.snapshot.time_ms, |oldest| oldest.first_ms))
+}
+
+/// Stops offering the times before a mark, and deletes their packs. A full target needs the other order.
+async fn expire_before(steps: &Steps, mark: LogMark) -> Result<(), BackupError> {
+    let (repository, generation) = (&steps.repository, steps.backup.generation);
+    if repository.floor(generation).await?.is_none_or(|known| known.index < mark.index) {
+        match repository.put_floor(generation, mark).await {
+            Err(error) if says_full(&error.to_string()) => {
+                delete_packs(steps, mark.index).await?;
+                return repository.put_floor(generation, mark).await;
+            }
+            result => result?,
+        }
+    }
+    delete_packs(steps, mark.index).await
 }
 
 async fn delete_packs(steps: &Steps, upto: u64) -> Result<(), BackupError> {
@@ -68,7 +90,7 @@ async fn delete_packs(steps: &Steps, upto: u64) -> Result<(), BackupError> {
     loop {
         let (packs, next) = steps.meta.ask(BackupDeletions { after, upto }).await?;
         if !packs.is_empty() {
-            delete(steps, packs.iter().copied().map(Name::Pack).collect()).await?;
+            steps.delete(packs.iter().copied().map(Name::Pack).collect()).await?;
             steps.submit(BackupStep::Forget(packs)).await?;
         }
         after = next;
@@ -80,20 +102,10 @@ async fn delete_packs(steps: &Steps, upto: u64) -> Result<(), BackupError> {
 
 /// After a rotation, only the new recovery key opens the backup.
 async fn delete_old_keys(steps: &Steps) -> Result<(), BackupError> {
-    let listed: Vec<(Name, u64)> = steps.repository.list(KEYS).try_collect().await?;
+    let listed = steps.repository.names(KEYS).await?;
     // Read after the listing, so that the envelope of a newer keyring is never in it.
     let Some(keyring) = steps.meta.ask(KeyringNow {}).await? else { return Ok(()) };
     let (current, old): (Vec<Name>, Vec<Name>) =
-        listed.into_iter().map(|(name, _)| name).partition(|name| *name == Envelope::name(&keyring));
-    if current.is_empty() { Ok(()) } else { delete(steps, old).await }
-}
-
-/// Checks before each batch that no other site has taken the backup over.
-async fn delete(steps: &Steps, names: Vec<Name>) -> Result<(), BackupError> {
-    for batch in Vec::from_iter(names.chunks(1000).map(<[Name]>::to_vec)) {
-        steps.check_generation().await?;
-        let deletions = futures::stream::iter(batch).map(|name| steps.repository.delete(name));
-        deletions.buffer_unordered(DELETIONS_AT_ONCE).try_collect::<()>().await?;
-    }
-    Ok(())
+        listed.into_iter().partition(|name| *name == Envelope::name(&keyring));
+    if current.is_empty() { Ok(()) } else { steps.delete(old).await }
 }

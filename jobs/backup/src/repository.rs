@@ -1,12 +1,17 @@
-//! Reads and writes a backup's encrypted objects.
+//! Reads and writes a backup's encrypted objects. All but packs are stored twice, and either copy will do.
 
 use crate::{
     BackupError,
-    store::{Location, Store, part_of},
+    error::unless_damaged,
+    store::{Location, MARKER, MARKER_TEXT, Store, copies_of, part_of},
 };
 use bytes::Bytes;
 use futures::{StreamExt, TryStreamExt, future::ready, stream::BoxStream};
-use holdfast_core::ids::{PackId, PartitionId};
+use holdfast_boxed::boxed;
+use holdfast_core::{
+    codec,
+    ids::{PackId, PartitionId},
+};
 use holdfast_gateway_common::priority::spawn_background;
 use holdfast_meta_raft_archive::{
     Piece, RecoveryKey,
@@ -14,9 +19,9 @@ use holdfast_meta_raft_archive::{
 };
 use holdfast_meta_raft_machine::{
     backup::PackAccess,
-    records::{Backup, BackupKey, Checkpoint, Generation},
+    records::{Backup, BackupKey, Checkpoint, Generation, LogMark},
 };
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 use tokio::task::spawn_blocking;
 
 /// Recovery keys and generations that are looked at. A target with more has been tampered with.
@@ -118,14 +123,90 @@ impl Repository {
         store: Arc<dyn Store>,
         recovery: &RecoveryKey,
     ) -> Result<(Self, OpenedKeys), BackupError> {
-        let names: Vec<(Name, u64)> = list(&*store, format::KEYS).take(LISTED_MAX).try_collect().await?;
-        for (name, _) in &names {
-            let Some(bytes) = store.get(&name.to_string()).await? else { continue };
-            if let Ok(keys) = Envelope::open(&bytes, recovery) {
-                return Ok((Self::new(store, keys.key), keys));
+        let mut error = BackupError::NoBackup;
+        for copy in [store.clone(), copies_of(store.clone())] {
+            let names: Vec<(Name, u64)> = list(&*copy, format::KEYS).take(LISTED_MAX).try_collect().await?;
+            for (name, _) in names {
+                match get(&*copy, name).await.map(|bytes| Envelope::open(&bytes, recovery)) {
+                    Ok(Ok(keys)) => return Ok((Self::new(store, keys.key), keys)),
+                    Err(failure @ BackupError::Store(_)) => error = failure,
+                    _ if matches!(error, BackupError::NoBackup) => error = BackupError::WrongKey,
+                    _ => {}
+                }
             }
         }
-        Err(if names.is_empty() { BackupError::NoBackup } else { BackupError::WrongKey })
+        Err(error)
+    }
+
+    pub fn key(&self) -> BackupKey {
+        self.key
+    }
+
+    fn copies(&self) -> [Arc<dyn Store>; 2] {
+        [self.store.clone(), copies_of(self.store.clone())]
+    }
+
+    async fn put(&self, name: Name, sealed: Vec<u8>) -> Result<(), BackupError> {
+        let sealed = Bytes::from(sealed);
+        for copy in self.copies() {
+            copy.put(&name.to_string(), sealed.clone()).await?;
+        }
+        Ok(())
+    }
+
+    /// One copy of an object, still sealed but authenticated.
+    async fn get_copy(&self, copy: &dyn Store, name: Name) -> Result<Bytes, BackupError> {
+        let (key, sealed) = (self.key, get(copy, name).await?);
+        let checked = spawn_blocking(move || format::open(&key, name, &sealed).map(|_| sealed)).await?;
+        checked.map_err(|_| BackupError::Damaged(name))
+    }
+
+    /// An intact copy. A bad sector is a failure of the target, so the second copy is tried after any error.
+    #[boxed]
+    async fn get(&self, name: Name) -> Result<Bytes, BackupError> {
+        let [first, second] = self.copies();
+        match self.get_copy(&*first, name).await {
+            Ok(sealed) => Ok(sealed),
+            Err(error) => self.get_copy(&*second, name).await.map_err(|other| error.or(other)),
+        }
+    }
+
+    /// Reads both copies, and replaces a bad one. Returns its fault.
+    #[boxed]
+    pub(crate) async fn repair(&self, name: Name) -> Result<Option<BackupError>, BackupError> {
+        let [first, second] = self.copies();
+        let (bad, sealed, fault) =
+            match (self.get_copy(&*first, name).await, self.get_copy(&*second, name).await) {
+                (Ok(_), Ok(_)) => return Ok(None),
+                (Err(error), Err(other)) => return Err(error.or(other)),
+                (Err(fault), Ok(sealed)) => (first, sealed, Some(fault)),
+                // Older releases wrote one copy.
+                (Ok(sealed), Err(BackupError::Missing(_))) => (second, sealed, None),
+                (Ok(sealed), Err(fault)) => (second, sealed, Some(fault)),
+            };
+        bad.put(&name.to_string(), sealed).await?;
+        Ok(fault)
+    }
+
+    /// The objects below `prefix`, for each of the two copies.
+    #[boxed]
+    pub(crate) async fn list_copies(&self, prefix: &str) -> Result<[BTreeSet<Name>; 2], BackupError> {
+        let mut listed = [BTreeSet::new(), BTreeSet::new()];
+        for (names, copy) in listed.iter_mut().zip(self.copies()) {
+            *names = list(&*copy, prefix).map_ok(|(name, _)| name).try_collect().await?;
+        }
+        Ok(listed)
+    }
+
+    /// The objects below `prefix` that have at least one copy, in ascending order.
+    pub(crate) async fn names(&self, prefix: &str) -> Result<Vec<Name>, BackupError> {
+        let [first, second] = self.list_copies(prefix).await?;
+        Ok(first.union(&second).copied().collect())
+    }
+
+    /// See [`Store::age`].
+    pub async fn age(&self, checkpoint: &Checkpoint) -> Option<Duration> {
+        self.store.age(&Name::Checkpoint(CheckpointName::of(checkpoint)).to_string()).await
     }
 
     pub fn packs(&self) -> Packs {
@@ -137,17 +218,40 @@ impl Repository {
     }
 
     pub(crate) async fn exists(&self, name: Name) -> Result<bool, BackupError> {
-        Ok(self.store.size(&name.to_string()).await?.is_some())
+        let ([first, second], name) = (self.copies(), name.to_string());
+        Ok(first.size(&name).await?.is_some() || second.size(&name).await?.is_some())
     }
 
     pub(crate) async fn delete(&self, name: Name) -> Result<(), BackupError> {
-        Ok(self.store.delete(&name.to_string()).await?)
+        let [first, second] = self.copies();
+        if !matches!(name, Name::Pack(_)) {
+            second.delete(&name.to_string()).await?;
+        }
+        Ok(first.delete(&name.to_string()).await?)
     }
 
-    /// Lets the keyring's recovery key open the backup.
-    pub(crate) async fn put_keys(&self, keys: &OpenedKeys) -> Result<(), BackupError> {
-        let sealed = Envelope::seal(keys, rand::random());
-        Ok(self.store.put(&Envelope::name(&keys.keyring).to_string(), sealed.into()).await?)
+    /// Makes sure that the keyring's recovery key opens the backup. Returns the fault of an envelope that was damaged.
+    #[boxed]
+    pub(crate) async fn keep_keys(&self, keys: &OpenedKeys) -> Result<Option<BackupError>, BackupError> {
+        let (name, mut fault) = (Envelope::name(&keys.keyring), None);
+        for copy in self.copies() {
+            let found = get(&*copy, name).await.map(|bytes| Envelope::holds(&bytes, keys));
+            if !matches!(found, Ok(true)) {
+                fault = fault.or(found.is_ok().then_some(BackupError::Damaged(name)));
+                copy.put(&name.to_string(), Envelope::seal(keys, rand::random()).into()).await?;
+            }
+        }
+        Ok(fault)
+    }
+
+    /// Writes a missing copy of the file that marks the target's root.
+    pub(crate) async fn keep_marker(&self) -> Result<(), BackupError> {
+        for copy in self.copies() {
+            if copy.size(MARKER).await?.is_none() {
+                copy.put(MARKER, Bytes::from_static(MARKER_TEXT)).await?;
+            }
+        }
+        Ok(())
     }
 
     /// The generations that have a marker, oldest first. The markers are not authenticated.
@@ -155,10 +259,9 @@ impl Repository {
     /// # Errors
     /// If the target fails.
     pub async fn generations(&self) -> Result<Vec<Generation>, BackupError> {
-        let names: Vec<(Name, u64)> = self.list(format::GENERATIONS).take(LISTED_MAX).try_collect().await?;
-        let generation =
-            |(name, _)| if let Name::Generation(generation) = name { Some(generation) } else { None };
-        Ok(names.into_iter().filter_map(generation).collect())
+        let names = self.names(format::GENERATIONS).await?;
+        let generation = |name| if let Name::Generation(generation) = name { Some(generation) } else { None };
+        Ok(names.into_iter().take(LISTED_MAX).filter_map(generation).collect())
     }
 
     /// Whether this backup's key sealed the generation's marker.
@@ -166,9 +269,7 @@ impl Repository {
     /// # Errors
     /// If the target fails.
     pub async fn is_authentic(&self, generation: Generation) -> Result<bool, BackupError> {
-        let name = Name::Generation(generation);
-        let sealed = self.store.get(&name.to_string()).await?;
-        Ok(sealed.is_some_and(|sealed| format::open(&self.key, name, &sealed).is_ok()))
+        Ok(unless_damaged(self.get(Name::Generation(generation)).await)?.is_some())
     }
 
     /// The newest generation whose marker is authentic.
@@ -219,7 +320,7 @@ impl Repository {
             number.ok_or_else(|| BackupError::Inconsistent("no generation number is left".to_owned()))?;
         let generation = Generation { number, site };
         let name = Name::Generation(generation);
-        self.store.put(&name.to_string(), format::seal(&self.key, name, rand::random(), &[]).into()).await?;
+        self.put(name, format::seal(&self.key, name, rand::random(), &[])).await?;
         Ok(generation)
     }
 
@@ -227,13 +328,13 @@ impl Repository {
     pub(crate) async fn put_piece(&self, name: Name, piece: Piece) -> Result<u64, BackupError> {
         let key = self.key;
         let sealed = spawn_blocking(move || format::seal_piece(&key, name, rand::random(), &piece)).await??;
-        let bytes = sealed.len() as u64;
-        self.store.put(&name.to_string(), sealed.into()).await?;
+        let bytes = 2 * sealed.len() as u64;
+        self.put(name, sealed).await?;
         Ok(bytes)
     }
 
     pub(crate) async fn read_piece(&self, name: Name) -> Result<Piece, BackupError> {
-        let (key, sealed) = (self.key, get(&*self.store, name).await?);
+        let (key, sealed) = (self.key, self.get(name).await?);
         spawn_blocking(move || format::open_piece(&key, name, &sealed))
             .await?
             .map_err(|_| BackupError::Damaged(name))
@@ -241,19 +342,31 @@ impl Repository {
 
     pub(crate) async fn put_checkpoint(&self, checkpoint: &Checkpoint) -> Result<(), BackupError> {
         let (name, sealed) = format::seal_checkpoint(&self.key, rand::random(), checkpoint);
-        Ok(self.store.put(&name.to_string(), sealed.into()).await?)
+        self.put(name, sealed).await
     }
 
     pub(crate) async fn checkpoint(&self, name: CheckpointName) -> Result<Checkpoint, BackupError> {
-        let sealed = get(&*self.store, Name::Checkpoint(name)).await?;
+        let sealed = self.get(Name::Checkpoint(name)).await?;
         format::open_checkpoint(&self.key, name, &sealed)
             .map_err(|_| BackupError::Damaged(Name::Checkpoint(name)))
     }
 
     /// In ascending order.
     pub(crate) async fn checkpoint_names(&self) -> Result<Vec<CheckpointName>, BackupError> {
-        let checkpoint =
-            |(name, _)| ready(Ok(if let Name::Checkpoint(name) = name { Some(name) } else { None }));
-        self.list(format::CHECKPOINTS).try_filter_map(checkpoint).try_collect().await
+        let checkpoint = |name| if let Name::Checkpoint(name) = name { Some(name) } else { None };
+        Ok(self.names(format::CHECKPOINTS).await?.into_iter().filter_map(checkpoint).collect())
+    }
+
+    pub(crate) async fn put_floor(&self, generation: Generation, mark: LogMark) -> Result<(), BackupError> {
+        let name = Name::Floor(generation);
+        self.put(name, format::seal(&self.key, name, rand::random(), &codec::encode(&mark))).await
+    }
+
+    /// Without a readable floor, expired times are offered, and their restore names the missing packs.
+    pub(crate) async fn floor(&self, generation: Generation) -> Result<Option<LogMark>, BackupError> {
+        let name = Name::Floor(generation);
+        let open =
+            |sealed: Bytes| codec::decode("a floor", &format::open(&self.key, name, &sealed).ok()?).ok();
+        Ok(unless_damaged(self.get(name).await)?.and_then(open))
     }
 }

@@ -9,7 +9,7 @@ mod roll_back;
 mod s3;
 
 pub use location::normalize_prefix;
-pub(crate) use partition::part_of;
+pub(crate) use partition::{copies_of, part_of};
 
 use bytes::Bytes;
 use directory::Directory;
@@ -17,14 +17,14 @@ use futures::stream::BoxStream;
 use holdfast_boxed::boxed;
 use holdfast_meta_raft_machine::records::RemoteAccess;
 use s3::S3;
-use std::{path::PathBuf, sync::Arc};
+use std::{path::PathBuf, sync::Arc, time::Duration};
 use thiserror::Error;
 
 /// The object that marks a backup's root. A directory without it counts as not mounted. Buckets have it too, so that
 /// a copy of one in a directory opens.
 pub const MARKER: &str = "holdfast-backup";
 
-const MARKER_TEXT: &[u8] = b"This is a Holdfast backup. Do not change or delete its files.\n";
+pub(crate) const MARKER_TEXT: &[u8] = b"This is a Holdfast backup. Do not change or delete its files.\n";
 
 /// The largest object that is read into memory. A backup's objects have about 8 MiB at most.
 const OBJECT_BYTES_MAX: u64 = 128 << 20;
@@ -33,6 +33,15 @@ const OBJECT_BYTES_MAX: u64 = 128 << 20;
 #[derive(Debug, Clone, Error)]
 #[error("{0}")]
 pub struct StoreError(pub String);
+
+/// Part of every error that a full target causes.
+const FULL_ADVICE: &str = "add space, or delete history with \"holdfast backup set --retention DURATION --now\". If that \
+                           frees too little, run \"holdfast backup clear-history\"";
+
+/// Whether an error's text says that the target is full.
+pub fn says_full(text: &str) -> bool {
+    text.contains(FULL_ADVICE)
+}
 
 /// An object in a listing.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -53,6 +62,9 @@ pub trait Store: Send + Sync {
 
     /// The object's size, with `None` as in [`Store::get`].
     async fn size(&self, name: &str) -> Result<Option<u64>, StoreError>;
+
+    /// The time since the object was written, by the target's own clock. `None` if the target does not tell.
+    async fn age(&self, name: &str) -> Option<Duration>;
 
     /// All objects below `prefix`, which ends in `/`, in the byte order of their names.
     fn list<'a>(&'a self, prefix: &str) -> BoxStream<'a, Result<Listed, StoreError>>;

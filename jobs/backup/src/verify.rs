@@ -1,19 +1,22 @@
 //! Compares the target with the cluster, and has missing or damaged objects uploaded again.
 
-use crate::{BackupError, coordinator::Steps, replay::PackListing};
+mod drill;
+
+use crate::{BackupError, Catalog, coordinator::Steps, history::Listing, pack_listing::PackListing};
 use futures::{StreamExt, TryStreamExt};
+use holdfast_boxed::boxed;
 use holdfast_core::ids::PackId;
 use holdfast_gateway_common::clock::unix_ms;
-use holdfast_meta_raft_archive::backup::{CheckpointName, METADATA, Name};
+use holdfast_meta_raft_archive::backup::{Chain, CheckpointName, FLOORS, METADATA, Name};
 use holdfast_meta_raft_machine::{
     ask::{BackupPackStates, Packs},
     backup::{PACKS_MAX, PackState},
-    command::BackupStep,
-    records::{BackupStream, Checkpoint, Verification, VerifyRequest},
+    command::{BackupStep, Finding},
+    records::{Checkpoint, Verification, VerifyRequest},
 };
-use std::{collections::BTreeSet, ops::Range};
+use std::collections::{BTreeMap, BTreeSet};
 
-/// Packs that are downloaded, unless all are asked for. Of the recovery point's metadata, as many pieces are.
+/// Packs that are downloaded, unless all are asked for. So are as many pieces of the metadata, except in a drill.
 const SAMPLE: usize = 100;
 
 const READS_AT_ONCE: usize = 8;
@@ -23,23 +26,47 @@ struct Verifier<'a> {
     read_all: bool,
     result: Verification,
     sample: Vec<PackId>,
+    /// The recovery point.
+    current: CheckpointName,
+    /// The faults that cannot be repaired, and whether the recovery point has each.
+    losses: BTreeMap<String, bool>,
+    repaired: Option<BackupError>,
 }
 
-/// Verifies the backup and records the result. `current` is the recovery point.
+/// Verifies the backup and records the result. `current` is the recovery point. A drill also replays the metadata.
+#[boxed]
 pub(crate) async fn run(
     steps: Steps,
     current: Checkpoint,
     request: Option<VerifyRequest>,
+    drills: bool,
 ) -> Result<(), BackupError> {
+    let read_all = request.is_some_and(|request| request.read_all);
     let mut verifier = Verifier {
         steps: &steps,
-        read_all: request.is_some_and(|request| request.read_all),
+        read_all,
         result: Verification { began_ms: unix_ms(), ..Verification::default() },
         sample: Vec::new(),
+        current: CheckpointName::of(&current),
+        losses: BTreeMap::new(),
+        repaired: None,
     };
-    verifier.check_metadata(&current).await?;
+    steps.check_generation().await?;
+    Listing::read(&steps).await?;
+    let (catalog, drills) = (steps.repository.catalog().await?, drills || read_all);
+    verifier.check_metadata(&catalog, drills).await?;
     verifier.check_packs().await?;
-    let result = Verification { ended_ms: unix_ms(), ..verifier.result };
+    let obstacle = if drills { verifier.drill(&catalog).await? } else { None };
+    // On an exchanged disk, everything would seem lost.
+    steps.check_generation().await?;
+    if let Some(first) = verifier.losses.keys().next() {
+        steps.report(Finding::Lost(format!("{first} (faults in all: {})", verifier.losses.len()))).await?;
+    }
+    let result = verifier.finish();
+    if drills {
+        let fault = obstacle.or(result.first_fault.clone().filter(|_| !result.is_clean()));
+        steps.report(Finding::Drilled { fault }).await?;
+    }
     match &result.first_fault {
         Some(fault) => tracing::warn!(%fault, "the verification of the backup found faults"),
         None => tracing::info!(packs = result.packs, read = result.packs_read, "backup verified"),
@@ -47,62 +74,76 @@ pub(crate) async fn run(
     steps.submit(BackupStep::Verified { result, request: request.map(|request| request.index) }).await
 }
 
-/// The streams of a checkpoint's snapshot and log, each with its pieces.
-fn pieces_of(checkpoint: &Checkpoint) -> Vec<(BackupStream, Range<u64>)> {
-    let logs = checkpoint.logs.iter().map(|run| (run.stream, run.first_piece..run.end_piece));
-    std::iter::once((checkpoint.snapshot.stream, 0..checkpoint.snapshot.pieces)).chain(logs).collect()
-}
-
-fn names_of(checkpoint: &Checkpoint) -> Vec<Name> {
-    let mut names = Vec::new();
-    for (stream, numbers) in pieces_of(checkpoint) {
-        names.extend(numbers.map(|number| Name::Piece(checkpoint.generation, stream, number)));
-    }
-    names
-}
-
 impl Verifier<'_> {
     fn fault(&mut self, error: &BackupError) {
         self.result.first_fault.get_or_insert_with(|| error.to_string());
     }
 
-    /// Every piece of every retained snapshot and its log must be listed. Those of the recovery point are also read.
-    async fn check_metadata(&mut self, current: &Checkpoint) -> Result<(), BackupError> {
-        let repository = &self.steps.repository;
-        let (catalog, name) = (repository.catalog().await?, CheckpointName::of(current));
-        let listed: BTreeSet<Name> = repository.list(METADATA).map_ok(|(name, _)| name).try_collect().await?;
-        let needed = names_of(current);
-        let stride = if self.read_all { 1 } else { needed.len().div_ceil(SAMPLE).max(1) };
-        let chosen = needed.iter().copied().skip(rand::random_range(0..stride)).step_by(stride);
-        let reads = futures::stream::iter(Vec::from_iter(chosen)).map(|name| repository.read_piece(name));
-        let mut results: Vec<_> =
-            reads.buffer_unordered(READS_AT_ONCE).map(|read| read.map(drop)).collect().await;
-        results.retain(|result| !matches!(result, Err(BackupError::Missing(_))));
-        results.extend(
-            needed.iter().filter(|name| !listed.contains(name)).map(|name| Err(BackupError::Missing(*name))),
-        );
-        results.push(repository.checkpoint(name).await.map(drop));
-        for error in results.into_iter().filter_map(Result::err) {
-            if !error.is_damage() {
-                return Err(error);
-            }
-            self.result.metadata_damaged += 1;
-            self.fault(&error);
+    /// Records damage that nothing repairs, and passes other errors on.
+    fn lose(&mut self, error: BackupError, is_current: bool) -> Result<(), BackupError> {
+        if !error.is_damage() {
+            return Err(error);
         }
-        let mut faults: Vec<_> =
-            catalog.damaged.iter().map(|name| BackupError::Damaged(Name::Checkpoint(*name))).collect();
-        for earlier in
-            catalog.checkpoints.iter().filter(|other| !CheckpointName::of(other).shares_snapshot(&name))
-        {
-            faults.extend(
-                names_of(earlier).into_iter().filter(|name| !listed.contains(name)).map(BackupError::Missing),
-            );
-        }
-        self.result.history_damaged = faults.len() as u64;
-        faults.iter().for_each(|error| self.fault(error));
+        self.fault(&error);
+        *self.losses.entry(error.to_string()).or_default() |= is_current;
         Ok(())
     }
 
+    fn is_current(&self, chain: &Chain) -> bool {
+        let name = CheckpointName::of(&chain.checkpoint);
+        name > self.current || name.shares_snapshot(&self.current)
+    }
+
+    fn finish(self) -> Verification {
+        let metadata_damaged = self.losses.values().filter(|is_current| **is_current).count() as u64;
+        let repaired = self.repaired.map(|fault| format!("one of two copies was repaired: {fault}"));
+        Verification {
+            ended_ms: unix_ms(),
+            metadata_damaged,
+            history_damaged: self.losses.len() as u64 - metadata_damaged,
+            first_fault: self.result.first_fault.or(repaired),
+            ..self.result
+        }
+    }
+
+    /// Both copies of every piece of every chain must be listed. The other objects and a sample of the pieces are also read.
+    #[boxed]
+    async fn check_metadata(&mut self, catalog: &Catalog, read_all: bool) -> Result<(), BackupError> {
+        let repository = &self.steps.repository;
+        self.repaired = self.steps.keep_keys().await?;
+        self.steps.whole.keep_marker().await?;
+        let listed = repository.list_copies(METADATA).await?;
+        let stride = if read_all { 1 } else { listed[0].len().div_ceil(SAMPLE).max(1) };
+        let is_chosen = |name: &Name| {
+            rand::random_range(0..stride) == 0 || !listed.iter().all(|copy| copy.contains(name))
+        };
+        let mut needed =
+            BTreeMap::from_iter(catalog.damaged.iter().map(|name| (Name::Checkpoint(*name), false)));
+        for chain in &catalog.chains {
+            let pieces = chain.log_pieces().into_iter().map(|(name, _)| name).chain(chain.snapshot_pieces());
+            let names =
+                pieces.filter(is_chosen).chain([Name::Checkpoint(CheckpointName::of(&chain.checkpoint))]);
+            needed.extend(names.map(|name| (name, self.is_current(chain))));
+        }
+        needed.insert(Name::Checkpoint(self.current), true);
+        // A restore can do without these.
+        let mut names = BTreeSet::from_iter(repository.names(FLOORS).await?);
+        names.extend(repository.generations().await?.into_iter().map(Name::Generation));
+        names.extend(needed.keys());
+        let repairs =
+            futures::stream::iter(names).map(|name| async move { (name, repository.repair(name).await) });
+        let mut repairs = repairs.buffer_unordered(READS_AT_ONCE);
+        while let Some((name, result)) = repairs.next().await {
+            match (result, needed.get(&name)) {
+                (Ok(fault), _) => self.repaired = self.repaired.take().or(fault),
+                (Err(error), None) if error.is_damage() => {}
+                (Err(error), is_current) => self.lose(error, is_current == Some(&true))?,
+            }
+        }
+        Ok(())
+    }
+
+    #[boxed]
     async fn check_packs(&mut self) -> Result<(), BackupError> {
         let steps = self.steps;
         let (mut listing, mut after) = (PackListing::new(&steps.repository), None);

@@ -5,7 +5,9 @@
 //! Where a member stops in between, what it sent last is sent again, but for what the other cluster has already: a copy names
 //! the version that it is of. The versions of a key go one after another.
 
+mod amend;
 mod copy;
+mod decide;
 mod existing;
 
 use crate::{
@@ -15,29 +17,25 @@ use crate::{
     },
     pause::is_paused,
 };
-use copy::Outgoing;
-use existing::{Present, Scan, has_etag};
+use existing::Scan;
 use futures::future::join_all;
 use holdfast_gateway_bucket::{
     BucketView, Gateway,
-    encryption::Encryption,
-    remote::{Fault, RemoteBucket, is_from_holdfast},
+    remote::{Fault, RemoteBucket},
     replication::{
-        AMENDED, COMPLETED, CURSOR, DOCUMENT, Destination, FAILED, OUTDATED, PENDING, REPLICA, Rule, SINCE,
-        SOURCE_HEADER, STATUS, STATUS_HEADER, amendments, hidden_source, hidden_version, is_to_give_away,
-        rules_for,
+        COMPLETED, CURSOR, DOCUMENT, Destination, FAILED, REPLICA, SINCE, STATUS, amendments,
+        gaps::{self, Gap},
     },
     versions::{name_of, version_id},
 };
 use holdfast_gateway_common::s3_client::Refusal;
-use holdfast_gateway_identity::targets::{BACKUP_BUCKET_REFUSAL, Remote, holds_backup};
+use holdfast_gateway_identity::targets::{Remote, holds_backup};
 use holdfast_meta_raft_machine::{
     ask::CursorOf,
     command::{Command, Request, VersionChange},
     records::{Bucket, BucketConfig, Change, EXPIRED, Extra, JournalRecord, Version},
 };
 use holdfast_meta_raft_server::{Meta, MetaError, MetaHandle, delivery::DeliveryKind};
-use reqwest::{Body, Method, header::HeaderMap};
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{
@@ -110,6 +108,10 @@ impl<'a> Task<'a> {
         self.number == existing::NUMBER
     }
 
+    fn is_replica(&self) -> bool {
+        self.extra.documents.get(STATUS).is_some_and(|status| status == REPLICA)
+    }
+
     /// Whether a key has nothing any more, there as here.
     fn goes_away(&self) -> bool {
         self.record.change == Change::Delete
@@ -122,13 +124,16 @@ impl<'a> Task<'a> {
 }
 
 /// Whether a task was carried out.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, PartialEq, Eq)]
 enum Copied {
     /// It is not about anything that is copied.
     Never,
     /// No rule asks for it any more.
     NoMore,
-    Done,
+    /// A rule covers it, but it cannot be copied.
+    Skipped(&'static str),
+    /// With the copy's version ID, if it is known.
+    Done(Option<String>),
 }
 
 /// Whether what was not taken may be yet.
@@ -149,8 +154,8 @@ struct Done {
     refused: Vec<u64>,
     /// Those of them that were not taken though all is well where they go.
     tried: Vec<u64>,
-    /// Versions that were given up.
-    failed: u64,
+    /// Versions that were given up or skipped.
+    gaps: Vec<Gap>,
 }
 
 impl Done {
@@ -158,7 +163,7 @@ impl Done {
         self.told.extend(more.told);
         self.refused.extend(more.refused);
         self.tried.extend(more.tried);
-        self.failed += more.failed;
+        self.gaps.extend(more.gaps);
     }
 }
 
@@ -258,7 +263,7 @@ impl Follower for Copier {
             done.add(match part {
                 Part::Renamed(old, line) => self.follow(&mut ahead, old, line).await?,
                 Part::Left(old) => Done { refused: vec![old.number], ..Done::default() },
-                Part::Others(part) => self.work_all(&lanes(part.iter().filter_map(Task::of))).await,
+                Part::Others(part) => self.work_all(&lanes(part.iter().filter_map(Task::of))).await?,
             });
             if !done.refused.is_empty() {
                 break;
@@ -327,7 +332,7 @@ impl Copier {
                 let key = records.last().map(|record| record.key.as_slice()).unwrap_or_default();
                 records.iter().map(move |record| (key, Task { number, record, version, extra }))
             });
-            done = self.work_all(&lanes(tasks)).await;
+            done = self.work_all(&lanes(tasks)).await?;
             if !done.refused.is_empty() {
                 return Ok(done);
             }
@@ -338,11 +343,12 @@ impl Copier {
         Ok(done)
     }
 
-    /// Does the tasks of all lanes.
-    async fn work_all(&self, lanes: &[Vec<Task<'_>>]) -> Done {
+    /// Does the tasks of all lanes, and records the gaps.
+    async fn work_all(&self, lanes: &[Vec<Task<'_>>]) -> Result<Done, MetaError> {
         let mut all = Done::default();
         join_all(lanes.iter().map(|lane| self.work(lane))).await.into_iter().for_each(|done| all.add(done));
-        all
+        gaps::add(self.gateway.meta(), &self.bucket.bucket, &self.to, all.gaps.clone()).await?;
+        Ok(all)
     }
 
     /// Does tasks in order, up to the first that has to wait.
@@ -353,17 +359,26 @@ impl Copier {
                 done.refused.push(task.number);
                 return done;
             }
+            let mut copy_id = None;
             let status = match self.copy(task).await {
                 Ok(Copied::Never) => continue,
                 Ok(Copied::NoMore) => None,
-                Ok(Copied::Done) => {
+                Ok(Copied::Skipped(cause)) => {
+                    done.gaps.push(Gap::new(&task.record.key, cause, true));
+                    if !task.extra.documents.contains_key(&self.to.document()) {
+                        continue;
+                    }
+                    None
+                }
+                Ok(Copied::Done(id)) => {
+                    copy_id = id.filter(|_| self.bucket.config.object_lock);
                     self.given_up.store(0, Ordering::Relaxed);
                     Some(COMPLETED)
                 }
                 Err(fault) => {
                     let (bucket, key) = (&self.bucket.bucket.name, String::from_utf8_lossy(&task.record.key));
                     tracing::warn!(bucket, %key, to = %self.to, %fault, "object replication failed");
-                    // A copy that may not be changed is one all the same.
+                    // A copy that may not be changed must not hold up the others.
                     let is_denied =
                         task.is_amended() && matches!(fault, Fault::Refused(Refusal { status: 403, .. }));
                     if !fault.is_final() && !is_denied {
@@ -376,14 +391,14 @@ impl Copier {
                             return done;
                         }
                     }
-                    if task.is_amended() {
+                    if task.is_amended() && !self.to.lacks_lock(task.extra) {
                         continue;
                     }
-                    done.failed += 1;
+                    done.gaps.push(Gap::new(&task.record.key, &fault.to_string(), false));
                     Some(FAILED)
                 }
             };
-            done.told.extend(self.tell(task, status));
+            done.told.extend(self.tell(task, status, copy_id));
         }
         done
     }
@@ -420,8 +435,8 @@ impl Copier {
     }
 
     /// What is told of a version from now on; of what goes away there is nothing.
-    fn tell(&self, task: &Task<'_>, status: Option<&str>) -> Vec<Request> {
-        if task.goes_away() {
+    fn tell(&self, task: &Task<'_>, status: Option<&str>, copy_id: Option<String>) -> Vec<Request> {
+        if task.goes_away() || task.is_replica() {
             return Vec::new();
         }
         let change = |document: String, text: Option<&str>| {
@@ -435,216 +450,11 @@ impl Copier {
         };
         // Whoever wants to hear of failures hears of this document.
         let event = (status == Some(FAILED)).then(|| change(STATUS.to_owned(), status));
-        let amended = task.is_amended().then(|| {
+        let copy_id = copy_id.map(|id| change(self.to.copy_id(), Some(&id)));
+        let amended = (status == Some(COMPLETED) && !self.to.lacks(task.extra).is_empty()).then(|| {
             let all: Vec<String> = amendments(task.extra).map(|(_, change)| change).collect();
             change(self.to.amended(), Some(&all.join(" ")))
         });
-        [change(self.to.document(), status)].into_iter().chain(event).chain(amended).collect()
-    }
-
-    /// Copies what a task asks for, where a rule does.
-    async fn copy(&self, task: &Task<'_>) -> Result<Copied, Fault> {
-        // Keys that are no text came by another door, and S3 could not name them.
-        let Ok(key) = std::str::from_utf8(&task.record.key) else { return Ok(Copied::Never) };
-        let is_marker = task.extra.marker;
-        let is_replica = task.extra.documents.get(STATUS).is_some_and(|status| status == REPLICA);
-        let wanted = match task.record.change {
-            // The journal still has the versions that are pending.
-            Change::Put if task.is_existing() => {
-                let status = task.extra.documents.get(&self.to.document());
-                let is_pending = status.is_some_and(|status| status == PENDING);
-                !is_pending && !is_marker && !is_replica && is_to_give_away(&self.bucket, &task.extra.owner)
-            }
-            Change::Put => self.to.awaits(task.extra) && !is_marker,
-            // One that was deleted for good is not there any more: a version that is has got another key.
-            Change::Delete => is_marker || !is_replica,
-            Change::Move => !is_marker && !is_replica && is_to_give_away(&self.bucket, &task.extra.owner),
-            // What a file is beside its bytes is for those who sync it, but for what S3 says of it later.
-            Change::Describe => task.extra.documents.contains_key(AMENDED),
-            // As in S3, what rules do here they do not do there.
-            Change::Expire => false,
-            // Directories are no objects; and the rest is for those who are told of events.
-            Change::Make | Change::Vanish | Change::TouchDirectory | Change::Leave | Change::GiveWay => false,
-            Change::Remove | Change::Prune | Change::Tag | Change::Untag => false,
-            Change::Grant | Change::Transition | Change::Uncopied => false,
-        };
-        if !wanted {
-            return Ok(Copied::Never);
-        }
-        let nothing = if task.is_amended() || task.is_existing() { Copied::Never } else { Copied::NoMore };
-        let rules = rules_for(&self.bucket.replication, key, &task.extra.tags);
-        let Some(rule) = rules.into_iter().find(|rule| rule.to == self.to) else { return Ok(nothing) };
-        if task.is_existing() && !rule.existing && !self.scan.as_ref().is_some_and(|scan| scan.all_rules) {
-            return Ok(nothing);
-        }
-        let target = || {
-            if self.is_backup {
-                return Err(Fault::Setup(BACKUP_BUCKET_REFUSAL.to_owned()));
-            }
-            let missing = || {
-                format!(
-                    "remote {} does not exist, or the bucket's owner is not allowed to use it",
-                    self.to.remote
-                )
-            };
-            self.target.1.as_ref().ok_or_else(|| Fault::Setup(missing()))
-        };
-        if task.goes_away() {
-            return match rule.markers {
-                true => self.delete(task, key, rule, target()?).await.map(|()| Copied::Done),
-                false => Ok(nothing),
-            };
-        }
-        if Encryption::is_by_client(task.extra) {
-            return Ok(nothing);
-        }
-        let opening = Encryption::opened(&self.gateway, None, None, task.extra).await;
-        let opening = opening.map_err(|error| Fault::Source(error.to_string()))?;
-        if !opening.as_ref().is_none_or(|encryption| encryption.as_ref().may_be_copied(&self.bucket, rule)) {
-            return Ok(nothing);
-        }
-        if task.is_amended() {
-            return self.amend(task, key, target()?).await;
-        }
-        if task.is_existing() {
-            // A copy of an older version may have been written after the version that then failed.
-            let has_failed = task.extra.documents.get(&self.to.document()).is_some_and(|is| is == FAILED);
-            match self.present(task, key, target()?).await? {
-                Some(Present::Same) => return Ok(Copied::Done),
-                Some(Present::Newer) if !has_failed => return Ok(Copied::Never),
-                Some(Present::Newer | Present::Older) | None => {}
-            }
-        }
-        self.put(task, key, rule, target()?, opening.as_ref()).await.map(|()| Copied::Done)
-    }
-
-    /// What copies of this bucket's versions say of themselves, before the version.
-    fn origin(&self) -> String {
-        format!("{}/{}/", self.cluster, self.bucket.bucket.name)
-    }
-
-    /// Deletes a key there, if what it names is a copy of an older version of it, or what the deleted version here was a
-    /// copy of. Everything else was written later, or there: two clusters that copy each other must not hide it.
-    async fn delete(
-        &self,
-        task: &Task<'_>,
-        key: &str,
-        rule: &Rule,
-        target: &RemoteBucket,
-    ) -> Result<(), Fault> {
-        let Some(there) = target.head(key).await? else {
-            // A bucket that is missing looks the same.
-            return target.probe().await.map(drop);
-        };
-        if !is_from_holdfast(&there) {
-            // Other stores do not say which objects are replicas. With versioning, any deletion can be undone.
-            let is_wanted = rule.explicit_markers && self.has_deleted_etag(task, &there).await?;
-            if !is_wanted && !target.probe().await?.keeps_versions {
-                let bucket = &self.bucket.bucket.name;
-                tracing::info!(bucket, key, to = %self.to, "deletion not replicated: the destination has no versioning");
-                return Ok(());
-            }
-            return target.send(Method::DELETE, key, &[], Vec::new(), (Body::default(), 0)).await.map(drop);
-        }
-        let text = |name: &str| there.get(name).and_then(|value| value.to_str().ok());
-        let (origin, marker) = (self.origin(), source_name(task.version));
-        let copied = text(SOURCE_HEADER).and_then(|source| source.strip_prefix(&origin));
-        // It is the same where it has another key here now.
-        let is_older = copied.is_some_and(|version| version <= marker.as_str());
-        let source = match is_older {
-            true => None,
-            false => {
-                let marker = (task.record.node, name_of(task.version.id, task.extra));
-                let hidden =
-                    hidden_source(&self.gateway, self.bucket.bucket.id, &task.record.key, marker).await;
-                hidden.map_err(|error| Fault::Source(error.to_string()))?
-            }
-        };
-        let is_source = text("x-amz-version-id")
-            .zip(source)
-            .is_some_and(|(version, source)| source.ends_with(&format!("/{}/{version}", self.to.bucket)));
-        if !is_older && !is_source {
-            return Ok(());
-        }
-        let mut pairs = vec![(STATUS_HEADER.to_owned(), REPLICA.to_owned())];
-        // What was written there since stays.
-        pairs.extend(text("etag").map(|tag| ("if-match".to_owned(), tag.to_owned())));
-        match target.send(Method::DELETE, key, &[], pairs, (Body::default(), 0)).await {
-            Ok(_) | Err(Fault::Refused(Refusal { status: 404 | 412, .. })) => Ok(()),
-            Err(fault) => Err(fault),
-        }
-    }
-
-    /// Whether the destination's object has the ETag of the version that was deleted or renamed here.
-    async fn has_deleted_etag(&self, task: &Task<'_>, there: &HeaderMap) -> Result<bool, Fault> {
-        if !task.extra.marker {
-            return Ok(has_etag(there, &task.version.etag));
-        }
-        let marker = name_of(task.version.id, task.extra);
-        let hidden = hidden_version(&self.gateway, self.bucket.bucket.id, &task.record.key, marker).await;
-        let hidden = hidden.map_err(|error| Fault::Source(error.to_string()))?;
-        Ok(hidden.is_some_and(|hidden| has_etag(there, &hidden.etag)))
-    }
-
-    /// Gives the copy of a version the tags and locks that the version has now, where there is one to be given them: what was
-    /// written or deleted there since is left alone.
-    async fn amend(&self, task: &Task<'_>, key: &str, target: &RemoteBucket) -> Result<Copied, Fault> {
-        let Some(there) = target.head(key).await? else { return Ok(Copied::Never) };
-        if is_from_holdfast(&there) {
-            let source = there.get(SOURCE_HEADER).and_then(|value| value.to_str().ok());
-            if source != Some(&(self.origin() + &source_name(task.version))) {
-                return Ok(Copied::Never);
-            }
-        } else if !has_etag(&there, &task.version.etag) {
-            return Err(Fault::UnknownCopy);
-        }
-        let lacks = self.to.lacks(task.extra);
-        copy::amend(target, key, (task.extra, &lacks), &there).await.map(|()| Copied::Done)
-    }
-
-    async fn put(
-        &self,
-        task: &Task<'_>,
-        key: &str,
-        rule: &Rule,
-        target: &RemoteBucket,
-        opening: Option<&Encryption>,
-    ) -> Result<(), Fault> {
-        let Task { version, extra, .. } = *task;
-        let (origin, name) = (self.origin(), source_name(version));
-        if self.unsure && !task.is_existing() {
-            let known = match target.head(key).await {
-                // Who may not look sends it again.
-                Err(Fault::Refused(Refusal { status: 403, .. })) => None,
-                other => other?,
-            };
-            let source = known.as_ref().and_then(|headers| headers.get(SOURCE_HEADER)?.to_str().ok());
-            // Versions go in order: a later one there has this one below it. What comes from another key may be older.
-            let is_moved = task.record.change == Change::Move;
-            if source
-                .and_then(|source| source.strip_prefix(&origin))
-                .is_some_and(|there| there == name || !is_moved && there > name.as_str())
-            {
-                return Ok(());
-            }
-        }
-        let outgoing = Outgoing {
-            gateway: &self.gateway,
-            bucket: &self.bucket.bucket,
-            key,
-            version,
-            extra,
-            seal: opening.map(|encryption| encryption.seal.clone()),
-            source: origin + &name,
-            in_order: task.record.change != Change::Move,
-            storage_class: rule.storage_class.as_deref(),
-            encryption: opening.and_then(|encryption| encryption.asked_of(rule.kms_key.as_deref())),
-            unread: Arc::default(),
-        };
-        match outgoing.send(target).await {
-            // Somebody else has sent it, or a later one.
-            Err(Fault::Refused(refusal)) if refusal.status == 412 && refusal.code == OUTDATED => Ok(()),
-            sent => sent,
-        }
+        [change(self.to.document(), status)].into_iter().chain(event).chain(amended).chain(copy_id).collect()
     }
 }

@@ -2,20 +2,24 @@
 //!
 //! `docs/formats/backup.md` describes the format. Three invariants hold:
 //!
-//! 1. Every entry from a retained snapshot to its last checkpoint is restorable, with all its live packs.
+//! 1. Every position of a [`Chain`] is restorable, with all its live packs.
 //! 2. Nothing that a retained checkpoint needs is deleted.
 //! 3. The reported recovery point is never newer than the real one.
 
 mod name;
 mod plan;
+mod point;
 mod seal;
+mod search;
 #[cfg(test)]
 mod tests;
 mod tracker;
 
-pub use name::{CHECKPOINTS, CheckpointName, GENERATIONS, KEYS, METADATA, Name, PACKS};
-pub use plan::{Expiry, choose, is_piece_needed, plan_expiry};
+pub use name::{CHECKPOINTS, COPIES, CheckpointName, FLOORS, GENERATIONS, KEYS, METADATA, Name, PACKS};
+pub use plan::{Expiry, is_piece_needed, plan_expiry};
+pub use point::{Chain, Point, Position, chains};
 pub use seal::{
     Envelope, OVERHEAD, OpenedKeys, open, open_checkpoint, open_piece, seal, seal_checkpoint, seal_piece,
 };
+pub use search::{Place, Search};
 pub use tracker::Tracker;

@@ -617,6 +617,9 @@ questions! {
     /// See [`audit_log::following`].
     false AuditAfter { after: u64 } => Vec<AuditEntry>: |question, view| audit_log::following(view, question.after);
     false TimeNow {} => crate::time::TrustedTime: |_question, view| crate::time::TrustedTime::read(view);
+    /// See [`backup::history`].
+    false BackupHistoryNow {} => (crate::records::BackupHistory, u64): |_question, view| backup::history(view);
+    false BackupRestores {} => Vec<String>: |_question, view| backup::restores(view);
 }
 
 #[cfg(test)]

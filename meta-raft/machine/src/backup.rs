@@ -7,13 +7,13 @@ use crate::{
     keys::{self, Table},
     query,
     records::{
-        Backup, BackupKey, BackupPhase, BackupProgress, BackupTarget, BackupTotals, Header, QueuedPack,
-        Record, RemoteAccess,
+        Backup, BackupHistory, BackupKey, BackupPhase, BackupProgress, BackupTarget, BackupTotals, Header,
+        Pack, QueuedPack, Record, RemoteAccess,
     },
 };
 use holdfast_core::{
     ids::{PackId, PgId},
-    kv::{KvError, View, prefix_end},
+    kv::{Batch, KvError, View, prefix_end, scan_prefix},
 };
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeSet, ops::ControlFlow};
@@ -38,6 +38,14 @@ pub(crate) fn totals_key() -> Vec<u8> {
 
 pub(crate) fn progress_key() -> Vec<u8> {
     key(b'r', &[])
+}
+
+pub(crate) fn history_key() -> Vec<u8> {
+    key(b'h', &[])
+}
+
+pub(crate) fn restore_key(id: u64) -> Vec<u8> {
+    key(b'j', &[&id.to_be_bytes()])
 }
 
 pub(crate) fn queue_key(index: u64, id: PackId) -> Vec<u8> {
@@ -234,4 +242,41 @@ pub fn deleted(
         ControlFlow::Break(())
     })?;
     Ok((found, next))
+}
+
+/// The history, and the metadata's clock.
+///
+/// # Errors
+/// See [`settings`].
+pub fn history(view: &(impl View + ?Sized)) -> Result<(BackupHistory, u64), KvError> {
+    Ok((
+        query::read(view, &history_key())?.unwrap_or_default(),
+        query::header(view)?.unwrap_or_default().clock_ms,
+    ))
+}
+
+/// The records of the restores into the running site, oldest first.
+///
+/// # Errors
+/// See [`settings`].
+pub fn restores(view: &(impl View + ?Sized)) -> Result<Vec<String>, KvError> {
+    let found = scan_prefix(view, &key(b'j', &[]), usize::MAX)?;
+    Ok(found.iter().map(|(_, text)| String::from_utf8_lossy(text).into_owned()).collect())
+}
+
+/// The packs that a restore of `view` needs, and no longer needs after `batch`, each with its size without parity.
+///
+/// # Errors
+/// See [`settings`].
+pub fn released(view: &(impl View + ?Sized), batch: &Batch) -> Result<Vec<(PackId, u64)>, KvError> {
+    let (table, mut found) = (keys::table(Table::Pack), Vec::new());
+    for (key, value) in batch.iter().filter(|(key, _)| key.starts_with(&table)) {
+        if !value.map(Pack::from_bytes).transpose()?.is_some_and(|pack| pack.needs_backup())
+            && let Some(id) = keys::tail(key).map(PackId)
+            && let Some(pack) = query::pack(view, id)?.filter(Pack::needs_backup)
+        {
+            found.push((id, pack.bytes_without_parity()));
+        }
+    }
+    Ok(found)
 }

@@ -2,9 +2,12 @@
 
 use crate::{
     backup::{self, BackupState},
-    records::{BackupLimits, BackupPhase, BackupProgress, BackupTotals, Verification},
+    records::{BackupHistory, BackupLimits, BackupPhase, BackupProgress, BackupTotals, Verification},
 };
-use holdfast_core::kv::{KvError, View};
+use holdfast_core::{
+    ids::PartitionId,
+    kv::{KvError, View},
+};
 use serde::{Deserialize, Serialize};
 
 /// The fields are those of [`crate::records::Backup`] and [`BackupState`]. This is a wire format.
@@ -19,6 +22,20 @@ pub struct BackupReport {
     pub progress: BackupProgress,
     /// The last applied log entry.
     pub applied_index: u64,
+    /// Filled in by the caller that merges the reports. The root is first.
+    #[serde(skip)]
+    pub partitions: Vec<PartitionReport>,
+}
+
+/// What cannot be merged of one partition's backup.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PartitionReport {
+    pub id: PartitionId,
+    pub applied_index: u64,
+    /// The last log entry that can be restored.
+    pub restorable_index: Option<u64>,
+    pub history: BackupHistory,
+    pub clock_ms: u64,
 }
 
 impl BackupReport {
@@ -50,6 +67,7 @@ impl BackupReport {
             (Some(own), Some(other)) => Some(merged_verification(own, other)),
             (own, other) => own.or(other),
         };
+        own.oldest_ms = own.oldest_ms.zip(other.oldest_ms).map(|(own, other)| own.max(other));
         own.verify_request = own.verify_request.or(other.verify_request);
         own.checkpoint_request = own.checkpoint_request.or(other.checkpoint_request);
         own.requeued = own.requeued.or(other.requeued);
@@ -78,6 +96,7 @@ pub fn read(view: &(impl View + ?Sized)) -> Result<Option<BackupReport>, KvError
             totals,
             progress,
             applied_index: header.applied_index,
+            partitions: Vec::new(),
         }
     }))
 }

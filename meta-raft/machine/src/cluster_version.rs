@@ -269,3 +269,9 @@ pub const TRUSTED_TIME: u32 = 29;
 
 /// Every host understands `{bucket}` in the URL of a remote. Only gateways and the admin API check this constant.
 pub const VIRTUAL_HOSTED_REMOTES: u32 = 29;
+
+/// The backup records its drills and lost history, and restores files into the running site.
+pub const BACKUP_HISTORY: u32 = 29;
+
+/// The journal reports changed locks of older versions, so that their replicas get them too.
+pub const AMENDED_OLD_VERSIONS: u32 = 29;

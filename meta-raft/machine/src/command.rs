@@ -40,7 +40,7 @@ mod tree;
 pub mod upload_commit;
 
 pub use audited::Audited;
-pub use backup::{BackupChange, BackupStep, Shipment};
+pub use backup::{BackupChange, BackupStep, Finding, HistoryChange, Shipment};
 pub use content::{NamedPart, NewContent, NewObject, NewPack, PackChunk};
 pub use demand::Demand;
 pub use file_log::FileLogChange;

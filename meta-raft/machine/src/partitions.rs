@@ -6,11 +6,11 @@ use crate::{
     people,
     query::{self, read},
     quotas,
-    records::{Allowance, BucketRoute, Mirror, OwnerUse, Partition, Presence},
+    records::{Allowance, BucketRoute, Mirror, OwnerUse, Partition, Presence, Record},
 };
 use holdfast_core::{
     ids::PartitionId,
-    kv::{KvError, View, prefix_end},
+    kv::{KvError, View, prefix_end, scan_prefix},
 };
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, ops::ControlFlow};
@@ -66,6 +66,17 @@ pub fn all(view: &(impl View + ?Sized)) -> Result<Partitions, KvError> {
 
 pub fn route(view: &(impl View + ?Sized), name: &str) -> Result<Option<BucketRoute>, KvError> {
     read(view, &Kind::Route.key(name))
+}
+
+/// The names of the buckets in a partition other than the root.
+pub fn routed_to(view: &(impl View + ?Sized), id: PartitionId) -> Result<Vec<String>, KvError> {
+    let (prefix, mut names) = (Kind::Route.key(""), Vec::new());
+    for (key, value) in scan_prefix(view, &prefix, usize::MAX)? {
+        if BucketRoute::from_bytes(&value)?.partition == id {
+            names.push(String::from_utf8_lossy(&key[prefix.len()..]).into_owned());
+        }
+    }
+    Ok(names)
 }
 
 pub fn presence(view: &(impl View + ?Sized), subject: &str) -> Result<Presence, KvError> {

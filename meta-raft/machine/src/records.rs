@@ -57,6 +57,7 @@ pub const FILE: &str = "file";
 mod archive;
 mod audit_log;
 mod backup;
+mod backup_history;
 mod cluster;
 mod file_log;
 mod import;
@@ -76,6 +77,7 @@ pub use backup::{
     BackupStream, BackupTarget, BackupTotals, Checkpoint, Generation, LogMark, LogRun, QueuedPack,
     RemoteAccess, Verification, VerifyRequest,
 };
+pub use backup_history::{BackupHistory, Drill, OfferedHistory, RetentionHold};
 pub use cluster::{
     AccessKey, Authority, ClassPool, Device, DeviceSpec, Duty, Host, Pg, PgBefore3, PgSpec, Pool, PoolSpec,
     Previous, Token, UsedToken,
@@ -93,8 +95,8 @@ pub use settings::{AdminToken, Job, Maintenance, Settings};
 pub use time::{Jump, TimeState};
 pub use trash::{Acted, DeletedFolder, DeletedTotals, LastAction};
 pub use versions::{
-    ACL, AUTHOR, BucketConfig, CONTENT, ENCRYPTION, ENDED_IN, EXPIRED, Extra, INITIATOR, LockMode, MADE,
-    NOTIFICATION, PLAIN_CHUNK, READERS, REPLICATION, Retention, STORAGE_CLASS, UNCOPIED, VersionName,
+    ACL, AMENDED, AUTHOR, BucketConfig, CONTENT, ENCRYPTION, ENDED_IN, EXPIRED, Extra, INITIATOR, LockMode,
+    MADE, NOTIFICATION, PLAIN_CHUNK, READERS, REPLICATION, Retention, STORAGE_CLASS, UNCOPIED, VersionName,
     Versioning,
 };
 

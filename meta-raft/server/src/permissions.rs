@@ -15,21 +15,17 @@ pub(crate) fn permitted(command: &Command, caller: Caller) -> bool {
     match command {
         Command::CreateBucket { .. }
         | Command::DeleteBucket { .. }
-        | Command::PutObject { .. }
         | Command::DeleteObject { .. }
         | Command::CreateUpload { .. }
         | Command::PutPart { .. }
         | Command::CompleteUpload { .. }
         | Command::AbortUpload { .. }
-        | Command::PutVersion { .. }
         | Command::DeleteVersion { .. }
-        | Command::ChangeTree { .. }
         | Command::ChangeTreeAs { .. }
         | Command::DeleteObjectAs { .. }
         | Command::KeepSegments { .. }
         | Command::Share { .. }
         | Command::ShareFile { .. }
-        | Command::ImportMarker { .. }
         | Command::MakeLink { .. }
         | Command::MakeUploadLink { .. }
         | Command::CountDownload { .. }
@@ -44,6 +40,11 @@ pub(crate) fn permitted(command: &Command, caller: Caller) -> bool {
         | Command::SetCaps { .. }
         | Command::MakeBucket { .. }
         | Command::ConfigureBucket { .. } => gateway || operator || meta,
+        // Members restore files from the backup.
+        Command::PutObject { .. }
+        | Command::PutVersion { .. }
+        | Command::ChangeTree { .. }
+        | Command::ImportMarker { .. } => gateway || meta,
         // Members serve the admin API.
         Command::RemoveBucket { .. } => gateway || meta,
         Command::CommitUpload(commit) => {
@@ -82,6 +83,8 @@ pub(crate) fn permitted(command: &Command, caller: Caller) -> bool {
             | BackupChange::SetLimits(_)
             | BackupChange::RequestVerification { .. }
             | BackupChange::RequestCheckpoint
+            | BackupChange::History(_)
+            | BackupChange::SetRestore { .. }
             | BackupChange::ResumeJobs => operator || meta,
             BackupChange::Restored { .. } | BackupChange::Step { .. } => false,
         },
@@ -154,7 +157,7 @@ pub(crate) fn may_know(ask: &Ask, caller: Caller) -> bool {
         Ask::DamagedObjects(_) | Ask::BucketUsageAfter(_) | Ask::LinksAfter(_) => {
             caller.has(Role::Operator) || caller.has(Role::Meta)
         }
-        Ask::BackupNow(_) | Ask::BackupStateNow(_) | Ask::BackupDeletions(_) => {
+        Ask::BackupNow(_) | Ask::BackupStateNow(_) | Ask::BackupDeletions(_) | Ask::BackupRestores(_) => {
             caller.has(Role::Operator) || caller.has(Role::Meta)
         }
         Ask::AdminTokens(_) => caller.has(Role::Operator),
@@ -183,6 +186,7 @@ pub(crate) fn may_know(ask: &Ask, caller: Caller) -> bool {
         | Ask::OwnerStateOf(_)
         | Ask::BackupPackAccess(_)
         | Ask::BackupReportNow(_)
+        | Ask::BackupHistoryNow(_)
         | Ask::HasKeyring(_)
         | Ask::BackupQueue(_)
         | Ask::BackupPackStates(_)

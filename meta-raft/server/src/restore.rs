@@ -81,6 +81,20 @@ impl Restore {
     /// # Errors
     /// Where the entry is malformed, or the disk fails.
     pub fn entry(&mut self, index: u64, term: u64, data: &[u8]) -> Result<bool, MetaError> {
+        self.observed_entry(index, term, data, &mut |_, _| Ok(()))
+    }
+
+    /// As [`Self::entry`]. `observe` sees the state before the entry, and the entry's writes.
+    ///
+    /// # Errors
+    /// As [`Self::entry`], and those of `observe`.
+    pub fn observed_entry(
+        &mut self,
+        index: u64,
+        term: u64,
+        data: &[u8],
+        observe: &mut dyn FnMut(&Family, &Batch) -> Result<(), KvError>,
+    ) -> Result<bool, MetaError> {
         if index <= self.applied {
             self.term = self.term.max(term);
             return Ok(true);
@@ -93,6 +107,7 @@ impl Restore {
             data => Some(LogEntry::from_bytes(data).map_err(KvError::from)?),
         };
         let applied = apply(&self.state, index, entry)?;
+        observe(&self.state, &applied.batch)?;
         self.state.write(&applied.batch, Durability::Buffered)?;
         (self.applied, self.term) = (index, self.term.max(term));
         Ok(true)

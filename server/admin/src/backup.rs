@@ -1,8 +1,11 @@
 //! The backup to a second site: turning it on and off, its limits, its verification and its status.
 
+mod history;
+mod restore;
 mod target;
 
 pub use holdfast_server_health::backup::{BackupState, BackupStatus, BackupVerification};
+pub use restore::{BackupPage, BrowseBackup};
 
 use crate::{Admin, AdminError, Cluster, Code, error::fail, submit, submit_all};
 use holdfast_gateway_backup::store::{Location, Protection};
@@ -10,7 +13,7 @@ use holdfast_gateway_common::{REGION, clock::unix_ms};
 use holdfast_meta_raft_machine::{
     ask::{BackupNow, BackupReportNow, HasKeyring},
     cluster_version,
-    command::{BackupChange, Request},
+    command::{BackupChange, HistoryChange, Request},
     records::{Backup, BackupKey, BackupLimits, BackupPhase},
 };
 use holdfast_server_health::{Facts, backup};
@@ -44,6 +47,12 @@ pub struct BackupLimitsChange {
     pub retention_s: Option<u64>,
     /// 0 removes the limit.
     pub bytes_per_s: Option<u64>,
+    /// Apply a shorter retention at once. Otherwise there is up to a day to take it back.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub now: bool,
+    /// The time between the cluster's own drills; 0 for none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub drill_every_s: Option<u64>,
 }
 
 #[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
@@ -58,6 +67,13 @@ pub struct DisableBackup {
 pub struct VerifyBackup {
     /// Read every pack, and not only a sample.
     pub all: bool,
+}
+
+#[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct ClearBackupHistory {
+    /// Without it, the request only says what it would delete.
+    pub force: bool,
 }
 
 #[derive(Debug, Deserialize, IntoParams)]
@@ -218,13 +234,27 @@ impl Admin {
 
     async fn change_backup(&self, change: BackupChange) -> Result<BackupStatus, AdminError> {
         // The other partitions copy the settings from the root, but not its requests.
-        let is_request =
-            matches!(change, BackupChange::RequestCheckpoint | BackupChange::RequestVerification { .. });
+        let is_request = matches!(
+            change,
+            BackupChange::RequestCheckpoint
+                | BackupChange::RequestVerification { .. }
+                | BackupChange::History(HistoryChange::AcknowledgeLoss)
+        );
         submit(&self.metadata(), change.clone().into()).await?;
         if is_request {
             crate::partitions::submit_to_others(&self.metadata(), &change.into()).await?;
         }
         self.backup_status().await
+    }
+
+    /// Submits changes of the root in one entry.
+    async fn submit_backup(
+        &self,
+        history: Vec<HistoryChange>,
+        changes: Vec<BackupChange>,
+    ) -> Result<(), AdminError> {
+        let all = changes.into_iter().chain(history.into_iter().map(BackupChange::History));
+        submit_all(&self.metadata(), all.map(|change| Request::idempotent(change.into())).collect()).await
     }
 
     /// Tests a target and starts the backup to it. For the current target it only changes the limits.
@@ -233,7 +263,12 @@ impl Admin {
     /// If the target fails its test or is unsuitable, or the cluster must not leave its current target.
     pub async fn enable_backup(&self, new: NewBackup) -> Result<BackupEnabled, AdminError> {
         let (meta, known) = (self.metadata(), self.backup_settings().await?);
-        let change = BackupLimitsChange { retention_s: new.retention_s, bytes_per_s: new.bytes_per_s };
+        let change = BackupLimitsChange {
+            retention_s: new.retention_s,
+            bytes_per_s: new.bytes_per_s,
+            ..BackupLimitsChange::default()
+        };
+        let before = self.backup_status().await?;
         let limits = change.applied_to(known.as_ref().map(|known| known.limits).unwrap_or_default())?;
         let (target, access) = self.backup_target(&new).await?;
         let location = Location::of(&target, access.as_ref()).map_err(target::unusable)?;
@@ -272,9 +307,16 @@ impl Admin {
                 current.map(|_| BackupChange::Disable).into_iter().chain([enable]).collect()
             }
         };
-        let requests: Vec<Request> =
-            changes.into_iter().map(|change| Request::idempotent(change.into())).collect();
-        submit_all(&meta, requests).await?;
+        // The leader can take a blank disk for an emptied one while it is being tested.
+        let is_blank = !is_unchanged
+            && before.history_lost.is_none()
+            && meta.has_version(cluster_version::BACKUP_HISTORY).await?;
+        let history = self.hold_for(known.as_ref(), limits, &before).await?.into_iter();
+        self.submit_backup(
+            history.chain(is_blank.then_some(HistoryChange::AcknowledgeLoss)).collect(),
+            changes,
+        )
+        .await?;
         self.until_partitions_follow_backup().await?;
         let hosts = self.look().await?.topology.hosts.iter().filter(|(_, host)| !host.revoked).count();
         notes.extend(advice(&location, limits, hosts));
@@ -282,7 +324,7 @@ impl Admin {
         Ok(BackupEnabled { status, protection, recover_command: recover_command(&location), notes })
     }
 
-    /// Changes the retention or the bandwidth limit.
+    /// Changes the retention, the bandwidth limit or the time between drills.
     ///
     /// # Errors
     /// If a limit is out of range, or there is no backup.
@@ -290,7 +332,24 @@ impl Admin {
         let message = "there is no backup: see \"holdfast backup enable\"";
         let backup = self.backup_settings().await?.filter(|backup| backup.phase != BackupPhase::Off);
         let backup = backup.ok_or_else(|| AdminError::new(Code::Conflict, message))?;
-        self.change_backup(BackupChange::SetLimits(change.applied_to(backup.limits)?)).await
+        let limits = change.applied_to(backup.limits)?;
+        let mut history =
+            Vec::from_iter(self.hold_for(Some(&backup), limits, &self.backup_status().await?).await?);
+        if change.now && self.metadata().has_version(cluster_version::BACKUP_HISTORY).await? {
+            history = vec![HistoryChange::Hold { retention_ms: 0, for_ms: 0 }];
+        }
+        if let Some(every_s) = change.drill_every_s {
+            self.require_backup_history().await?;
+            if (1..60).contains(&every_s) {
+                return fail(
+                    Code::InvalidRequest,
+                    "the time between drills must be at least a minute, or off",
+                );
+            }
+            history.push(HistoryChange::SetDrillInterval { every_ms: every_s.saturating_mul(1000) });
+        }
+        self.submit_backup(history, vec![BackupChange::SetLimits(limits)]).await?;
+        self.backup_status().await
     }
 
     /// Stops the backup. The target keeps its objects.
@@ -342,6 +401,7 @@ impl Admin {
                  paused. If the original site is gone, pass --force",
             );
         }
+        holdfast_meta_raft_server::audit_log::outside_action(self.recheck_replicas()).await?;
         self.change_backup(BackupChange::ResumeJobs).await
     }
 }

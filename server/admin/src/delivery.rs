@@ -3,11 +3,14 @@
 use crate::{Admin, AdminError, Code, submit_all};
 use holdfast_gateway_bucket::{
     notification,
-    replication::{self, Destination, Rule, existing},
+    replication::{
+        self, Destination, Rule, existing,
+        gaps::{self, Gap},
+    },
 };
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_meta_raft_machine::{
-    ask::{CursorOf, JournalLines, LookAt, UsageOf},
+    ask::{ConfiguredBuckets, CursorOf, JournalLines, LookAt, UsageOf},
     cluster_version::EXISTING_OBJECT_REPLICATION,
     command::{Command, ConfigChange, Request},
     records::{Bucket, BucketConfig, Change},
@@ -77,8 +80,29 @@ pub struct DestinationStatus {
     pub existing: String,
     /// Existing objects that were examined. It is updated once a minute.
     pub scanned: u64,
-    /// Existing objects that could not be copied.
+    /// Objects that could not be copied, since the last `copy-existing` or since the list was cleared.
     pub failed: u64,
+    /// Objects that a rule covers, but that cannot be replicated.
+    #[serde(default)]
+    pub skipped: u64,
+}
+
+/// An object that a destination lacks, or whose lock or deletion it lacks.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct MissingReplica {
+    pub destination: String,
+    pub key: String,
+    /// It was not tried.
+    pub skipped: bool,
+    pub cause: String,
+}
+
+fn configure(bucket: &Bucket, changes: Vec<existing::DocumentChange>) -> Vec<Request> {
+    let command = |(name, text)| Command::ConfigureBucket {
+        bucket: bucket.id,
+        change: ConfigChange::Document(name, text),
+    };
+    changes.into_iter().map(command).map(Request::idempotent).collect()
 }
 
 async fn bucket_with_rules(
@@ -177,16 +201,53 @@ impl Admin {
         for to in destinations {
             let progress = existing::state(&config, &to).map(|(_, progress)| progress);
             let state = progress.as_ref().map_or("none", |copy| if copy.done { "done" } else { "running" });
-            let progress = progress.unwrap_or_default();
+            let (progress, (counts, _)) =
+                (progress.unwrap_or_default(), gaps::read(&meta, bucket.id, &to).await?);
             shown.push(DestinationStatus {
                 destination: to.to_string(),
                 waiting: waiting(&meta, CursorOf { bucket: bucket.id, name: to.cursor() }).await?,
                 existing: state.to_owned(),
                 scanned: progress.scanned,
-                failed: progress.failed,
+                failed: counts.failed,
+                skipped: counts.skipped,
             });
         }
         Ok(shown)
+    }
+
+    /// The first objects that each destination of a bucket lacks. `clear` then empties the list and its counts.
+    pub async fn missing_replicas(
+        &self,
+        name: String,
+        clear: bool,
+    ) -> Result<Vec<MissingReplica>, AdminError> {
+        let (meta, mut shown) = (self.metadata(), Vec::new());
+        let (bucket, _, rules) = bucket_with_rules(&meta, name).await?;
+        for to in BTreeSet::from_iter(rules.into_iter().map(|rule| rule.to)) {
+            let show = |Gap { key, cause, skipped }| MissingReplica {
+                destination: to.to_string(),
+                key,
+                skipped,
+                cause,
+            };
+            let (_, listed) = gaps::read(&meta, bucket.id, &to).await?;
+            if clear && !listed.is_empty() {
+                gaps::clear(&meta, bucket.id, &to).await?;
+            }
+            shown.extend(listed.into_iter().map(show));
+        }
+        Ok(shown)
+    }
+
+    /// After a restore, the destinations can have versions that this site no longer has.
+    pub(crate) async fn recheck_replicas(&self) -> Result<(), AdminError> {
+        for (bucket, config) in self.meta.ask(ConfiguredBuckets {}).await? {
+            let rules = config.documents.get(replication::DOCUMENT).map(|text| replication::rules(text));
+            if let Some(rules) = rules.filter(|rules| !rules.is_empty()) {
+                submit_all(&self.metadata(), configure(&bucket, existing::recheck(&config, &rules))).await?;
+            }
+        }
+        Ok(())
     }
 
     /// Starts or repeats the copy of a bucket's existing objects, under all of its replication rules.
@@ -200,12 +261,8 @@ impl Admin {
         if !meta.has_version(EXISTING_OBJECT_REPLICATION).await? {
             return Err(AdminError::new(Code::Conflict, existing::NEEDS_UPGRADE));
         }
-        let request = |(name, text): existing::DocumentChange| {
-            let change = ConfigChange::Document(name, text);
-            Request::idempotent(Command::ConfigureBucket { bucket: bucket.id, change })
-        };
-        let requests: Vec<Request> = existing::restart(&rules).into_iter().map(request).collect();
-        submit_all(&meta, requests).await?;
+        self.missing_replicas(name.clone(), true).await?;
+        submit_all(&meta, configure(&bucket, existing::restart(&rules))).await?;
         self.replication_status(name).await
     }
 }

@@ -83,7 +83,7 @@ impl SignedIn {
             path.split('/').map(|part| percent_decode_str(part).decode_utf8_lossy()).collect();
         match Vec::from_iter(parts.iter().skip(2).map(AsRef::as_ref))[..] {
             ["buckets", _, "changes"] => true,
-            ["webhooks"] | ["buckets", _, "settings", "notification"] => self.read_only,
+            ["webhooks" | "restores"] | ["buckets", _, "settings", "notification"] => self.read_only,
             _ => false,
         }
     }

@@ -48,6 +48,7 @@ mod view;
 
 pub use error::{AdminError, Code, ErrorKind};
 
+use holdfast_gateway_backup::restore::Browser;
 use holdfast_gateway_server::LocalS3;
 use holdfast_meta_raft_machine::{
     ask::Topology,
@@ -75,6 +76,7 @@ pub struct Admin {
     member: Option<MetaHandle>,
     /// The data directory of that member.
     data_dir: Option<PathBuf>,
+    backup_browser: Option<Browser>,
     /// Set on a member once the cluster has a pool.
     s3: Arc<OnceLock<LocalS3>>,
     /// The caller has the operator identity or a member's data directory, and not only a token or a console role.
@@ -97,6 +99,7 @@ impl Admin {
             seeds: identity.members.as_slice().into(),
             member: None,
             data_dir: None,
+            backup_browser: None,
             s3: Arc::default(),
             has_local_access: false,
             caller: None,
@@ -109,10 +112,10 @@ impl Admin {
         Self { member: Some(member), s3, ..self }
     }
 
-    /// Names the member's data directory, which must not hold the backup.
+    /// Names the member's data directory, which must not hold the backup, and the recovery points that are open in it.
     #[must_use]
-    pub fn with_data_dir(self, dir: PathBuf) -> Self {
-        Self { data_dir: Some(dir), ..self }
+    pub fn with_data_dir(self, dir: PathBuf, browser: Browser) -> Self {
+        Self { data_dir: Some(dir), backup_browser: Some(browser), ..self }
     }
 
     /// Makes `apply` and imports stop when `caller` is revoked.

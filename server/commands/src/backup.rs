@@ -1,6 +1,7 @@
 //! `holdfast backup`: results go to standard output, progress to standard error.
 
 mod args;
+mod restore;
 mod show;
 
 pub use args::{BackupCommand, EXAMPLES};
@@ -12,14 +13,19 @@ use holdfast_gateway_backup::store::Location;
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_server_admin::{
     ErrorKind,
-    backup::{BackupEnabled, BackupLimitsChange, BackupStatus, DisableBackup, NewBackup, VerifyBackup},
+    backup::{
+        BackupEnabled, BackupLimitsChange, BackupStatus, ClearBackupHistory, DisableBackup, NewBackup,
+        VerifyBackup,
+    },
     client::{AdminClient, Fallback, Target, TargetOptions},
     http::local,
 };
 use holdfast_server_node::system::{SystemError, refuse};
 use hyper::Method;
+use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use std::{
+    collections::BTreeMap,
     io::Write,
     time::{Duration, Instant},
 };
@@ -39,9 +45,32 @@ pub async fn run(server: TargetOptions, json: bool, command: BackupCommand) -> R
         BackupCommand::Rollback(args) => return roll_back(json, args).await,
         BackupCommand::Wait { timeout } => return wait(&connect(server)?, json, timeout).await,
         BackupCommand::Status => (connect(server)?.get(STATUS).await?, None),
-        BackupCommand::Set(limits) => {
-            (connect(server)?.send(Method::PATCH, STATUS, &change(&limits)).await?, None)
+        BackupCommand::Ls { path, time } => {
+            return restore::list(&connect_to_member(server)?, json, path, time).await;
         }
+        BackupCommand::Restore(args) => return restore::start(&connect_to_member(server)?, json, args).await,
+        BackupCommand::Restores { stop, resume } => {
+            return restore::manage(&connect(server)?, json, stop, resume).await;
+        }
+        BackupCommand::Set { limits, now, drill_every } => {
+            let change = BackupLimitsChange { now, drill_every_s: drill_every, ..change(&limits) };
+            let status = connect(server)?.send(Method::PATCH, STATUS, &change).await?;
+            if now {
+                eprintln!("{} expire now, and are deleted for good", show::expiring_times(&status));
+            }
+            (status, None)
+        }
+        BackupCommand::Acknowledge => {
+            (connect(server)?.send(Method::POST, "/v1/backup/acknowledge", &()).await?, None)
+        }
+        BackupCommand::ClearHistory { force } => (
+            connect(server)?
+                .send(Method::POST, "/v1/backup/clear-history", &ClearBackupHistory { force })
+                .await?,
+            Some(
+                "the history is being deleted; \"holdfast backup wait\" returns when there is a recovery point again",
+            ),
+        ),
         BackupCommand::Disable { force } => (
             connect(server)?.send(Method::POST, "/v1/backup/disable", &DisableBackup { force }).await?,
             Some("the backup is off; its target keeps its objects"),
@@ -56,7 +85,7 @@ pub async fn run(server: TargetOptions, json: bool, command: BackupCommand) -> R
             let client = connect(server)?;
             let asked = client.send(Method::POST, "/v1/backup/verify", &VerifyBackup { all }).await?;
             if !no_wait {
-                return await_verification(&client, json, asked).await;
+                return await_verification(&client, json, all, asked).await;
             }
             (asked, Some("the verification is requested; \"holdfast backup status\" will show its result"))
         }
@@ -76,32 +105,40 @@ fn print(json: bool, value: &Value, text: &str) {
 }
 
 fn change(limits: &LimitArgs) -> BackupLimitsChange {
-    BackupLimitsChange { retention_s: limits.retention.map(|time| time.as_secs()), bytes_per_s: limits.limit }
+    BackupLimitsChange {
+        retention_s: limits.retention.map(|time| time.as_secs()),
+        bytes_per_s: limits.limit,
+        ..BackupLimitsChange::default()
+    }
 }
 
-async fn enable(server: TargetOptions, json: bool, args: EnableArgs) -> Result<(), SystemError> {
+/// Prefers a server on this computer, which reaches the backup's target itself.
+fn connect_to_member(server: TargetOptions) -> Result<AdminClient, SystemError> {
     let mut target = Target::find(server, Fallback::Identity)?;
-    // A server on this computer tests the target itself.
     if let Target::Operator(dir) = &target
         && let Some(data) = dir.parent().filter(|data| local::is_ours(data))
     {
         target = Target::Socket(data.to_owned());
     }
+    Ok(AdminClient::new(target)?)
+}
+
+async fn enable(server: TargetOptions, json: bool, args: EnableArgs) -> Result<(), SystemError> {
     let EnableArgs { remote, bucket, prefix, dir, limits, force } = args;
-    let BackupLimitsChange { retention_s, bytes_per_s } = change(&limits);
+    let BackupLimitsChange { retention_s, bytes_per_s, .. } = change(&limits);
     let new = NewBackup { remote, bucket, prefix, dir, retention_s, bytes_per_s, force };
     let enabled: BackupEnabled =
-        AdminClient::new(target)?.send(Method::POST, "/v1/backup/enable", &new).await?;
+        connect_to_member(server)?.send(Method::POST, "/v1/backup/enable", &new).await?;
     print(json, &json!(enabled), &show::enabled(&enabled));
     Ok(())
 }
 
-/// The status after a pause.
-async fn poll(client: &AdminClient) -> Result<BackupStatus, SystemError> {
+/// The answer of a route after a pause.
+async fn poll<T: DeserializeOwned>(client: &AdminClient, route: &str) -> Result<T, SystemError> {
     let began = Instant::now();
     loop {
         tokio::time::sleep(POLL_PACE).await;
-        match client.get(STATUS).await {
+        match client.get(route).await {
             Err(error) if error.kind() == ErrorKind::Unavailable && began.elapsed() < OUTAGE_MAX => {}
             result => return Ok(result?),
         }
@@ -115,17 +152,36 @@ fn require_shipping(status: &BackupStatus) -> Result<(), SystemError> {
     refuse(format!("this cluster writes no backup (state: {})", status.state.name()))
 }
 
+/// The log position that each partition had when it first answered. A checkpoint's own entry follows its mark, so a
+/// checkpoint that includes this position was written later.
+struct Goal {
+    called_ms: u64,
+    indexes: BTreeMap<u8, u64>,
+}
+
+impl Goal {
+    fn is_reached(&mut self, status: &BackupStatus) -> bool {
+        // A server of an older release has only a time for its other partitions.
+        let mut is_reached = !status.partitions.is_empty() || status.recovery_point_ms > Some(self.called_ms);
+        for position in &status.partitions {
+            let wanted = *self.indexes.entry(position.partition).or_insert(position.log_index);
+            is_reached &= position.recovery_point_index >= Some(wanted);
+        }
+        is_reached && status.recovery_point_index >= self.indexes.get(&0).copied()
+    }
+}
+
 async fn wait(client: &AdminClient, json: bool, timeout: Duration) -> Result<(), SystemError> {
     let began = Instant::now();
     let mut status: BackupStatus = client.get(STATUS).await?;
-    // The log's index decides too, because the clocks of two hosts can differ.
-    let (called_ms, index) = (Some(status.now_ms), Some(status.log_index));
+    let mut goal = Goal { called_ms: status.now_ms, indexes: BTreeMap::from([(0, status.log_index)]) };
     // If this fails, as it does for a read-only administrator, the next regular checkpoint ends the wait.
     let request = client.send::<BackupStatus>(Method::POST, "/v1/backup/checkpoint", &());
     let _ignored = tokio::time::timeout(timeout, request).await;
-    while status.recovery_point_ms <= called_ms || status.recovery_point_index < index {
+    while !goal.is_reached(&status) {
         require_shipping(&status)?;
-        let Ok(next) = tokio::time::timeout(timeout.saturating_sub(began.elapsed()), poll(client)).await
+        let Ok(next) =
+            tokio::time::timeout(timeout.saturating_sub(began.elapsed()), poll(client, STATUS)).await
         else {
             let problem =
                 status.problem.as_ref().map(|problem| format!("; {}", problem.text)).unwrap_or_default();
@@ -145,6 +201,7 @@ async fn wait(client: &AdminClient, json: bool, timeout: Duration) -> Result<(),
 async fn await_verification(
     client: &AdminClient,
     json: bool,
+    drills: bool,
     mut status: BackupStatus,
 ) -> Result<(), SystemError> {
     let asked_ms = status.now_ms;
@@ -152,7 +209,7 @@ async fn await_verification(
         eprintln!("the backup has no recovery point yet, so the verification may wait for it");
     }
     while status.verifying {
-        status = poll(client).await?;
+        status = poll(client, STATUS).await?;
         require_shipping(&status)?;
         let problem =
             status.problem.as_ref().filter(|problem| problem.lasting || problem.reported_ms >= asked_ms);
@@ -175,7 +232,11 @@ async fn await_verification(
             "the cluster uploads these objects again if it still has them: verify again when nothing is waiting"
         );
     }
-    if show::has_faults(result) { Err(SystemError::Exit(1)) } else { Ok(()) }
+    if show::has_faults(result) {
+        return Err(SystemError::Exit(1));
+    }
+    let fault = status.drill.and_then(|drill| drill.fault).filter(|_| drills);
+    fault.map_or(Ok(()), |fault| refuse(format!("the metadata was not replayed: {fault}")))
 }
 
 async fn roll_back(json: bool, args: RollbackArgs) -> Result<(), SystemError> {

@@ -124,6 +124,9 @@ pub struct RecoverArgs {
     /// Restore this time: a UTC time such as 2026-03-01T12:00:00Z, or an age such as 2h [default: the newest]
     #[arg(long, value_name = "TIME", conflicts_with_all = LOCAL_SOURCES, value_parser = crate::values::time_ms)]
     pub at: Option<u64>,
+    /// Restore this recovery point, as a drill or a refused restore prints it
+    #[arg(long, conflicts_with_all = LOCAL_SOURCES, conflicts_with = "at")]
+    pub point: Option<String>,
     /// Region of the backup's S3 store [default: AWS_REGION, or us-east-1]
     #[arg(long, value_name = "NAME", conflicts_with_all = LOCAL_SOURCES)]
     pub region: Option<String>,
@@ -139,7 +142,7 @@ pub struct RecoverArgs {
     /// Restore a copy that only reads the backup; the old site keeps running
     #[arg(long, conflicts_with_all = LOCAL_SOURCES)]
     pub copy: bool,
-    /// Restore even if packs are missing from the backup; their files are lost
+    /// Restore what is left of a damaged backup, and list what is lost
     #[arg(long, conflicts_with_all = LOCAL_SOURCES)]
     pub accept_missing: bool,
     /// Restore even if the old site seems to be running; it becomes read-only

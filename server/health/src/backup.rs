@@ -1,14 +1,16 @@
 //! The health of the backup to a second site. Having no backup is no warning.
 
+mod history;
 mod status;
 #[cfg(test)]
 mod tests;
 
+pub use history::{BackupDrill, BackupHold, BackupPosition};
 pub use status::{BackupFailure, BackupState, BackupStatus, BackupVerification, RefillProgress};
 
 use super::{Code, Facts, Liveness, Reason, checks::date};
 use bytesize::ByteSize;
-use holdfast_core::text::in_one_line;
+use holdfast_core::{ids::PartitionId, text::in_one_line};
 use holdfast_meta_raft_machine::{
     ask::BackupReportNow,
     backup_report::BackupReport,
@@ -35,9 +37,13 @@ pub async fn read(meta: &Meta) -> Result<Option<BackupReport>, MetaError> {
         return Ok(None);
     };
     if report.phase != BackupPhase::Off {
-        for (_, other) in meta.ask_others(BackupReportNow {}).await? {
-            report.merge(other.flatten().as_ref());
+        report.partitions.push(history::partition(PartitionId::ROOT, &report));
+        for (id, other) in meta.ask_others(BackupReportNow {}).await? {
+            let other = other.flatten();
+            report.merge(other.as_ref());
+            report.partitions.extend(other.map(|other| history::partition(id, &other)));
         }
+        history::read(meta, &mut report.partitions).await?;
     }
     Ok(Some(report))
 }
@@ -86,6 +92,7 @@ pub(super) fn check(facts: &Facts, live: &Liveness<'_>) -> Vec<Reason> {
         reasons.extend(lag(report, facts.now_ms));
         reasons.extend(verification(report, facts.now_ms));
         reasons.extend(upkeep(report));
+        reasons.extend(history::check(&report.partitions));
     }
     // These sites must leave the jobs to the one that writes the backup.
     if report.jobs_paused && !matches!(report.phase, BackupPhase::ReadOnly | BackupPhase::Superseded) {

@@ -2,6 +2,7 @@
 
 use super::{Code, Facts, Reason};
 use holdfast_core::text::in_one_line;
+use holdfast_gateway_bucket::replication::gaps::GapCounts;
 use holdfast_meta_raft_server::delivery::{Delay, DeliveryKind};
 use std::time::Duration;
 
@@ -11,6 +12,19 @@ fn code_of(delay: &Delay) -> Code {
         (Some(_), DeliveryKind::Replication) => Code::ReplicationFailing,
         (Some(_), DeliveryKind::Events) => Code::EventsFailing,
     }
+}
+
+pub(super) fn gaps(facts: &Facts) -> Option<Reason> {
+    let show = |GapCounts { bucket, destination, failed, skipped }: &GapCounts| {
+        format!("{bucket} to {} ({failed} failed, {skipped} skipped)", in_one_line(destination))
+    };
+    let all = facts.replication_gaps.iter().map(show).reduce(|all, next| format!("{all}, {next}"))?;
+    Some(Reason::new(
+        Code::ReplicationIncomplete,
+        format!("replicas lack objects: {all}"),
+        "list them with `holdfast remote missing BUCKET`. Remove the cause and run `holdfast remote copy-existing BUCKET`, or \
+         accept the gaps with `holdfast remote missing BUCKET --clear`",
+    ))
 }
 
 /// One reason for each code. It names the oldest delay and counts the others.

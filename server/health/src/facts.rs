@@ -9,6 +9,7 @@ use holdfast_core::{
     roles::Role,
 };
 use holdfast_gateway_acme::{Report, read_reports};
+use holdfast_gateway_bucket::replication::gaps::{self, GapCounts};
 use holdfast_meta_raft_machine::{
     ask::{
         DegradedPacks, HeaderNow, MaintenanceNow, PackDamageNow, PackOf, PoolShown, SettingsNow, TimeNow,
@@ -79,6 +80,7 @@ pub struct Facts {
     /// They remain for a while after the archive has been written again.
     pub lost_archive_pieces: u64,
     pub delivery: DeliveryReport,
+    pub replication_gaps: Vec<GapCounts>,
     /// From the gateways that use ACME.
     pub acme: Vec<(HostId, Report)>,
     /// `None` if the cluster has never had a backup.
@@ -124,6 +126,9 @@ impl Facts {
         let times = unless_refused(times)?;
         let latest_ms = times.first().map_or(now_ms, |time| time.range(now_ms).latest_ms);
         let delivery = unless_refused(DeliveryReport::read(meta).await)?;
+        let replication_gaps = unless_refused(
+            gaps::reported(meta, &|bucket| !partitions.silent.contains(&bucket.partition())).await,
+        )?;
         let acme = unless_refused(read_reports(meta).await)?;
         let mut maintenance = unless_refused(maintenance)?;
         maintenance.retain(|(id, window)| {
@@ -146,6 +151,7 @@ impl Facts {
             packs,
             lost_archive_pieces,
             delivery,
+            replication_gaps,
             acme,
             backup,
             maintenance,

@@ -120,12 +120,16 @@ codes! {
     BackupReseeding "backup_reseeding" Warning,
     BackupDamaged "backup_damaged" Warning,
     BackupUnverified "backup_unverified" Warning,
+    BackupHistoryLost "backup_history_lost" Warning,
+    BackupDrillFailed "backup_drill_failed" Warning,
+    BackupDrillOverdue "backup_drill_overdue" Warning,
     BackupPacksLost "backup_packs_lost" Warning,
     BackupNotPruned "backup_not_pruned" Warning,
     BackupJobsPaused "backup_jobs_paused" Warning,
     BackupRefilling "backup_refilling" Warning,
     JobPaused "job_paused" Warning,
     ReplicationFailing "replication_failing" Warning,
+    ReplicationIncomplete "replication_incomplete" Warning,
     EventsFailing "events_failing" Warning,
     DeliveryBehind "delivery_behind" Warning,
     MailFailing "mail_failing" Warning,
@@ -208,12 +212,16 @@ impl Reason {
                 | Code::BackupReseeding
                 | Code::BackupDamaged
                 | Code::BackupUnverified
+                | Code::BackupHistoryLost
+                | Code::BackupDrillFailed
+                | Code::BackupDrillOverdue
                 | Code::BackupPacksLost
                 | Code::BackupNotPruned
                 | Code::BackupJobsPaused
                 | Code::BackupRefilling
                 | Code::JobPaused
                 | Code::ReplicationFailing
+                | Code::ReplicationIncomplete
                 | Code::EventsFailing
                 | Code::DeliveryBehind
                 | Code::MailFailing
@@ -280,6 +288,7 @@ pub fn assess(facts: &Facts) -> Health {
     reasons.extend(partitions::check(facts, &live));
     reasons.extend(key_service::check(facts, &live));
     reasons.extend(delivery::check(facts));
+    reasons.extend(delivery::gaps(facts));
     reasons.extend(mail::check(facts, &live));
     reasons.extend(acme::check(facts, &live));
     reasons.extend(backup::check(facts, &live));

@@ -17,6 +17,7 @@ mod races;
 mod replication;
 mod replication_backlog;
 mod replication_guards;
+mod replication_status;
 mod request_forms;
 mod signatures;
 mod slow_clients;

@@ -159,10 +159,11 @@ fn check_refusals(offsite: &Offsite, root: &Path, data: &Path) {
     fs::rename(&aside, &pack).expect("a move");
 
     let piece = files(&target.join("metadata")).remove(0);
-    backup::flip(&piece);
+    let copies = [backup::second_copy(target, &piece), piece];
+    copies.iter().for_each(|copy| backup::flip(copy));
     offsite.refused(data, &["--force"], "is damaged");
     assert_does_not_start(data);
-    backup::flip(&piece);
+    copies.iter().for_each(|copy| backup::flip(copy));
 }
 
 fn check_superseded(old: &Server) {
@@ -235,8 +236,10 @@ fn a_restore_gives_everything_back_and_replaces_the_old_site() {
 
     // Without the new site's checkpoints, the old site's time must not pass for the newest.
     let newest = files(&target.join("checkpoints")).into_iter().max().expect("a checkpoint");
-    fs::remove_dir_all(newest.parent().expect("a generation")).expect("a removal");
-    offsite.refused(&root.join("older"), &["--force"], "pass --at ");
+    for copy in [backup::second_copy(&target, &newest), newest] {
+        fs::remove_dir_all(copy.parent().expect("a generation")).expect("a removal");
+    }
+    offsite.refused(&root.join("older"), &["--force"], "pass --point ");
     offsite.refused(&root.join("drill"), &["--drill"], "no readable checkpoint");
 
     // The refilled disks need no backup.

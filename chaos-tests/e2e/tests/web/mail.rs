@@ -11,6 +11,14 @@ fn invitations_and_changes_of_health_arrive_by_mail() {
     let admin = Web::administrator(&world);
     world.operate(&["user", "edit", "admin", "--email", "admin@example.org"]);
     world.operate(&["user", "edit", "alice", "--email", "alice@example.org"]);
+    let other = Smtp::start().expect("a second mail server");
+    for (field, value) in [("ca_pem", other.ca_pem.as_str()), ("host", "localhost")] {
+        let mut untrusted = smtp.settings("https://files.example.org/app");
+        untrusted[field] = json!(value);
+        ok(admin.admin("PUT", "/mail", untrusted));
+        let error = refused(admin.admin("POST", "/mail/test", json!({ "to": "test@example.org" })), 400);
+        assert!(error.contains("certificate"), "{field}: {error}");
+    }
     ok(admin.admin("PUT", "/mail", smtp.settings("https://files.example.org/app")));
     world.operate(&["mail", "show"]);
     world.operate(&["mail", "test", "test@example.org"]);

@@ -25,7 +25,7 @@ use std::{
 const DATA: DataSet = DataSet { size: 16 * MIB, objects: 64 };
 
 /// The smallest profile with less overhead than a mirror. It writes 1.5 bytes for each byte, and restic writes one.
-const LAYOUT: [&str; 4] = ["--ec", "2+1", "--devices", "3"];
+pub(super) const LAYOUT: [&str; 4] = ["--ec", "2+1", "--devices", "3"];
 
 const CONNECTIONS: u64 = 4;
 
@@ -132,7 +132,7 @@ fn table_row(title: &str, ours: &[f64], theirs: &[f64]) -> String {
 }
 
 /// The seconds that `work` takes on a file system without dirty pages.
-fn timed(scratch: &Path, work: impl FnOnce() -> io::Result<()>) -> io::Result<f64> {
+pub(super) fn timed(scratch: &Path, work: impl FnOnce() -> io::Result<()>) -> io::Result<f64> {
     process::flush_file_system(scratch)?;
     let start = Instant::now();
     work()?;
@@ -149,21 +149,21 @@ fn with_credentials(command: &mut Command) -> &mut Command {
     ])
 }
 
+/// Runs restic in `dir`, with its default settings and no cache.
+pub(super) fn restic(dir: &Path, repository: &str, arguments: &[&str]) -> io::Result<()> {
+    let mut command = Command::new("restic");
+    // The user's RESTIC_* variables must not apply.
+    command.env_clear().envs(std::env::var_os("PATH").map(|path| ("PATH", path)));
+    command.env("RESTIC_PASSWORD", "benchmark").env("HOME", dir).env("TMPDIR", dir);
+    command.current_dir(dir).args(["--quiet", "--no-cache", "--repo", repository]).args(arguments);
+    process::output(with_credentials(&mut command)).map(drop)
+}
+
 /// Backs up and restores one file for each object, with restic's default settings.
 fn run_restic(scratch: &Path, target: &System, objects: &[Content], times: &mut Times) -> io::Result<()> {
     let dir = tempfile::tempdir_in(scratch)?;
     let repository = format!("s3:{}/{BUCKET}/restic", endpoint_url(target));
-    let restic = |arguments: &[&str]| {
-        let mut command = Command::new("restic");
-        // The user's RESTIC_* variables must not apply.
-        command.env_clear().envs(std::env::var_os("PATH").map(|path| ("PATH", path)));
-        command.env("RESTIC_PASSWORD", "benchmark").env("HOME", dir.path()).env("TMPDIR", dir.path());
-        command
-            .current_dir(dir.path())
-            .args(["--quiet", "--no-cache", "--repo", repository.as_str()])
-            .args(arguments);
-        process::output(with_credentials(&mut command)).map(drop)
-    };
+    let restic = |arguments: &[&str]| restic(dir.path(), &repository, arguments);
     let verify = |files: &Path| {
         objects.iter().try_for_each(|object| object.verify(File::open(files.join(object.id.to_string()))?))
     };

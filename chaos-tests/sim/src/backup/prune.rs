@@ -56,7 +56,7 @@ impl Prune {
 
     fn advance(&mut self, session: Session, site: &mut Site, env: &mut Env) -> Call<bool> {
         self.stage = match std::mem::replace(&mut self.stage, Stage::FindOrphans) {
-            Stage::Plan(current) => self.plan(current, env)?,
+            Stage::Plan(current) => self.plan(current, site.backup().ok_or(Failed)?.header.clock_ms, env)?,
             Stage::Pieces(names, upto) => {
                 let target = env.reach()?;
                 let retained: Option<Vec<Checkpoint>> =
@@ -99,19 +99,26 @@ impl Prune {
         Ok(true)
     }
 
-    fn plan(&mut self, current: CheckpointName, env: &mut Env) -> Call<Stage> {
+    fn plan(&mut self, current: CheckpointName, clock_ms: u64, env: &mut Env) -> Call<Stage> {
         let names = env.reach()?.checkpoint_names();
-        let expiry = plan_expiry(names.clone(), current, RETENTION_MS);
+        let expiry = plan_expiry(names.clone(), current, clock_ms, RETENTION_MS);
         if expiry.retained.is_empty() {
             return Err(Failed);
         }
         let is_covered = |name: &CheckpointName| {
             let mut kept = expiry.retained.iter().filter(|kept| !expiry.checkpoints.contains(kept));
             kept.any(|kept| kept.shares_snapshot(name) && kept.index >= name.index)
+                && expiry.floor.is_none_or(|floor| floor.index <= name.index)
         };
-        let mut recent = names.iter().filter(|name| name.clock_ms + RETENTION_MS >= current.clock_ms);
+        let mut recent = names.iter().filter(|name| name.clock_ms + RETENTION_MS >= clock_ms);
         if let Some(name) = recent.find(|name| !is_covered(name)) {
             env.violate(format!("{name:?} expires within the retention"));
+        }
+        if let Some(Checkpoint { generation, mark, .. }) =
+            expiry.floor.and_then(|name| env.target.checkpoint(name))
+        {
+            let known = env.floors.entry(generation).or_insert(mark);
+            *known = std::cmp::max_by_key(*known, mark, |floor| floor.index);
         }
         env.plans.push((current, expiry.retained.clone()));
         self.batch = expiry.checkpoints.into_iter().map(Name::Checkpoint).collect();

@@ -10,7 +10,7 @@ use holdfast_core::{
 };
 use holdfast_meta_raft_archive::{
     Piece,
-    backup::{CheckpointName, Name, choose, open, open_piece},
+    backup::{Chain, CheckpointName, Name, Place, Search, chains, open, open_piece},
 };
 use holdfast_meta_raft_machine::{
     apply,
@@ -56,11 +56,26 @@ impl Env {
             })
     }
 
-    /// The last checkpoint of each retained snapshot.
-    fn catalog(&self) -> Vec<Checkpoint> {
+    fn catalog(&self) -> Vec<Chain> {
         let names = self.target.checkpoint_names();
         let last = names.chunk_by(CheckpointName::shares_snapshot).filter_map(<[CheckpointName]>::last);
-        last.filter(|name| self.is_retained(name)).filter_map(|name| self.target.checkpoint(*name)).collect()
+        let retained =
+            last.filter(|name| self.is_retained(name)).filter_map(|name| self.target.checkpoint(*name));
+        chains(retained.collect(), &self.floors)
+    }
+
+    fn locate(&self, catalog: &[Chain], at_ms: u64) -> Option<Place> {
+        let mut search = Search::new(catalog, at_ms);
+        let found = catalog.iter().enumerate().rev().try_for_each(|(number, chain)| {
+            search.enter(number)?;
+            for (name, last_index) in chain.log_pieces().into_iter().rev() {
+                if let Ok(Piece::Log(entries)) = self.piece(name) {
+                    search.piece(&entries, last_index)?;
+                }
+            }
+            search.leave()
+        });
+        found.break_value().or_else(|| search.finish())
     }
 
     /// Checks that a restore from `checkpoint` to the entry `index` has all that `site` acknowledged before `time_ms`.
@@ -85,11 +100,11 @@ impl Env {
     /// Checks without a replay that the target has the pieces and packs of each retained checkpoint, and the recovery point.
     pub(super) fn audit(&self, site: &Site) -> Result<(), String> {
         let catalog = self.catalog();
-        for checkpoint in &catalog {
+        for Chain { checkpoint, first_index, .. } in &catalog {
             let Checkpoint { generation, snapshot, mark, .. } = *checkpoint;
             let history = self.histories[&generation].borrow();
             let mut packs: BTreeSet<PackId> = BTreeSet::new();
-            let entries = &history[snapshot.index as usize - 1..mark.index as usize];
+            let entries = &history[*first_index as usize - 1..mark.index as usize];
             for equal in entries.chunk_by(|a, b| a.packs == b.packs) {
                 packs.extend(equal[0].packs.iter().copied());
             }
@@ -107,7 +122,7 @@ impl Env {
         }
         let Some(reported) = self.reported(site) else { return Ok(()) };
         let newest =
-            choose(&catalog, None).ok_or("a recovery point is reported, but there is no checkpoint")?;
+            &catalog.last().ok_or("a recovery point is reported, but there is no checkpoint")?.checkpoint;
         self.check_covers(site, reported.mark.time_ms, newest, newest.mark.index)
     }
 
@@ -116,8 +131,8 @@ impl Env {
         open_piece(&KEY, name, sealed).map_err(|error| format!("{name}: {error}"))
     }
 
-    /// The state at the time `at`, or at the checkpoint's mark.
-    fn replay(&self, checkpoint: &Checkpoint, at: Option<u64>) -> Result<MemStore, String> {
+    /// The state after the entry `last`.
+    fn replay(&self, checkpoint: &Checkpoint, last: u64) -> Result<MemStore, String> {
         let Checkpoint { generation, snapshot, mark, .. } = *checkpoint;
         let mut records = Vec::new();
         for number in 0..snapshot.pieces {
@@ -138,7 +153,7 @@ impl Env {
                         return Err(format!("the log has a gap after entry {index} in {checkpoint:?}"));
                     }
                     let entry = LogEntry::from_bytes(&logged.data).map_err(|error| error.to_string())?;
-                    if at.is_some_and(|at| entry.stamp_ms > at) {
+                    if index == last {
                         return Ok(state);
                     }
                     index += 1;
@@ -155,8 +170,8 @@ impl Env {
     }
 
     /// Restores the metadata and the packs, and compares them with the truth.
-    fn restore(&self, checkpoint: &Checkpoint, at: Option<u64>) -> Result<Site, String> {
-        let state = self.replay(checkpoint, at)?;
+    fn restore(&self, checkpoint: &Checkpoint, place: Place, at: Option<u64>) -> Result<Site, String> {
+        let state = self.replay(checkpoint, place.index)?;
         let header = query::header(&state).expect("memory reads").unwrap_or_default();
         let history = self.histories[&checkpoint.generation].borrow();
         let mut site = Site::resume(state, &history, BTreeMap::new(), self.now_ms);
@@ -170,7 +185,7 @@ impl Env {
             }
         }
         let index = header.applied_index as usize;
-        let (truth, time_ms) = (&history[index - 1], checkpoint.mark.time_ms.min(at.unwrap_or(u64::MAX)));
+        let (truth, time_ms) = (&history[index - 1], place.time_ms);
         if at.is_some_and(|at| truth.stamp_ms > at)
             || history.get(index).is_some_and(|next| next.stamp_ms < time_ms)
         {
@@ -185,11 +200,17 @@ impl Env {
     /// Restores after the loss of `lost`: to the time `at` if a snapshot is old enough, else to the newest time.
     pub(super) fn restore_site(&mut self, lost: &Site, at: Option<u64>) -> Result<Site, String> {
         let (catalog, reported) = (self.catalog(), self.reported(lost).ok_or("there is no recovery point")?);
-        let is_promised =
-            |at: &u64| *at >= reported.snapshot.time_ms && self.is_retained(&CheckpointName::of(&reported));
-        let at = at.filter(|at| is_promised(at) || choose(&catalog, Some(*at)).is_some());
-        let checkpoint = choose(&catalog, at).ok_or_else(|| format!("no checkpoint has the time {at:?}"))?;
-        let site = self.restore(checkpoint, at)?;
+        let first_ms = self
+            .floors
+            .get(&reported.generation)
+            .map_or(0, |floor| floor.time_ms)
+            .max(reported.snapshot.time_ms);
+        let is_promised = |at: &u64| *at >= first_ms && self.is_retained(&CheckpointName::of(&reported));
+        let at = at.filter(|at| is_promised(at) || self.locate(&catalog, *at).is_some());
+        let place = at.map_or(Place::end_of(&catalog), |at| self.locate(&catalog, at));
+        let place = place.ok_or_else(|| format!("no checkpoint has the time {at:?}"))?;
+        let checkpoint = &catalog[place.chain].checkpoint;
+        let site = self.restore(checkpoint, place, at)?;
         if at.as_ref().is_none_or(is_promised) {
             self.check_covers(lost, at.unwrap_or(reported.mark.time_ms), checkpoint, site.applied())?;
         }

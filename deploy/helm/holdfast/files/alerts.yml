@@ -169,7 +169,7 @@ groups:
           runbook_url: docs/operations/runbook.md#holdfastbackupbehind
 
       - alert: HoldfastBackupDamaged
-        expr: max by (job) (holdfast_health_reasons{job=~"holdfast.*", code=~"backup_damaged|backup_packs_lost"}) > 0
+        expr: max by (job) (holdfast_health_reasons{job=~"holdfast.*", code=~"backup_damaged|backup_packs_lost|backup_history_lost"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -177,11 +177,11 @@ groups:
           runbook_url: docs/operations/runbook.md#holdfastbackupdamaged
 
       - alert: HoldfastBackupUnverified
-        expr: max by (job) (holdfast_health_reasons{job=~"holdfast.*", code="backup_unverified"}) > 0
+        expr: max by (job) (holdfast_health_reasons{job=~"holdfast.*", code=~"backup_unverified|backup_drill_failed|backup_drill_overdue"}) > 0
         for: 60m
         labels: {severity: warning}
         annotations:
-          summary: The backup has not been verified for 3 days.
+          summary: The backup has not been verified for 3 days, or its drill failed or is overdue.
           runbook_url: docs/operations/runbook.md#holdfastbackupunverified
 
       - alert: HoldfastBackupAttention

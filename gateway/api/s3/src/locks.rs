@@ -115,7 +115,7 @@ pub async fn put_object_lock_configuration(
     let default = Command::ConfigureBucket { bucket: bucket.bucket.id, change };
     // Together, so that what is shown is what holds.
     let shown = Request::idempotent(setting(bucket, "object-lock", Some(to_xml(&config)?))?);
-    door.engine.run_with(default, Some(shown)).await.map_err(error::engine)?;
+    door.engine.run_with(default, vec![shown]).await.map_err(error::engine)?;
     Ok(S3Response::new(PutObjectLockConfigurationOutput::default()))
 }
 

@@ -266,7 +266,7 @@ impl Engine {
     /// # Errors
     /// Its rejection, and what keeps it from being applied.
     pub async fn run(&self, command: Command) -> Result<Outcome, EngineError> {
-        self.run_with(command, None).await
+        self.run_with(command, Vec::new()).await
     }
 
     /// Runs a command, and in the same entry of the log another whose outcome nobody waits for.
@@ -274,10 +274,10 @@ impl Engine {
     /// # Errors
     /// Where the metadata refuses the first.
     #[boxed]
-    pub async fn run_with(&self, command: Command, another: Option<Request>) -> Result<Outcome, EngineError> {
+    pub async fn run_with(&self, command: Command, others: Vec<Request>) -> Result<Outcome, EngineError> {
         let engine = self.in_partition(command.scope().partition_or(self.partition()));
         let request = Request { id: Some(engine.new_request_id().await?), command };
-        let requests = [request].into_iter().chain(another).collect();
+        let requests = [request].into_iter().chain(others).collect();
         let first = engine.shared.meta.submit(requests).await?.into_iter().next();
         Ok(first.ok_or(MetaError::Stopped)?.accepted()?)
     }

@@ -1,27 +1,60 @@
-//! Versions moved to another pool. Their chunks go as they are stored: no key is needed, and nothing is cut anew.
+//! Versions moved to another pool, or taken from the backup. Their chunks go as they are stored: no key is needed, and nothing is cut anew.
 
 use crate::{
     engine::{Engine, EngineError, MIB, Shared, new_segment_id},
     upload::{Lease, LeaseKeeper, NewSegment},
 };
+use bytes::Bytes;
+use futures::future::BoxFuture;
 use holdfast_core::{
-    ids::{ChunkId, DomainId, PoolId},
+    ids::{ChunkId, DomainId, PoolId, SegmentId},
     limits::PACK_BYTES,
 };
 use holdfast_gateway_object::PackBuilder;
 use holdfast_meta_raft_machine::{
     ask::SegmentOf,
     command::{Command, Outcome, Request},
-    records::{ChunkRef, SegmentRef},
+    records::{ChunkRef, Segment, SegmentRef},
 };
 use std::{collections::HashSet, sync::Arc};
 
 /// MiB that a transfer holds: chunks that were read, the pack that they fill, and its parity.
 const TRANSFER_MIB: u32 = 3 * (PACK_BYTES / MIB) as u32;
 
+/// Where a transfer reads.
+pub trait SegmentSource: Sync {
+    /// A segment, and the names of its chunks before their encryption if they are known.
+    fn segment(&self, id: SegmentId) -> BoxFuture<'_, Result<(Segment, Vec<ChunkRef>), EngineError>>;
+
+    /// The verified bytes of each chunk.
+    fn chunks<'a>(
+        &'a self,
+        domain: DomainId,
+        chunks: &'a [ChunkRef],
+    ) -> BoxFuture<'a, Result<Vec<Bytes>, EngineError>>;
+}
+
+impl SegmentSource for Engine {
+    fn segment(&self, id: SegmentId) -> BoxFuture<'_, Result<(Segment, Vec<ChunkRef>), EngineError>> {
+        Box::pin(async move {
+            let record = self.shared.meta.ask(SegmentOf { id }).await?.ok_or(EngineError::Gone)?;
+            Ok((record, self.shared.plain_chunks(id).await?.unwrap_or_default()))
+        })
+    }
+
+    fn chunks<'a>(
+        &'a self,
+        domain: DomainId,
+        chunks: &'a [ChunkRef],
+    ) -> BoxFuture<'a, Result<Vec<Bytes>, EngineError>> {
+        self.shared.read_wherever(domain, chunks)
+    }
+}
+
 /// The way of chunks from one domain to another.
 struct Transfer<'a> {
     shared: &'a Arc<Shared>,
+    source: &'a dyn SegmentSource,
     from: DomainId,
     to: DomainId,
     builder: Option<PackBuilder>,
@@ -41,22 +74,35 @@ impl Engine {
         to: PoolId,
         command: impl FnOnce(Vec<SegmentRef>) -> Command,
     ) -> Result<Outcome, EngineError> {
+        self.transfer_from(self, segments, to, command).await
+    }
+
+    /// [`Self::transfer`] from any source. Chunks that the pool has are not read.
+    ///
+    /// # Errors
+    /// As [`Self::transfer`], and those of `source`.
+    pub async fn transfer_from(
+        &self,
+        source: &dyn SegmentSource,
+        segments: &[SegmentRef],
+        to: PoolId,
+        command: impl FnOnce(Vec<SegmentRef>) -> Command,
+    ) -> Result<Outcome, EngineError> {
         let shared = &self.shared;
         let memory = shared.upload_memory.clone().acquire_many_owned(TRANSFER_MIB).await;
         let _memory = memory.map_err(|_| EngineError::ShuttingDown)?;
         let mut lease = LeaseKeeper::start(shared).await?;
         let mut moved = Vec::with_capacity(segments.len());
         for segment in segments {
-            let record = shared.meta.ask(SegmentOf { id: segment.id }).await?.ok_or(EngineError::Gone)?;
+            let (record, plain) = source.segment(segment.id).await?;
             let (from, to, written) = (record.domain, self.domain(to), HashSet::new());
-            let mut transfer = Transfer { shared, from, to, builder: None, written };
+            let mut transfer = Transfer { shared, source, from, to, builder: None, written };
             for some in runs(&record.chunks) {
                 lease.keep(shared).await?;
                 transfer.carry(some).await?;
             }
             transfer.flush().await?;
             let fresh = SegmentRef { id: new_segment_id(), bytes: segment.bytes };
-            let plain = shared.plain_chunks(segment.id).await?.unwrap_or_default();
             let register = NewSegment { id: fresh.id, chunks: record.chunks, plain }.register(to).collect();
             let outcomes = shared.meta.submit(register).await?;
             outcomes.into_iter().next().unwrap_or(Outcome::Done).accepted()?;
@@ -92,7 +138,7 @@ impl Transfer<'_> {
         let known = self.shared.know(self.to, ids).await?;
         let fresh = chunks.iter().zip(known).filter(|(chunk, known)| !known && self.written.insert(chunk.id));
         let fresh: Vec<ChunkRef> = fresh.map(|(chunk, _)| *chunk).collect();
-        let read = self.shared.read_wherever(self.from, &fresh).await?;
+        let read = self.source.chunks(self.from, &fresh).await?;
         for (chunk, bytes) in fresh.iter().zip(read) {
             if self.builder.as_ref().is_some_and(|builder| !builder.fits(bytes.len())) {
                 self.flush().await?;

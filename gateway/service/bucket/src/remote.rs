@@ -7,6 +7,7 @@ use holdfast_gateway_common::{
 };
 use holdfast_gateway_identity::targets::Remote;
 use reqwest::{Body, Method, Response, Url, header::HeaderMap};
+use std::sync::OnceLock;
 use thiserror::Error;
 use tokio::time::timeout;
 
@@ -28,8 +29,10 @@ pub enum Fault {
     Key,
     #[error("the object's metadata is not valid in HTTP headers: {0}")]
     Headers(String),
-    #[error("the object at the destination has another ETag, so its tags and locks are left unchanged")]
+    #[error("the copy of this version was not found at the destination, so it lacks the hold or retention")]
     UnknownCopy,
+    #[error("the destination did not keep the hold or retention: use a bucket with Object Lock")]
+    LockIgnored,
     /// What was to be sent could not be read here.
     #[error("cannot read the source object: {0}")]
     Source(String),
@@ -78,7 +81,8 @@ impl Fault {
             | Self::Key
             | Self::Headers(_)
             | Self::Source(_)
-            | Self::UnknownCopy => false,
+            | Self::UnknownCopy
+            | Self::LockIgnored => false,
         }
     }
 
@@ -86,7 +90,7 @@ impl Fault {
     pub fn is_final(&self) -> bool {
         match self {
             Self::Refused(refusal) => FINAL.contains(&refusal.code.as_str()),
-            Self::Key | Self::Headers(_) | Self::UnknownCopy => true,
+            Self::Key | Self::Headers(_) | Self::UnknownCopy | Self::LockIgnored => true,
             Self::Unreachable(_) | Self::Response(_) | Self::Setup(_) | Self::Source(_) => false,
         }
     }
@@ -99,6 +103,7 @@ pub type Pairs = Vec<(String, String)>;
 pub struct RemoteBucket {
     client: Client,
     bucket: String,
+    is_holdfast: OnceLock<bool>,
 }
 
 impl RemoteBucket {
@@ -107,7 +112,11 @@ impl RemoteBucket {
     pub fn new(remote: &Remote, bucket: &str) -> Result<Self, Fault> {
         let base = Url::parse(&remote.url).map_err(|error| Fault::Setup(error.to_string()))?;
         let signer = Signer::new(base, &remote.region, &remote.access_key, &remote.secret_key);
-        Ok(Self { client: Client::new(signer).map_err(Fault::Setup)?, bucket: bucket.to_owned() })
+        Ok(Self {
+            client: Client::new(signer).map_err(Fault::Setup)?,
+            bucket: bucket.to_owned(),
+            is_holdfast: OnceLock::new(),
+        })
     }
 
     /// Sends a request, and waits for its answer's head.
@@ -143,6 +152,14 @@ impl RemoteBucket {
         let is_holdfast = is_from_holdfast(answer.headers());
         let text = timeout(s3_client::STALL, text_of(answer)).await.map_err(|_| Failure::Stalled)??;
         Ok(Probe { is_holdfast, keeps_versions: child_text(&text, "Status").as_deref() == Some("Enabled") })
+    }
+
+    /// Whether the remote is known to be Holdfast. What is sent to other stores works there too.
+    pub async fn is_holdfast(&self) -> bool {
+        if let Some(known) = self.is_holdfast.get() {
+            return *known;
+        }
+        self.probe().await.is_ok_and(|found| *self.is_holdfast.get_or_init(|| found.is_holdfast))
     }
 
     /// The headers of what a key names there; `None` where it names nothing.

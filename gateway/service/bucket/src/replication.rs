@@ -4,6 +4,7 @@
 //! `arn:aws:s3:REMOTE::BUCKET`.
 
 pub mod existing;
+pub mod gaps;
 
 use super::{BucketView, settings::Ownership, xml::from_xml};
 use crate::{Action, AuthContext, Gateway, auth::Grant, encryption::Told};
@@ -35,7 +36,7 @@ const SOURCE: &str = "replica-of";
 
 /// A version has this that got other tags or locks after it was to be copied: which of them, as S3 calls their subresources.
 /// Each of them has a document of its own, too, which is another one after each change.
-pub const AMENDED: &str = "replication-amended";
+pub use holdfast_meta_raft_machine::records::AMENDED;
 const AMENDABLE: [&str; 3] = ["tagging", "retention", "legal-hold"];
 
 /// How far the bucket's journal was read for copying, and where it was when there were rules for the first time, or again: for
@@ -48,6 +49,9 @@ pub const STATUS_HEADER: &str = "x-amz-replication-status";
 
 /// The version that a copy is of, so that one which was sent twice is known.
 pub const SOURCE_HEADER: &str = "x-holdfast-replica-of";
+
+/// The same for other stores, which keep only user metadata.
+pub const SOURCE_METADATA: &str = "x-amz-meta-holdfast-replica-of";
 
 /// Says of a copy that it comes in the order in which its key's versions were made there: one that has another name since may
 /// be older than what it replaces.
@@ -90,6 +94,16 @@ impl Destination {
         let there = extra.documents.get(&self.amended()).map_or("", String::as_str);
         let has = |change: &String| there.split_whitespace().any(|known| known == change);
         amendments(extra).filter(|(_, change)| !has(change)).map(|(what, _)| what).collect()
+    }
+
+    /// Whether the copy there is still to be given a hold or a retention.
+    pub fn lacks_lock(&self, extra: &Extra) -> bool {
+        self.lacks(extra).iter().any(|what| *what != "tagging")
+    }
+
+    /// The document in which a version of a bucket with Object Lock keeps the version ID of its copy there.
+    pub fn copy_id(&self) -> String {
+        format!("replication-copy/{}", self.short())
     }
 
     /// How far the bucket's journal was read for it.
@@ -236,6 +250,18 @@ pub fn is_to_give_away(bucket: &BucketView, owner: &str) -> bool {
     owner == bucket.config.owner || bucket.ownership == Ownership::BucketOwnerEnforced
 }
 
+/// Why a version that `rule` covers is not copied.
+pub fn exclusion(bucket: &BucketView, rule: &Rule, extra: &Extra) -> Option<&'static str> {
+    match Told::of(extra).filter(|told| !told.may_be_copied(bucket, rule)) {
+        _ if !is_to_give_away(bucket, &extra.owner) => Some("it belongs to another account than the bucket"),
+        Some(told) if told.kms_key().is_some() => {
+            Some("SSE-KMS needs a bucket of the root account, and a rule with a destination key")
+        }
+        Some(_) => Some("only the client has its key (SSE-C)"),
+        None => None,
+    }
+}
+
 /// Whether the caller may save `rule`. If it would copy existing objects, the caller must be able to read them all.
 pub fn may_save(auth: &AuthContext, bucket: &BucketView, rule: &Rule) -> bool {
     // An administrator's copy takes in every rule that is saved while it runs.
@@ -254,13 +280,12 @@ pub fn may_save(auth: &AuthContext, bucket: &BucketView, rule: &Rule) -> bool {
 /// Marks a new version as pending for each destination whose rule covers it.
 pub(crate) fn mark_pending(bucket: &BucketView, key: &str, extra: &mut Extra) {
     let is_versioned = bucket.config.versioning == Versioning::Enabled;
-    if bucket.replication.is_empty() || !is_versioned || !is_to_give_away(bucket, &extra.owner) {
+    if bucket.replication.is_empty() || !is_versioned {
         return;
     }
-    let encryption = Told::of(extra);
-    let goes = |rule: &&Rule| encryption.as_ref().is_none_or(|told| told.may_be_copied(bucket, rule));
-    let rules = rules_for(&bucket.replication, key, &extra.tags).into_iter().filter(goes);
-    extra.documents.extend(rules.map(|rule| (rule.to.document(), PENDING.to_owned())));
+    let mut rules = rules_for(&bucket.replication, key, &extra.tags);
+    rules.retain(|rule| exclusion(bucket, rule, extra).is_none());
+    extra.documents.extend(rules.iter().map(|rule| (rule.to.document(), PENDING.to_owned())));
 }
 
 /// Marks a new version as a replica of the version `source` in another cluster.
@@ -312,18 +337,18 @@ pub async fn hidden_version(
 }
 
 /// What has the journal tell of a version's change, where its copies are to be changed too. Older versions than the newest
-/// are left as they were copied.
-pub fn announce(bucket: &BucketView, key: &str, object: &Object, change: &VersionChange) -> Option<Request> {
+/// pass on only their locks.
+pub fn announce(bucket: &BucketView, key: &str, object: &Object, change: &VersionChange) -> Vec<Request> {
     let status = status_of(bucket, &object.extra);
     let is_copied = status.is_some_and(|status| status.as_str() != REPLICA) && !bucket.replication.is_empty();
     let what = match change {
         VersionChange::Tags(_) => "tagging",
         VersionChange::Retention { .. } => "retention",
         VersionChange::LegalHold(_) => "legal-hold",
-        VersionChange::Document(..) => return None,
+        VersionChange::Document(..) => return Vec::new(),
     };
-    if !is_copied || !object.latest {
-        return None;
+    if !is_copied || (!object.latest && what == "tagging") {
+        return Vec::new();
     }
     let describe = |name: String, text: String| TreeChange::Describe {
         path: key.as_bytes().to_vec(),
@@ -334,11 +359,23 @@ pub fn announce(bucket: &BucketView, key: &str, object: &Object, change: &Versio
     let known = object.extra.documents.get(AMENDED).map_or("", String::as_str);
     let all: BTreeSet<&str> = known.split_whitespace().chain([what]).collect();
     let is_new = !known.split_whitespace().any(|known| known == what);
-    let all = is_new.then(|| describe(AMENDED.to_owned(), all.into_iter().collect::<Vec<_>>().join(" ")));
-    let this = describe(amended_last(what), format!("{:016x}", rand::random::<u64>()));
-    let changes = all.into_iter().chain([this]).map(Into::into).collect();
+    let (all, this) = (Vec::from_iter(all).join(" "), format!("{:016x}", rand::random::<u64>()));
+    if !object.latest {
+        let set = |(name, text)| {
+            Request::idempotent(Command::ChangeVersion {
+                bucket: bucket.bucket.id,
+                key: key.as_bytes().to_vec(),
+                version: Some(crate::versions::name_of(object.version.id, &object.extra)),
+                judged: object.version.id,
+                change: VersionChange::Document(name, Some(text)),
+            })
+        };
+        return [(amended_last(what), this), (AMENDED.to_owned(), all)].map(set).into();
+    }
+    let all = is_new.then(|| describe(AMENDED.to_owned(), all));
+    let changes = all.into_iter().chain([describe(amended_last(what), this)]).map(Into::into).collect();
     let (bucket, owner) = (bucket.bucket.id, object.extra.owner.clone());
-    Some(Request::idempotent(Command::ChangeTree { bucket, owner, changes }))
+    vec![Request::idempotent(Command::ChangeTree { bucket, owner, changes })]
 }
 
 /// The documents in which versions say of a bucket's destinations what became of them there.
@@ -354,13 +391,16 @@ pub fn status_of(bucket: &BucketView, extra: &Extra) -> Option<ReplicationStatus
         return own.map(|status| status.to_owned().into());
     }
     let is_awaited = |name: &str| bucket.replication.iter().any(|rule| rule.to.document() == name);
+    let lacks_lock = |name: &str| {
+        bucket.replication.iter().any(|rule| rule.to.document() == name && rule.to.lacks_lock(extra))
+    };
     let told = extra
         .documents
         .iter()
         .filter(|(name, _)| name.strip_prefix(STATUS).is_some_and(|to| to.starts_with('/')));
     let told: Vec<&str> = told
         .filter(|(name, status)| *status != PENDING || is_awaited(name))
-        .map(|(_, status)| status.as_str())
+        .map(|(name, status)| if status == COMPLETED && lacks_lock(name) { PENDING } else { status.as_str() })
         .collect();
     let worst = [FAILED, PENDING, COMPLETED].into_iter().find(|status| told.contains(status));
     worst.or(own).map(|status| status.to_owned().into())

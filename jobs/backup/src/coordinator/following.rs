@@ -8,6 +8,7 @@ use holdfast_meta_raft_archive::{
     backup::{CheckpointName, Name, Tracker},
 };
 use holdfast_meta_raft_machine::{
+    ask::BackupHistoryNow,
     backup::BackupState,
     command::BackupStep,
     records::{BackupSnapshot, Checkpoint},
@@ -34,6 +35,9 @@ const VERIFY_AGAIN_MS: u64 = 10 * 60 * 1000;
 /// The time after a verification whose packs have mostly been replaced.
 const VERIFY_OUTDATED_MS: u64 = 60 * 60 * 1000;
 
+/// The time after a failed drill.
+const DRILL_AGAIN_MS: u64 = 60 * 60 * 1000;
+
 /// Expired objects are deleted eight times within the retention, but at least this often.
 const PRUNE_EVERY_MAX_MS: u64 = 60 * 60 * 1000;
 
@@ -50,7 +54,9 @@ pub(super) struct Following {
     upkeep_failed: Option<Instant>,
     /// The total of shipped packs when the last verification began, or when this leader did.
     shipped_when_verified: u64,
-    pruned: Option<Instant>,
+    /// When the last deletion began, and its retention.
+    pruned: Option<(Instant, u64)>,
+    pruned_last: bool,
     log_shipped: Instant,
     checkpointed: Option<Instant>,
 }
@@ -76,6 +82,7 @@ impl Following {
             upkeep_failed: None,
             shipped_when_verified: state.totals.shipped_packs,
             pruned: None,
+            pruned_last: false,
             log_shipped: Instant::now(),
             checkpointed: None,
         }))
@@ -86,7 +93,7 @@ impl Following {
         self.tracker.observe(state, time_ms)
     }
 
-    /// Returns false if the log has a gap, so that the backup must continue from a new snapshot.
+    /// Returns false if the backup must continue in a new stream: this one is full, or the log has a gap.
     pub async fn step(&mut self, state: &BackupState) -> Result<bool, BackupError> {
         let last = state.progress.checkpoint.as_ref().filter(|last| state.backup.continues(last));
         if last.is_none() {
@@ -116,14 +123,13 @@ impl Following {
                 return Ok(false);
             }
             if ready.is_some() {
-                self.write_checkpoints(last).await?;
+                self.write_checkpoints(last, request.is_some()).await?;
+                if self.tracker.is_stream_full() && self.upkeep.is_empty() {
+                    return Ok(false);
+                }
             }
         }
-        self.tend_snapshot(state)?;
-        match last {
-            Some(last) => self.tend_upkeep(state, last).map(|()| true),
-            None => Ok(true),
-        }
+        self.tend_snapshot(state).map(|()| true)
     }
 
     /// Ships the log up to `index` at least, unless it has a gap.
@@ -151,7 +157,11 @@ impl Following {
         Ok(true)
     }
 
-    async fn write_checkpoints(&mut self, previous: Option<&Checkpoint>) -> Result<(), BackupError> {
+    async fn write_checkpoints(
+        &mut self,
+        previous: Option<&Checkpoint>,
+        is_awaited: bool,
+    ) -> Result<(), BackupError> {
         let mut checkpoints = self.tracker.checkpoints();
         if checkpoints.is_empty() {
             return Ok(());
@@ -166,6 +176,15 @@ impl Following {
             self.steps.repository.put_checkpoint(checkpoint).await?;
         }
         if let Some(newest) = checkpoints.pop() {
+            // Whoever waits is told only what a restore would find.
+            if is_awaited {
+                let found = self.steps.repository.catalog().await?.chains.pop().map(|chain| chain.checkpoint);
+                if found.is_none_or(|found| {
+                    found.generation != newest.generation || found.mark.index < newest.mark.index
+                }) {
+                    return self.steps.restart().await;
+                }
+            }
             self.steps.submit(BackupStep::Checkpoint(Box::new(newest.clone()))).await?;
             self.tracker.checkpoint_written(&newest);
             self.checkpointed = Some(Instant::now());
@@ -181,11 +200,8 @@ impl Following {
         }
         let limits = state.backup.limits;
         if self.tracker.start_snapshot(state.header.clock_ms, limits.retention_ms) {
-            let Steps { meta, repository, generation, .. } = self.steps.clone();
             self.snapshot.spawn(snapshot::upload(
-                meta,
-                repository,
-                generation,
+                self.steps.clone(),
                 state.header.clone(),
                 limits.bytes_per_s,
             ));
@@ -193,7 +209,22 @@ impl Following {
         Ok(())
     }
 
-    fn tend_upkeep(&mut self, state: &BackupState, last: &Checkpoint) -> Result<(), BackupError> {
+    fn is_drill_due(&self) -> Result<bool, BackupError> {
+        let every_ms = self.steps.meta.root().glance(&BackupHistoryNow {})?.0.drill_interval_ms();
+        let (history, clock_ms) = self.steps.meta.glance(&BackupHistoryNow {})?;
+        let is_due = history.drill.as_ref().is_none_or(|last| {
+            history.drill_age_ms(clock_ms)
+                > if last.fault.is_some() { every_ms.min(DRILL_AGAIN_MS) } else { every_ms }
+        });
+        Ok(is_due && every_ms > 0 && self.steps.records_findings())
+    }
+
+    /// Starts a deletion or a verification if one is due, or returns the result of the last.
+    pub fn tend_upkeep(&mut self, state: &BackupState) -> Result<(), BackupError> {
+        let Some(last) = state.progress.checkpoint.as_ref().filter(|last| state.backup.continues(last))
+        else {
+            return Ok(());
+        };
         if let Some(ended) = self.upkeep.try_join_next() {
             // `state` may be older than the task's result.
             let ended = ended.map_err(BackupError::from).and_then(|result| result);
@@ -203,7 +234,7 @@ impl Following {
         if !self.upkeep.is_empty() || self.upkeep_failed.is_some_and(|at| at.elapsed() < RETRY_AFTER) {
             return Ok(());
         }
-        let (progress, retention_ms) = (&state.progress, state.backup.limits.retention_ms);
+        let (progress, retention_ms) = (&state.progress, prune::retention_ms(self.steps.meta.root())?);
         let is_unverified = progress.verification.as_ref().is_none_or(|verified| {
             // A change of a pool's profile, for example, replaces most packs.
             let shipped = state.totals.shipped_packs.saturating_sub(self.shipped_when_verified);
@@ -216,12 +247,17 @@ impl Following {
             unix_ms().abs_diff(verified.ended_ms) > every_ms
         });
         let prune_every = Duration::from_millis((retention_ms / 8).min(PRUNE_EVERY_MAX_MS));
-        if progress.verify_request.is_some() || is_unverified {
-            self.shipped_when_verified = state.totals.shipped_packs;
-            self.upkeep.spawn(verify::run(self.steps.clone(), last.clone(), progress.verify_request));
-        } else if self.pruned.is_none_or(|at| at.elapsed() > prune_every) {
-            self.pruned = Some(Instant::now());
-            self.upkeep.spawn(prune::run(self.steps.clone(), last.clone(), retention_ms));
+        let drills = self.is_drill_due()?;
+        let wants_verification = progress.verify_request.is_some() || is_unverified || drills;
+        let wants_deletion =
+            self.pruned.is_none_or(|(at, known)| at.elapsed() > prune_every || known != retention_ms);
+        // They take turns, so that neither starves the other.
+        if wants_deletion && !(wants_verification && self.pruned_last) {
+            (self.pruned, self.pruned_last) = (Some((Instant::now(), retention_ms)), true);
+            self.upkeep.spawn(prune::run(self.steps.clone(), last.clone(), state.header.clock_ms));
+        } else if wants_verification {
+            (self.shipped_when_verified, self.pruned_last) = (state.totals.shipped_packs, false);
+            self.upkeep.spawn(verify::run(self.steps.clone(), last.clone(), progress.verify_request, drills));
         }
         Ok(())
     }

@@ -2,7 +2,7 @@
 
 pub(super) use holdfast_gateway_common::s3_client::{header, text_of};
 
-use super::{OBJECT_BYTES_MAX, StoreError, location};
+use super::{FULL_ADVICE, OBJECT_BYTES_MAX, StoreError, location};
 use bytes::Bytes;
 use holdfast_boxed::boxed;
 use holdfast_gateway_common::{
@@ -196,9 +196,7 @@ fn explain_refusal(request: &Request, refusal: Refusal) -> Failure {
         || ["BadDigest", "IncompleteBody"].contains(&refusal.code.as_str());
     let Refusal { status, code, message, region } = refusal;
     let problem = match code.as_str() {
-        _ if is_full => {
-            "is full or over its quota: free space there, raise the quota or shorten the retention"
-        }
+        _ if is_full => &format!("is full or over its quota: {FULL_ADVICE}"),
         _ if is_throttled => {
             "is throttling requests: limit the backup's bandwidth or raise the store's rate limit"
         }

@@ -1,11 +1,12 @@
 //! A backup in a directory, such as a NAS mount or a USB disk.
 
-use super::{Listed, MARKER, MARKER_TEXT, OBJECT_BYTES_MAX, Store, StoreError};
+use super::{FULL_ADVICE, Listed, MARKER, MARKER_TEXT, OBJECT_BYTES_MAX, Store, StoreError};
 use bytes::Bytes;
 use futures::{
     StreamExt,
     stream::{self, BoxStream},
 };
+use holdfast_meta_raft_archive::backup::COPIES;
 use std::{
     fs::{self, DirBuilder, File, OpenOptions},
     io::{self, ErrorKind, Read, Write},
@@ -133,6 +134,10 @@ impl Store for Directory {
         self.run(name, Root::size).await
     }
 
+    async fn age(&self, name: &str) -> Option<Duration> {
+        self.run(name, Root::age).await.ok()
+    }
+
     fn list<'a>(&'a self, prefix: &str) -> BoxStream<'a, Result<Listed, StoreError>> {
         let top = Listed { name: format!("{}/", prefix.trim_end_matches('/')), bytes: 0 };
         stream::try_unfold(vec![top], move |pending| self.next(pending)).boxed()
@@ -150,7 +155,7 @@ impl Root {
 
     fn explain(&self, name: &str, error: &io::Error) -> StoreError {
         let problem = if [ErrorKind::StorageFull, ErrorKind::QuotaExceeded].contains(&error.kind()) {
-            "has no space left, because the disk is full or over its quota: free space or shorten the retention"
+            &format!("has no space left, because the disk is full or over its quota: {FULL_ADVICE}")
         } else if error.kind() == ErrorKind::PermissionDenied {
             "denies access: give it to the user that runs Holdfast, with the same user ID on every host"
         } else if error.kind() == ErrorKind::ReadOnlyFilesystem {
@@ -163,7 +168,8 @@ impl Root {
 
     /// Opens the marker, because an NFS client may answer a `stat` from its cache.
     fn check_marker(&self) -> Result<(), StoreError> {
-        match File::open(self.path.join(MARKER)) {
+        let copy = |error| File::open(self.path.join(COPIES).join(MARKER)).map_err(|_| error);
+        match File::open(self.path.join(MARKER)).or_else(copy) {
             Ok(_) => Ok(()),
             Err(error) if [ErrorKind::NotFound, ErrorKind::NotADirectory].contains(&error.kind()) => {
                 Err(StoreError(format!(
@@ -232,6 +238,16 @@ impl Root {
     fn size(&self, name: &str) -> io::Result<Option<u64>> {
         let metadata = found(fs::metadata(self.path.join(name)))?;
         Ok(metadata.filter(fs::Metadata::is_file).map(|metadata| metadata.len()))
+    }
+
+    /// A new file shows the file server's clock.
+    fn age(&self, name: &str) -> io::Result<Duration> {
+        let directory = self.path.join(TEMPORARY);
+        create_directory(&directory)?;
+        let probe = directory.join(format!("{:032x}", rand::random::<u128>()));
+        let now = File::create_new(&probe)?.metadata()?.modified();
+        fs::remove_file(&probe)?;
+        Ok(now?.duration_since(fs::metadata(self.path.join(name))?.modified()?).unwrap_or_default())
     }
 
     fn read(&self, name: &str) -> io::Result<Option<Bytes>> {

@@ -4,8 +4,9 @@ use super::{Listed, Store, StoreError};
 use bytes::Bytes;
 use futures::{StreamExt, TryStreamExt, stream::BoxStream};
 use holdfast_core::ids::PartitionId;
+use holdfast_meta_raft_archive::backup::COPIES;
 use holdfast_meta_raft_machine::records::BackupKey;
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 pub(super) const PARTITIONS: &str = "partitions/";
 
@@ -20,9 +21,16 @@ pub(crate) fn part_of(store: Arc<dyn Store>, partition: PartitionId, pack_key: B
     Arc::new(Part { store, prefix: format!("{PARTITIONS}{partition}-{tag}/") })
 }
 
-/// An object's name within its partition's part.
+/// The second copies of a partition's objects.
+pub(crate) fn copies_of(store: Arc<dyn Store>) -> Arc<dyn Store> {
+    Arc::new(Part { store, prefix: COPIES.to_owned() })
+}
+
+/// The name of an object or of its second copy within its partition's part.
 pub(super) fn inner_name(name: &str) -> &str {
-    name.strip_prefix(PARTITIONS).and_then(|rest| rest.split_once('/')).map_or(name, |(_, inner)| inner)
+    let name =
+        name.strip_prefix(PARTITIONS).and_then(|rest| rest.split_once('/')).map_or(name, |(_, inner)| inner);
+    name.strip_prefix(COPIES).unwrap_or(name)
 }
 
 struct Part {
@@ -50,8 +58,12 @@ impl Store for Part {
         self.store.size(&self.full(name)).await
     }
 
+    async fn age(&self, name: &str) -> Option<Duration> {
+        self.store.age(&self.full(name)).await
+    }
+
     fn list<'a>(&'a self, prefix: &str) -> BoxStream<'a, Result<Listed, StoreError>> {
-        let inner = |listed: Listed| Listed { name: inner_name(&listed.name).to_owned(), ..listed };
+        let inner = |listed: Listed| Listed { name: listed.name.replacen(&self.prefix, "", 1), ..listed };
         self.store.list(&self.full(prefix)).map_ok(inner).boxed()
     }
 

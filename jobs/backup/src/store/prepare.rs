@@ -63,9 +63,10 @@ pub(super) async fn bucket(location: &Location, store: &S3) -> Result<Protection
     if store.size(MARKER).await?.is_none() {
         store.put(MARKER, Bytes::from_static(MARKER_TEXT)).await?;
     }
-    let Some(version) = version else {
-        let claims_versions = matches!(store.is_versioned().await, Ok(true));
-        return Ok(if claims_versions { Protection::Unknown } else { Protection::None });
+    // Garage sends version IDs, and keeps no versions.
+    let is_versioned = store.is_versioned().await.ok();
+    let Some(version) = version.filter(|_| is_versioned != Some(false)) else {
+        return Ok(if is_versioned == Some(true) { Protection::Unknown } else { Protection::None });
     };
     let deletion = |version: &str| store.request(Method::DELETE, &probe.name).query("versionId", version);
     if let Err(failure) = store.client.send(deletion(&version)).await {

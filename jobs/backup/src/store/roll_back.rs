@@ -8,7 +8,9 @@ use super::{
 };
 use futures::{StreamExt, stream::FuturesUnordered};
 use holdfast_gateway_common::{s3_client::QUERY, text::PATH};
-use holdfast_meta_raft_archive::backup::{CHECKPOINTS, GENERATIONS, KEYS, METADATA, Name, PACKS};
+use holdfast_meta_raft_archive::backup::{
+    CHECKPOINTS, COPIES, FLOORS, GENERATIONS, KEYS, METADATA, Name, PACKS,
+};
 use percent_encoding::utf8_percent_encode;
 use reqwest::Method;
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
@@ -18,7 +20,8 @@ use xmltree::Element;
 const CONCURRENCY: usize = 16;
 
 /// Checkpoints come last, so that an interrupted run restores none whose objects are still missing.
-const PREFIXES: [&str; 7] = [MARKER, PARTITIONS, KEYS, GENERATIONS, PACKS, METADATA, CHECKPOINTS];
+const PREFIXES: [&str; 9] =
+    [MARKER, PARTITIONS, KEYS, GENERATIONS, PACKS, METADATA, FLOORS, COPIES, CHECKPOINTS];
 
 #[derive(Clone)]
 struct Version {

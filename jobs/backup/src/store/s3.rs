@@ -15,6 +15,7 @@ use holdfast_gateway_md5::Md5;
 use holdfast_meta_raft_machine::records::RemoteAccess;
 use percent_encoding::percent_decode_str;
 use reqwest::{Method, header::HeaderMap};
+use std::time::Duration;
 use xmltree::Element;
 
 /// Hashing this much takes about 0.1 ms. Larger bodies are hashed off the async threads.
@@ -204,6 +205,12 @@ impl Store for S3 {
             // A refused HEAD has no body. A GET tells a missing object from a missing bucket, and names other causes.
             None => Ok(self.get(name).await?.map(|bytes| bytes.len() as u64)),
         }
+    }
+
+    async fn age(&self, name: &str) -> Option<Duration> {
+        let reply = self.client.send(self.request(Method::HEAD, name)).await.ok()?;
+        let time = |name| httpdate::parse_http_date(header(&reply.headers, name)?).ok();
+        Some(time("date")?.duration_since(time("last-modified")?).unwrap_or_default())
     }
 
     fn list<'a>(&'a self, prefix: &str) -> BoxStream<'a, Result<Listed, StoreError>> {

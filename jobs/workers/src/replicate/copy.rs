@@ -1,31 +1,27 @@
 //! One version on its way to another cluster.
 
+use super::amend::retained;
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use futures::TryStreamExt;
 use holdfast_core::limits::PUT_BYTES_MAX;
 use holdfast_gateway_bucket::{
     Gateway,
     classes::class_of,
-    remote::{Fault, Pairs, RemoteBucket, is_from_holdfast, text_of},
-    replication::{IN_ORDER_HEADER, REPLICA, SOURCE_HEADER, STATUS_HEADER},
-    xml::{checksum_text, show_mode, tagging_text},
+    remote::{Fault, Pairs, RemoteBucket, text_of},
+    replication::{IN_ORDER_HEADER, REPLICA, SOURCE_HEADER, SOURCE_METADATA, STATUS_HEADER},
+    xml::checksum_text,
 };
-use holdfast_gateway_common::{
-    clock::{rfc3339, unix_ms},
-    s3_client::child_text,
-    seal::Seal,
-};
+use holdfast_gateway_common::{s3_client::child_text, seal::Seal};
 use holdfast_gateway_pipeline::digest::Joiner;
 use holdfast_meta_raft_machine::{
     cluster_version,
-    records::{Bucket, Checksum, Etag, Extra, PartSummary, Retention, Version},
+    records::{Bucket, Checksum, Etag, Extra, PartSummary, Version},
 };
+use md5::{Digest, Md5};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use reqwest::{Body, Method, header::HeaderMap};
-use sha2::{Digest, Sha256};
 use std::{
     borrow::Cow,
-    collections::BTreeSet,
     fmt::Write as _,
     ops::Range,
     sync::{
@@ -34,8 +30,15 @@ use std::{
     },
 };
 
-/// A retention that ends so soon is not asked for: there it may have ended already.
-const RETENTION_MARGIN_MS: u64 = 60_000;
+/// The largest upload in one request. R2 takes 5 MiB less than S3.
+const WHOLE_BYTES_MAX: u64 = PUT_BYTES_MAX - (5 << 20);
+
+/// The parts of a large version that has none of its own, and S3's limit of their number.
+const PART_BYTES: u64 = 64 << 20;
+const PARTS_MAX: u64 = 10_000;
+
+/// S3's limit of user metadata.
+const METADATA_BYTES_MAX: usize = 2000;
 
 /// Metadata as a header may hold it: an encoded word (RFC 2047) where it is not plain text.
 fn in_header(value: &str) -> Cow<'_, str> {
@@ -49,58 +52,6 @@ fn in_header(value: &str) -> Cow<'_, str> {
     }
 }
 
-/// How long a version is retained, where that is worth saying.
-fn retained(extra: &Extra) -> Option<(&'static str, String)> {
-    let lasts = |kept: &Retention| kept.until_ms > unix_ms() + RETENTION_MARGIN_MS;
-    extra.retention.filter(lasts).map(|kept| (show_mode(kept.mode), rfc3339(kept.until_ms)))
-}
-
-/// Gives a copy those tags and locks of `extra` that it lacks, as S3 calls their subresources; `there` is what is said of the
-/// copy. What others protect it by there stays.
-///
-/// # Errors
-/// Where they are not taken.
-pub async fn amend(
-    target: &RemoteBucket,
-    key: &str,
-    (extra, lacks): (&Extra, &BTreeSet<&str>),
-    there: &HeaderMap,
-) -> Result<(), Fault> {
-    let text = |name: &str| there.get(name).and_then(|value| value.to_str().ok());
-    let version = text("x-amz-version-id");
-    let set = async |what: &str, xml: String| {
-        let digest = BASE64_STANDARD.encode(Sha256::digest(&xml));
-        let pairs = vec![
-            ("x-amz-checksum-sha256".to_owned(), digest),
-            // Older stores demand it for these requests.
-            ("content-md5".to_owned(), BASE64_STANDARD.encode(<md5::Md5 as md5::Digest>::digest(&xml))),
-            // What is no longer retained here need not be there.
-            ("x-amz-bypass-governance-retention".to_owned(), "true".to_owned()),
-        ];
-        let (mut query, bytes) = (vec![(what, "")], xml.len() as u64);
-        query.extend(version.map(|version| ("versionId", version)));
-        target.send(Method::PUT, key, &query, pairs, (xml.into(), bytes)).await.map(drop)
-    };
-    if lacks.contains("tagging") {
-        let tags = tagging_text(&extra.tags).map_err(|error| Fault::Source(error.to_string()))?;
-        set("tagging", tags).await?;
-    }
-    let retained = retained(extra);
-    let known = text("x-amz-object-lock-mode").zip(text("x-amz-object-lock-retain-until-date"));
-    // Whoever may not know how a copy is retained is told nothing of it.
-    let is_same = known.is_some() && retained.as_ref().map(|(mode, until)| (*mode, until.as_str())) == known;
-    if lacks.contains("retention") && !is_same {
-        let said = retained
-            .map(|(mode, until)| format!("<Mode>{mode}</Mode><RetainUntilDate>{until}</RetainUntilDate>"));
-        set("retention", format!("<Retention>{}</Retention>", said.unwrap_or_default())).await?;
-    }
-    if lacks.contains("legal-hold") {
-        let status = if extra.legal_hold { "ON" } else { "OFF" };
-        set("legal-hold", format!("<LegalHold><Status>{status}</Status></LegalHold>")).await?;
-    }
-    Ok(())
-}
-
 /// A version, and how its bytes are read.
 pub struct Outgoing<'a> {
     pub gateway: &'a Gateway,
@@ -108,11 +59,14 @@ pub struct Outgoing<'a> {
     pub key: &'a str,
     pub version: &'a Version,
     pub extra: &'a Extra,
+    /// Empty for a store that refuses tags.
+    pub tags: &'a [(String, String)],
     pub seal: Option<Seal>,
     /// The version as the other cluster knows it: this cluster's name of it.
     pub source: String,
     /// Whether what its key names there comes from older versions of it.
     pub in_order: bool,
+    pub to_holdfast: bool,
     /// What the rule says of the copy.
     pub storage_class: Option<&'a str>,
     /// `x-amz-server-side-encryption` and its key.
@@ -133,12 +87,16 @@ fn checksum_element(checksum: &Checksum) -> String {
 }
 
 impl Outgoing<'_> {
-    /// Sends the version: with the parts that it was made of, so that it has the same entity tag there.
+    /// Sends the version: with the parts that it was made of, so that it has the same entity tag there. Returns the
+    /// headers of the answer.
     ///
     /// # Errors
     /// Where it is not taken.
-    pub async fn send(&self, target: &RemoteBucket) -> Result<(), Fault> {
-        let is_whole = self.version.parts.is_empty() && self.version.bytes <= PUT_BYTES_MAX;
+    pub async fn send(&self, target: &RemoteBucket) -> Result<HeaderMap, Fault> {
+        // Only a single upload keeps an ETag that is an MD5.
+        let whole_max = if matches!(self.version.etag, Etag::Md5(_)) { WHOLE_BYTES_MAX } else { PART_BYTES };
+        let is_whole = self.version.parts.is_empty()
+            && self.version.bytes <= if self.to_holdfast { PUT_BYTES_MAX } else { whole_max };
         let checksum = self.checksum(is_whole);
         let send = async |checksum| match is_whole {
             true => self.put(target, checksum).await,
@@ -154,10 +112,7 @@ impl Outgoing<'_> {
             {
                 send(None).await
             }
-            Err(fault) if fault.is_final() && checksum.is_some() => match target.probe().await {
-                Ok(found) if !found.is_holdfast => send(None).await,
-                Ok(_) | Err(_) => Err(fault),
-            },
+            Err(fault) if fault.is_final() && checksum.is_some() && !self.to_holdfast => send(None).await,
             sent => sent,
         }
     }
@@ -193,12 +148,20 @@ impl Outgoing<'_> {
         for (name, value) in known {
             value.iter().for_each(|value| add(name, value));
         }
+        let mut metadata_bytes = SOURCE_METADATA.len() + self.source.len();
         for (name, value) in &attributes.user {
-            add(&format!("x-amz-meta-{name}"), &in_header(value));
+            let (name, value) = (format!("x-amz-meta-{name}"), in_header(value));
+            // An object that was migrated back from a replica has the earlier source.
+            if name != SOURCE_METADATA {
+                metadata_bytes += name.len() + value.len();
+                add(&name, &value);
+            }
+        }
+        if !self.to_holdfast && metadata_bytes <= METADATA_BYTES_MAX {
+            add(SOURCE_METADATA, &self.source);
         }
         let encoded = |text: &str| utf8_percent_encode(text, NON_ALPHANUMERIC).to_string();
-        let tags =
-            self.extra.tags.iter().map(|(name, value)| format!("{}={}", encoded(name), encoded(value)));
+        let tags = self.tags.iter().map(|(name, value)| format!("{}={}", encoded(name), encoded(value)));
         let tags: Vec<String> = tags.collect();
         if !tags.is_empty() {
             add("x-amz-tagging", &tags.join("&"));
@@ -236,17 +199,39 @@ impl Outgoing<'_> {
         Ok(Body::wrap_stream(content.inspect_err(move |_| unread.store(true, Ordering::Relaxed))))
     }
 
-    async fn put(&self, target: &RemoteBucket, checksum: Option<&Checksum>) -> Result<(), Fault> {
-        let mut pairs = self.described();
-        pairs.extend(checksum.map(checksum_header));
-        if let Etag::Md5(md5) = &self.version.etag {
-            pairs.push(("content-md5".to_owned(), BASE64_STANDARD.encode(md5)));
-        }
-        let body = self.bytes(0..self.version.bytes).await?;
-        target.send(Method::PUT, self.key, &[], pairs, (body, self.version.bytes)).await.map(drop)
+    /// The `Content-MD5` of a range. Other stores demand it for locked objects, so the bytes are read twice if it is not known.
+    async fn digest(&self, range: Range<u64>) -> Result<Option<(String, String)>, Fault> {
+        let md5: [u8; 16] = match self.version.etag {
+            Etag::Md5(md5) if range == (0..self.version.bytes) => md5,
+            _ if self.to_holdfast => return Ok(None),
+            Etag::Md5(_) | Etag::Multipart { .. } => {
+                let content =
+                    self.gateway.engine.content(self.bucket.id, self.version, range, self.seal.clone()).await;
+                let content = content.map_err(|error| Fault::Source(error.to_string()))?;
+                let hashed = content
+                    .try_fold(Md5::new(), |hasher, bytes| std::future::ready(Ok(hasher.chain_update(bytes))));
+                hashed.await.map_err(|error| Fault::Source(error.to_string()))?.finalize().into()
+            }
+        };
+        Ok(Some(("content-md5".to_owned(), BASE64_STANDARD.encode(md5))))
     }
 
-    async fn put_parts(&self, target: &RemoteBucket, checksum: Option<&Checksum>) -> Result<(), Fault> {
+    async fn put(&self, target: &RemoteBucket, checksum: Option<&Checksum>) -> Result<HeaderMap, Fault> {
+        let mut pairs = self.described();
+        pairs.extend(checksum.map(checksum_header));
+        pairs.extend(self.digest(0..self.version.bytes).await?);
+        let body = self.bytes(0..self.version.bytes).await?;
+        target
+            .send(Method::PUT, self.key, &[], pairs, (body, self.version.bytes))
+            .await
+            .map(|answer| answer.headers().clone())
+    }
+
+    async fn put_parts(
+        &self,
+        target: &RemoteBucket,
+        checksum: Option<&Checksum>,
+    ) -> Result<HeaderMap, Fault> {
         let mut pairs = self.described();
         let kind = |checksum: &Checksum| match checksum.composite_parts {
             Some(_) => "COMPOSITE",
@@ -277,14 +262,20 @@ impl Outgoing<'_> {
         sent
     }
 
-    async fn parts(&self, target: &RemoteBucket, id: &str, of_whole: Option<&Checksum>) -> Result<(), Fault> {
+    async fn parts(
+        &self,
+        target: &RemoteBucket,
+        id: &str,
+        of_whole: Option<&Checksum>,
+    ) -> Result<HeaderMap, Fault> {
         let (mut start, mut list) = (0, String::new());
         for (number, (bytes, checksum)) in (1..).zip(self.lengths(of_whole)) {
+            let digest = self.digest(start..start + bytes).await?;
             let body = self.bytes(start..start + bytes).await?;
             start += bytes;
             let number = u32::to_string(&number);
             let query = [("partNumber", number.as_str()), ("uploadId", id)];
-            let pairs = checksum.into_iter().map(checksum_header).collect();
+            let pairs = checksum.into_iter().map(checksum_header).chain(digest).collect();
             let answer = target.send(Method::PUT, self.key, &query, pairs, (body, bytes)).await?;
             let tag = answer.headers().get("etag").and_then(|tag| tag.to_str().ok()).unwrap_or_default();
             let checksum = checksum.map(checksum_element).unwrap_or_default();
@@ -303,29 +294,27 @@ impl Outgoing<'_> {
         let bytes = list.len() as u64;
         let answer =
             target.send(Method::POST, self.key, &[("uploadId", id)], pairs, (list.into(), bytes)).await?;
-        let is_holdfast = is_from_holdfast(answer.headers());
-        let is_encrypted = answer.headers().contains_key("x-amz-server-side-encryption");
+        let headers = answer.headers().clone();
         let text = text_of(answer).await?;
         // Parts need not have checksums of their own: the whole has this one, unless it is under a key there.
         let no_tag = || Fault::Response("it has no ETag for the completed upload".to_owned());
         let tag = child_text(&text, "ETag").ok_or_else(no_tag)?.replace('"', "");
         let is_plain = self.encryption.is_none_or(|(method, _)| method == "AES256");
         let wanted = self.version.etag.to_string().replace('"', "");
-        // Other stores may have ETags of another form, or encrypt by default.
-        let is_comparable = is_holdfast || !is_encrypted && tag.split('-').nth(1) == wanted.split('-').nth(1);
-        if is_plain && is_comparable && !self.version.parts.is_empty() && tag != wanted {
+        // Other stores have ETags of their own, and have checked each part's digest.
+        if is_plain && self.to_holdfast && !self.version.parts.is_empty() && tag != wanted {
             return Err(Fault::Response(format!("the replica has the ETag {tag} instead of {wanted}")));
         }
-        Ok(())
+        Ok(headers)
     }
 
     /// The parts' lengths, with their checksums where they are of the same kind as that of the whole.
     fn lengths(&self, of_whole: Option<&Checksum>) -> Vec<(u64, Option<&Checksum>)> {
         if self.version.parts.is_empty() {
             // A part copied whole from an object of several parts has none of its own.
-            let full = self.version.bytes / PUT_BYTES_MAX;
-            let rest = self.version.bytes % PUT_BYTES_MAX;
-            let lengths = (0..full).map(|_| PUT_BYTES_MAX).chain((rest > 0).then_some(rest));
+            let part = PART_BYTES.max(self.version.bytes.div_ceil(PARTS_MAX));
+            let rest = self.version.bytes % part;
+            let lengths = (0..self.version.bytes / part).map(|_| part).chain((rest > 0).then_some(rest));
             return lengths.map(|bytes| (bytes, None)).collect();
         }
         let algorithm = of_whole.map(|checksum| checksum.algorithm);

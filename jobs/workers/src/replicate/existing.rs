@@ -5,10 +5,14 @@
 use super::{Copier, Fault, Task, source_name};
 use crate::journal::{RETRY, Work, lanes};
 use holdfast_boxed::boxed;
-use holdfast_gateway_bucket::replication::{
-    SOURCE_HEADER,
-    existing::{self, CopyProgress},
+use holdfast_gateway_bucket::{
+    remote::{Pairs, is_from_holdfast, text_of},
+    replication::{
+        SOURCE_HEADER, SOURCE_METADATA,
+        existing::{self, CopyProgress},
+    },
 };
+use holdfast_gateway_common::s3_client::Refusal;
 use holdfast_meta_raft_machine::{
     ask::{Listing, LookAt, LookedUp, Object},
     command::{Command, ConfigChange, Request},
@@ -17,7 +21,7 @@ use holdfast_meta_raft_machine::{
 };
 use holdfast_meta_raft_server::MetaError;
 use holdfast_net_timers::Backoff;
-use reqwest::header::HeaderMap;
+use reqwest::{Body, Method, header::HeaderMap};
 use std::time::{Duration, UNIX_EPOCH};
 use tokio::time::Instant;
 
@@ -57,6 +61,26 @@ pub(super) enum Present {
     Same,
     Newer,
     Older,
+    /// The copy of a later version that this site no longer has, as after a restore.
+    Abandoned,
+}
+
+/// The version that the destination's object is a copy of.
+pub(super) fn source_of(there: &HeaderMap) -> Option<&str> {
+    there.get(if is_from_holdfast(there) { SOURCE_HEADER } else { SOURCE_METADATA })?.to_str().ok()
+}
+
+/// Whether a key that has no object at the destination has a delete marker there.
+pub(super) async fn is_deleted(target: &super::RemoteBucket, key: &str) -> Result<bool, Fault> {
+    let query = [("versions", ""), ("prefix", key), ("max-keys", "1")];
+    let text = match target.send(Method::GET, "", &query, Pairs::new(), (Body::default(), 0)).await {
+        Err(Fault::Refused(Refusal { status: 403 | 405 | 501, .. })) => return Ok(false),
+        answer => text_of(answer?).await?,
+    };
+    let listing =
+        xmltree::Element::parse(text.as_bytes()).map_err(|error| Fault::Response(error.to_string()))?;
+    Ok(listing.get_child("DeleteMarker").and_then(|marker| marker.get_child("Key")?.get_text()).as_deref()
+        == Some(key))
 }
 
 /// Whether the destination's object has this entity tag.
@@ -68,11 +92,11 @@ pub(super) fn has_etag(there: &HeaderMap, etag: &Etag) -> bool {
 /// Orders the destination's object by the version that it is a copy of, or else by time. One of unknown age is newer.
 fn compare(there: &HeaderMap, origin: &str, name: &str, etag: &Etag, modified_ms: u64) -> Present {
     let text = |name: &str| there.get(name).and_then(|value| value.to_str().ok());
-    if let Some(source) = text(SOURCE_HEADER).and_then(|source| source.strip_prefix(origin)) {
+    if let Some(source) = source_of(there).and_then(|source| source.strip_prefix(origin)) {
         return match source.cmp(name) {
             std::cmp::Ordering::Less => Present::Older,
             std::cmp::Ordering::Equal => Present::Same,
-            std::cmp::Ordering::Greater => Present::Newer,
+            std::cmp::Ordering::Greater => Present::Abandoned,
         };
     }
     let written = text("last-modified").and_then(|date| httpdate::parse_http_date(date).ok());
@@ -136,7 +160,7 @@ impl Copier {
             (record.key.as_slice(), task)
         });
         let lanes = lanes(tasks);
-        let done = self.work_all(&lanes).await;
+        let done = self.work_all(&lanes).await?;
         if !done.told.is_empty() {
             let _outcomes = self.meta.submit(done.told).await?;
         }
@@ -153,7 +177,7 @@ impl Copier {
             scan.progress.after = last.name().to_vec();
         }
         scan.progress.scanned += objects.len() as u64;
-        scan.progress.failed += done.failed;
+        scan.progress.failed += done.gaps.iter().filter(|gap| !gap.skipped).count() as u64;
         scan.progress.done = !page.truncated && keys == page.items.len();
         if scan.progress.done || scan.stored.elapsed() >= CHECKPOINT_PACE {
             let (name, text) = scan.progress.document(&self.to);
@@ -177,7 +201,8 @@ mod tests {
         for (headers, expected) in [
             (vec![(SOURCE_HEADER, "here/box/4"), ("last-modified", after)], Present::Older),
             (vec![(SOURCE_HEADER, "here/box/5")], Present::Same),
-            (vec![(SOURCE_HEADER, "here/box/6"), ("last-modified", before)], Present::Newer),
+            (vec![(SOURCE_HEADER, "here/box/6"), ("last-modified", before)], Present::Abandoned),
+            (vec![(SOURCE_METADATA, "here/box/5"), ("etag", "\"1\"")], Present::Same),
             (vec![(SOURCE_HEADER, "other/box/4"), ("last-modified", after)], Present::Newer),
             (vec![("etag", zeros), ("last-modified", before)], Present::Same),
             (vec![("etag", "\"1\""), ("last-modified", before)], Present::Older),

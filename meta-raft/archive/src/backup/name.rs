@@ -9,6 +9,10 @@ pub const GENERATIONS: &str = "generations/";
 pub const CHECKPOINTS: &str = "checkpoints/";
 pub const METADATA: &str = "metadata/";
 pub const PACKS: &str = "packs/";
+pub const FLOORS: &str = "floors/";
+
+/// Every object except packs has a second copy, with this before its name.
+pub const COPIES: &str = "copies/";
 
 /// A checkpoint's name has all that retention needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -45,6 +49,8 @@ pub enum Name {
     /// A numbered piece of a snapshot or of the log.
     Piece(Generation, BackupStream, u64),
     Pack(PackId),
+    /// The mark before which a generation's times have expired.
+    Floor(Generation),
 }
 
 struct Directory(Generation);
@@ -60,6 +66,7 @@ impl fmt::Display for Name {
         match *self {
             Self::Keys(id) => write!(f, "{KEYS}{id:016x}"),
             Self::Generation(generation) => write!(f, "{GENERATIONS}{}", Directory(generation)),
+            Self::Floor(generation) => write!(f, "{FLOORS}{}", Directory(generation)),
             Self::Checkpoint(CheckpointName { generation, snapshot_index, index, clock_ms }) => write!(
                 f,
                 "{CHECKPOINTS}{}/{snapshot_index:016x}-{index:016x}-{clock_ms:016x}",
@@ -87,6 +94,7 @@ impl Name {
             match (kind, &numbers[..]) {
                 (KEYS, &[id]) => Self::Keys(id),
                 (GENERATIONS, &[number, site]) => Self::Generation(generation(number, site)?),
+                (FLOORS, &[number, site]) => Self::Floor(generation(number, site)?),
                 (CHECKPOINTS, &[number, site, snapshot_index, index, clock_ms]) => {
                     let generation = generation(number, site)?;
                     Self::Checkpoint(CheckpointName { generation, snapshot_index, index, clock_ms })

@@ -1,4 +1,4 @@
-//! Chooses the checkpoint to restore, and the objects that have expired.
+//! Chooses the objects that have expired.
 
 use super::CheckpointName;
 use holdfast_meta_raft_machine::records::{BackupStream, Checkpoint, Generation};
@@ -6,18 +6,8 @@ use holdfast_meta_raft_machine::records::{BackupStream, Checkpoint, Generation};
 /// Checkpoints that are kept for each snapshot. Only the last is needed; the others replace it if it is damaged.
 const SPARE_CHECKPOINTS: usize = 6;
 
-/// The checkpoint for a restore to the time `at`, or to the newest time. `checkpoints` has the last one of each snapshot.
-///
-/// If no checkpoint covers `at`, this is the newest one that ends before it.
-pub fn choose(checkpoints: &[Checkpoint], at: Option<u64>) -> Option<&Checkpoint> {
-    let Some(at) = at else {
-        return checkpoints
-            .iter()
-            .max_by_key(|found| (found.generation, found.mark.index, found.snapshot.index));
-    };
-    let begun = checkpoints.iter().filter(|found| found.snapshot.time_ms <= at);
-    begun.max_by_key(|found| (found.mark.time_ms.min(at), found.generation, found.snapshot.index))
-}
+/// One checkpoint is also kept for each such time, or each eighth of the retention. Packs expire in these steps.
+const STEP_MAX_MS: u64 = 60 * 60 * 1000;
 
 /// The result of applying the retention to a target's checkpoints.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -26,28 +16,48 @@ pub struct Expiry {
     pub checkpoints: Vec<CheckpointName>,
     /// The last checkpoint of each snapshot that stays, oldest first.
     pub retained: Vec<CheckpointName>,
+    /// The times before this checkpoint have expired, although their snapshot stays.
+    pub floor: Option<CheckpointName>,
     /// Packs that were deleted at or before this log entry are no longer needed.
     pub packs_upto: Option<u64>,
 }
 
 /// Keeps the snapshot of `current`, which is the recovery point, and each one that has a checkpoint within the retention.
-pub fn plan_expiry(mut names: Vec<CheckpointName>, current: CheckpointName, retention_ms: u64) -> Expiry {
+/// Ages count from `clock_ms`, the metadata's clock, so a full target is freed although its recovery point stands still.
+pub fn plan_expiry(
+    mut names: Vec<CheckpointName>,
+    current: CheckpointName,
+    clock_ms: u64,
+    retention_ms: u64,
+) -> Expiry {
     let mut expiry = Expiry::default();
     if !names.contains(&current) {
         return expiry;
     }
     names.sort_unstable();
+    let has_expired = |name: &CheckpointName| name.clock_ms.saturating_add(retention_ms) < clock_ms;
+    let step = |name: &CheckpointName| name.clock_ms / (retention_ms / 8).clamp(1, STEP_MAX_MS);
+    let mut floor = None;
     for chain in names.chunk_by(CheckpointName::shares_snapshot) {
         let Some(&last) = chain.last() else { continue };
-        let stays = last >= current || last.clock_ms.saturating_add(retention_ms) >= current.clock_ms;
-        let spare = if stays { SPARE_CHECKPOINTS } else { 0 };
-        let outdated = &chain[..chain.len().saturating_sub(spare)];
-        expiry.checkpoints.extend(outdated.iter().filter(|name| **name < current));
-        expiry.retained.extend(stays.then_some(last));
+        if last < current && has_expired(&last) {
+            expiry.checkpoints.extend(chain);
+            continue;
+        }
+        if expiry.retained.is_empty() {
+            floor = chain.iter().copied().rfind(|name| name.index <= current.index && has_expired(name));
+        }
+        expiry.retained.push(last);
+        let steps =
+            chain[..chain.len().saturating_sub(SPARE_CHECKPOINTS)].chunk_by(|a, b| step(a) == step(b));
+        let outdated = steps.flat_map(|names| &names[1..]);
+        expiry.checkpoints.extend(outdated.filter(|name| **name < current && Some(**name) != floor));
     }
     // Indexes of different generations cannot be compared, so packs wait until the earlier generations have expired.
     if expiry.retained.iter().all(|name| name.generation == current.generation) {
-        expiry.packs_upto = expiry.retained.first().map(|name| name.snapshot_index);
+        expiry.floor = floor;
+        expiry.packs_upto =
+            floor.map(|name| name.index).or(expiry.retained.first().map(|name| name.snapshot_index));
     }
     expiry
 }

@@ -105,6 +105,13 @@ impl Envelope {
         codec::encode(&Self::V1 { wrapped: keys.keyring.wrapped.clone(), sealed })
     }
 
+    /// Whether `bytes` are an intact envelope with these keys. This needs no recovery key.
+    pub fn holds(bytes: &[u8], keys: &OpenedKeys) -> bool {
+        codec::decode(ENVELOPE, bytes).is_ok_and(|Self::V1 { sealed, .. }| {
+            sealed.first_chunk().is_some_and(|nonce| Self::seal(keys, *nonce) == bytes)
+        })
+    }
+
     /// # Errors
     /// If the recovery key is another one, or the bytes are damaged.
     pub fn open(bytes: &[u8], recovery: &RecoveryKey) -> Result<OpenedKeys, SealError> {

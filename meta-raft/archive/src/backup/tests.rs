@@ -1,15 +1,17 @@
 //! The backup's names, encryption and retention. The simulator tests the tracker.
 
 use super::*;
-use crate::{ArchiveKey, RecoveryKey};
+use crate::{ArchiveKey, LoggedEntry, RecoveryKey};
 use holdfast_core::ids::PackId;
-use holdfast_meta_raft_machine::records::{
-    BackupKey, BackupSnapshot, BackupStream, Checkpoint, Generation, Keyring, LogMark, LogRun,
+use holdfast_meta_raft_machine::{
+    command::LogEntry,
+    records::{BackupKey, BackupSnapshot, BackupStream, Checkpoint, Generation, Keyring, LogMark, LogRun},
 };
 use proptest::prelude::*;
+use std::collections::BTreeMap;
 
 fn any_name() -> impl Strategy<Value = Name> {
-    (0..5, any::<u32>(), any::<[u64; 4]>(), any::<[u8; 16]>()).prop_map(
+    (0..6, any::<u32>(), any::<[u64; 4]>(), any::<[u8; 16]>()).prop_map(
         |(kind, number, [site, a, b, c], id)| {
             let generation = Generation { number, site };
             match kind {
@@ -19,6 +21,7 @@ fn any_name() -> impl Strategy<Value = Name> {
                     Name::Checkpoint(CheckpointName { generation, snapshot_index: a, index: b, clock_ms: c })
                 }
                 3 => Name::Piece(generation, BackupStream { began: a, random: b }, c),
+                4 => Name::Floor(generation),
                 _ => Name::Pack(PackId(id)),
             }
         },
@@ -26,6 +29,34 @@ fn any_name() -> impl Strategy<Value = Name> {
 }
 
 proptest! {
+    #[test]
+    fn points_parse_back(text in "[0-9]{1,11}:[0-9]{1,21}(,(-|[0-9]:[0-9]{1,3}|.)){0,3}") {
+        if let Ok(point) = text.parse::<Point>() {
+            prop_assert_eq!(point.to_string().parse(), Ok(point));
+        }
+    }
+
+    /// Each stretch has its length, and the days by which its clock is wrong. No two are wrong by the same amount.
+    #[test]
+    fn a_time_gives_all_that_came_before_it_whatever_the_clock_did(
+        stretches in prop::collection::vec((1..6usize, -1..=1i64), 1..8), snapshot_every in 2..30usize,
+    ) {
+        let mut errors = vec![0];
+        for (number, (length, sign)) in (1..).zip(stretches) {
+            errors.extend(vec![sign * number * 86_400_000; length]);
+        }
+        errors.push(0);
+        let true_ms = |index: usize| (1 << 40) + 1000 * index as u64;
+        let stamps = Vec::from_iter((0..errors.len()).map(|index| true_ms(index).saturating_add_signed(errors[index])));
+        for index in 0..errors.len() {
+            let place = locate(&stamps, snapshot_every, true_ms(index) + 500).expect("the first stamp is earlier");
+            let wrong_after = errors[index + 1..].iter().take_while(|error| **error != 0).count();
+            prop_assert_eq!(place.index as usize, index + wrong_after);
+            prop_assert_eq!(locate(&stamps, snapshot_every, stamps[index]).map(|place| place.index), Some(index as u64));
+        }
+        prop_assert_eq!(locate(&stamps, snapshot_every, 1), None);
+    }
+
     #[test]
     fn names_parse_back_and_sort_as_their_values(name in any_name(), other in any_name(), text: String) {
         prop_assert_eq!(Name::parse(&name.to_string()), Some(name));
@@ -58,6 +89,12 @@ fn the_recovery_key_opens_the_envelope() {
     let keyring = Keyring { archive: *archive.as_bytes(), wrapped: archive.wrap(&recovery, [3; 12]) };
     let keys = OpenedKeys { key: BackupKey([4; 32]), cluster: "c".into(), keyring };
     let sealed = Envelope::seal(&keys, [5; 12]);
+    assert!(Envelope::holds(&sealed, &keys));
+    for at in 0..sealed.len() {
+        let mut damaged = sealed.clone();
+        damaged[at] ^= 1;
+        assert!(!Envelope::holds(&damaged, &keys), "byte {at}");
+    }
     assert_eq!(Envelope::open(&sealed, &recovery), Ok(keys));
     assert!(Envelope::open(&sealed, &RecoveryKey::new([6; 32])).is_err());
 }
@@ -77,14 +114,38 @@ fn checkpoint(number: u32, from: u64, to: u64) -> Checkpoint {
     }
 }
 
+/// Searches a log that has one entry each second, and one entry in each piece.
+fn locate(stamps: &[u64], snapshot_every: usize, at_ms: u64) -> Option<Place> {
+    let chain = |from: usize| {
+        let to = (from + snapshot_every).min(stamps.len() - 1);
+        let mut last = checkpoint(1, from as u64, to as u64);
+        (last.snapshot.time_ms, last.mark.time_ms) = (stamps[from], stamps[to]);
+        last
+    };
+    let all = chains((0..stamps.len()).step_by(snapshot_every).map(chain).collect(), &BTreeMap::new());
+    let mut search = Search::new(&all, at_ms);
+    let found = all.iter().enumerate().rev().try_for_each(|(number, chain)| {
+        search.enter(number)?;
+        for index in (chain.first_index..=chain.end().index).rev() {
+            let data = LogEntry { stamp_ms: stamps[index as usize], elapsed_ms: 1000, requests: Vec::new() }
+                .to_bytes();
+            search.piece(&[LoggedEntry { index, term: 1, data }], u64::MAX)?;
+        }
+        search.leave()
+    });
+    found.break_value().or_else(|| search.finish())
+}
+
 #[test]
-fn a_restore_takes_the_checkpoint_that_covers_its_time_or_the_last_before() {
-    let all = [checkpoint(1, 10, 22), checkpoint(1, 20, 30), checkpoint(2, 50, 60)];
-    for (at, wanted) in [(5, None), (10, Some(0)), (21, Some(1)), (40, Some(1)), (50, Some(2)), (99, Some(2))]
-    {
-        assert_eq!(choose(&all, Some(at)), wanted.map(|at: usize| &all[at]), "{at}");
+fn packs_expire_within_a_snapshot_although_the_recovery_point_stands_still() {
+    let mut names = Vec::from_iter((10..100).map(|to| CheckpointName::of(&checkpoint(1, 10, to))));
+    let current = names[89];
+    for (clock_ms, floor) in [(100, 19), (135, 50), (1000, 99)] {
+        let expiry = plan_expiry(names.clone(), current, clock_ms, 80);
+        assert_eq!((expiry.packs_upto, expiry.retained), (Some(floor), vec![current]));
+        names.retain(|name| !expiry.checkpoints.contains(name));
+        assert!(names.len() < 20 && expiry.floor.is_some_and(|floor| names.contains(&floor)));
     }
-    assert_eq!(choose(&all, None), Some(&all[2]));
 }
 
 #[test]
@@ -94,11 +155,11 @@ fn retention_keeps_what_restorable_times_need() {
     for (retention, expired, packs_upto) in
         [(40, 0, None), (30, 1, Some(20)), (29, 2, Some(28)), (0, 3, Some(48))]
     {
-        let expiry = plan_expiry(names.clone(), names[3], retention);
+        let expiry = plan_expiry(names.clone(), names[3], 60, retention);
         let (checkpoints, retained) = (names[..expired].to_vec(), names[expired..].to_vec());
-        assert_eq!(expiry, Expiry { checkpoints, retained, packs_upto });
+        assert_eq!(expiry, Expiry { checkpoints, retained, floor: None, packs_upto });
     }
-    assert_eq!(plan_expiry(names[..3].to_vec(), names[3], 0), Expiry::default(), "another target");
+    assert_eq!(plan_expiry(names[..3].to_vec(), names[3], 60, 0), Expiry::default(), "another target");
     let needed = |of: &Checkpoint, stream, number| is_piece_needed(&all[2..], of.generation, stream, number);
     let snapshots: Vec<_> = all.iter().map(|of| needed(of, of.snapshot.stream, 0)).collect();
     assert_eq!(snapshots, [false, false, true, true]);

@@ -17,6 +17,9 @@ const SNAPSHOT_EVERY_MS: u64 = 7 * 24 * 60 * 60 * 1000;
 /// Each leader adds a run to every checkpoint of a snapshot.
 const RUNS_MAX: usize = 64;
 
+/// A stream is one directory on the target, and FAT32 holds about 21,000 such names in one.
+const STREAM_PIECES: u64 = 8192;
+
 /// A snapshot and the log after it.
 #[derive(Debug, Clone)]
 struct Chain {
@@ -124,6 +127,11 @@ impl Tracker {
     /// The place of the next piece of the log.
     pub fn next_piece(&self) -> (BackupStream, u64) {
         (self.stream, self.piece)
+    }
+
+    /// Whether a new tracker should continue after the last checkpoint, in a new stream.
+    pub fn is_stream_full(&self) -> bool {
+        self.piece >= STREAM_PIECES && self.uploading.is_none() && self.next.is_none()
     }
 
     /// The last entry of the next piece, if the log has entries up to `available`. An upload that failed may still land,

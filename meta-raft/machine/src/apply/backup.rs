@@ -1,5 +1,7 @@
 //! The backup's phases and its queue of packs.
 
+mod history;
+
 use super::{Step, Tx};
 use crate::{
     backup::{self, PACKS_MAX},
@@ -144,6 +146,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
                 let first = || blank(target.clone(), key, Generation { number: 0, site });
                 let before = known.clone().unwrap_or_else(first);
                 require(!before.phase.ships())?;
+                self.forget_target()?;
                 let mut backup =
                     Backup { target, access, limits, is_claimed: false, refilling: false, ..before };
                 self.begin_run(&mut backup, BackupPhase::Scanning { after: None })?;
@@ -154,9 +157,20 @@ impl<V: View + ?Sized> Tx<'_, V> {
                 self.begin_run(&mut backup, BackupPhase::Off)?;
                 backup
             }
+            BackupChange::History(change) => self.order_history(existing()?, change)?,
+            BackupChange::SetRestore { id, was, now } => {
+                let key = backup::restore_key(id);
+                require(self.kv.get(&key)?.as_deref() == was.as_deref().map(str::as_bytes))?;
+                match now {
+                    Some(text) => self.kv.put(key, text.into_bytes()),
+                    None => self.kv.delete(key),
+                }
+                return Ok(Outcome::Done);
+            }
             BackupChange::SetLimits(limits) => Backup { limits, ..existing()? },
             BackupChange::ResumeJobs => Backup { jobs_paused: false, ..existing()? },
             BackupChange::Restored { target, access, key, generation, read_only } => {
+                self.forget_target()?;
                 let mut backup = Backup {
                     access,
                     limits: known.as_ref().map(|backup| backup.limits).unwrap_or_default(),
@@ -284,6 +298,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
                 progress.oldest_ms = result.as_ref().ok().copied().or(progress.oldest_ms);
                 progress.prune_problem = result.err().as_deref().map(shorten);
             })?,
+            BackupStep::Found(finding) => self.note_finding(finding)?,
             BackupStep::Verified { result, request } => self.note_verification(backup, result, request)?,
         }
         Ok(())

@@ -12,8 +12,8 @@ use crate::{
     },
     keys::{self, Tree},
     records::{
-        ACL, Attributes, BucketUsage, Change, Checksum, Content, DirEntry, EXPIRED, Etag, Extra, IMPORTED,
-        Import, LockMode, MADE, Made, NOTIFICATION, PartSummary, REPLICATION, Record, Retention,
+        ACL, AMENDED, Attributes, BucketUsage, Change, Checksum, Content, DirEntry, EXPIRED, Etag, Extra,
+        IMPORTED, Import, LockMode, MADE, Made, NOTIFICATION, PartSummary, REPLICATION, Record, Retention,
         STORAGE_CLASS, SegmentRef, Summary, UNCOPIED, Version, VersionName, Versioning,
     },
 };
@@ -489,6 +489,9 @@ impl<V: View + ?Sized> Tx<'_, V> {
             return Err(Rejection::IsMarker.into());
         }
         let event = event_of(&change).filter(|_| self.tells_aside(&config, NOTIFICATION));
+        let is_amended = matches!(&change, VersionChange::Document(name, _) if name == AMENDED)
+            && self.header.cluster_version >= cluster_version::AMENDED_OLD_VERSIONS;
+        let event = event.or(is_amended.then_some(Change::Describe));
         match change {
             VersionChange::Tags(tags) => extra.tags = tags,
             VersionChange::Retention { .. } | VersionChange::LegalHold(_) if !config.object_lock => {

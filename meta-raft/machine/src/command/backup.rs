@@ -1,7 +1,11 @@
 //! Changes of the backup to a second site.
 
-use crate::records::{
-    BackupKey, BackupLimits, BackupTarget, Checkpoint, Generation, RemoteAccess, Verification,
+use crate::{
+    cluster_version,
+    records::{
+        BackupKey, BackupLimits, BackupTarget, Checkpoint, Generation, OfferedHistory, RemoteAccess,
+        Verification,
+    },
 };
 use holdfast_core::ids::PackId;
 use serde::{Deserialize, Serialize};
@@ -44,6 +48,47 @@ pub enum BackupChange {
         run: u64,
         step: BackupStep,
     },
+    History(HistoryChange),
+    /// Replaces the record of a restore into the running site, if it is still `was`.
+    SetRestore {
+        id: u64,
+        was: Option<String>,
+        now: Option<String>,
+    },
+}
+
+impl BackupChange {
+    pub(super) fn since_version(&self) -> u32 {
+        let is_new = matches!(
+            self,
+            Self::History(_) | Self::SetRestore { .. } | Self::Step { step: BackupStep::Found(_), .. }
+        );
+        if is_new { cluster_version::BACKUP_HISTORY } else { cluster_version::BACKUP }
+    }
+}
+
+/// An operator's change of the [`crate::records::BackupHistory`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum HistoryChange {
+    /// Keeps this retention for a while, whatever the limits say.
+    Hold {
+        retention_ms: u64,
+        for_ms: u64,
+    },
+    SetDrillInterval {
+        every_ms: u64,
+    },
+    AcknowledgeLoss,
+    /// Starts a run that first deletes all history from the target.
+    Clear,
+}
+
+/// What the leader has found on the target.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Finding {
+    Offered(OfferedHistory),
+    Lost(String),
+    Drilled { fault: Option<String> },
 }
 
 impl From<BackupChange> for super::Command {
@@ -92,4 +137,5 @@ pub enum BackupStep {
         result: Verification,
         request: Option<u64>,
     },
+    Found(Finding),
 }

@@ -176,7 +176,7 @@ impl Command {
             Self::FileLog(_) => cluster_version::FILE_LOG,
             Self::Attached(_) => cluster_version::ATTACHED_RECORDS,
             Self::EditLink(_) => cluster_version::LINK_SETTINGS,
-            Self::Backup(_) => cluster_version::BACKUP,
+            Self::Backup(change) => change.since_version(),
             Self::Directory(_) | Self::Partition(_) => cluster_version::PARTITIONS,
             Self::ConfirmTime { .. } | Self::SettleTime => cluster_version::TRUSTED_TIME,
             Self::BackfillNodes(_) => cluster_version::NODE_INDEX,

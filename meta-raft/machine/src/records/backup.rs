@@ -202,7 +202,7 @@ pub struct BackupSnapshot {
     pub bytes: u64,
     /// The last log entry in it.
     pub index: u64,
-    /// It has no change that was made after this wall clock time.
+    /// It has no change that was made after this wall clock time. It is 0 for a partition that has not opened yet.
     pub time_ms: u64,
     /// The metadata's clock when it was started.
     pub clock_ms: u64,
@@ -259,7 +259,7 @@ pub struct Verification {
     pub packs_damaged: u64,
     /// Missing or damaged metadata that the recovery point needs. A new snapshot replaces it.
     pub metadata_damaged: u64,
-    /// Missing or damaged metadata that only earlier times need.
+    /// Missing or damaged objects that only earlier times need.
     pub history_damaged: u64,
     /// The first fault, for people.
     pub first_fault: Option<String>,

@@ -77,6 +77,9 @@ pub const ACL: &str = "acl";
 pub const STORAGE_CLASS: &str = "storage-class";
 pub const REPLICATION: &str = "replication";
 
+/// The document of a version whose tags or locks were changed after it was to be replicated. The journal reports its changes.
+pub const AMENDED: &str = "replication-amended";
+
 /// The document of a delete marker that a rule of the bucket's made.
 pub const EXPIRED: &str = "expired";
 

@@ -41,6 +41,7 @@ const PUBLIC_FIELDS: &[&str] = &[
     "on",
     "owner",
     "path",
+    "point",
     "prefix",
     "profile",
     "reason",

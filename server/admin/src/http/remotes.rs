@@ -3,7 +3,7 @@
 use super::{Answer, Problem};
 use crate::{
     Admin,
-    delivery::{BucketBacklog, DeliveryBacklogs, DestinationStatus},
+    delivery::{BucketBacklog, DeliveryBacklogs, DestinationStatus, MissingReplica},
     remotes::{RemoteOrder, RemoteShown},
     target_checks::{RemoteTest, TargetTestResult},
 };
@@ -20,6 +20,8 @@ pub fn routes() -> OpenApiRouter<Admin> {
         .routes(routes!(delivery_backlogs))
         .routes(routes!(replication_status))
         .routes(routes!(copy_existing))
+        .routes(routes!(missing_replicas))
+        .routes(routes!(clear_missing_replicas))
         .routes(routes!(test_remote))
         .routes(routes!(bucket_backlogs))
 }
@@ -87,4 +89,24 @@ async fn test_remote(
     responses((status = 200, body = Vec<BucketBacklog>), (status = 404, body = Problem)))]
 async fn bucket_backlogs(State(admin): State<Admin>, Path(name): Path<String>) -> Answer<Vec<BucketBacklog>> {
     admin.bucket_backlogs(name).await.map(Json)
+}
+
+/// Lists up to 200 failed or skipped objects for each destination. It shows file names, so it is audited.
+#[utoipa::path(post, path = "/v1/buckets/{bucket}/missing-replicas", params(("bucket" = String, Path)),
+    responses((status = 200, body = Vec<MissingReplica>), (status = 404, body = Problem)))]
+async fn missing_replicas(
+    State(admin): State<Admin>,
+    Path(name): Path<String>,
+) -> Answer<Vec<MissingReplica>> {
+    admin.missing_replicas(name, false).await.map(Json)
+}
+
+/// Returns that list and clears it, which ends the health warning.
+#[utoipa::path(post, path = "/v1/buckets/{bucket}/clear-missing-replicas", params(("bucket" = String, Path)),
+    responses((status = 200, body = Vec<MissingReplica>), (status = 404, body = Problem)))]
+async fn clear_missing_replicas(
+    State(admin): State<Admin>,
+    Path(name): Path<String>,
+) -> Answer<Vec<MissingReplica>> {
+    admin.missing_replicas(name, true).await.map(Json)
 }

@@ -1,7 +1,7 @@
 //! Turning the backup on and off, and the targets that are refused.
 
 use crate::support::{Caller, Service};
-use holdfast_gateway_backup::{Repository, store::Location};
+use holdfast_gateway_backup::{Repository, restore::Browser, store::Location};
 use holdfast_meta_raft_machine::records::BackupKey;
 use holdfast_server_admin::{Code, backup::NewBackup};
 use serde_json::{Value, json};
@@ -91,7 +91,7 @@ async fn bad_requests_and_unsuitable_targets_change_nothing() {
     }
 
     let inside = NewBackup { dir: Some(path.join("backup").display().to_string()), ..NewBackup::default() };
-    let admin = service.admin.clone().with_data_dir(path.to_owned());
+    let admin = service.admin.clone().with_data_dir(path.to_owned(), Browser::new(path.to_owned()));
     let error = admin.enable_backup(inside).await.expect_err("the directory is refused");
     assert!(error.code() == Code::InvalidRequest && error.to_string().contains("inside"), "{error}");
     assert_eq!(done(&service, "GET /v1/backup", Value::Null).await["state"], "off");

@@ -253,6 +253,14 @@ pub enum RemoteCommand {
         /// Bucket name
         bucket: String,
     },
+    /// List the objects of a bucket that failed to replicate or were skipped
+    Missing {
+        /// Bucket name
+        bucket: String,
+        /// Then clear the list, which ends the health warning
+        #[arg(long)]
+        clear: bool,
+    },
     /// Start or repeat the copy of a bucket's existing objects to its destinations
     CopyExisting {
         /// Bucket name

@@ -15,7 +15,11 @@ Examples:
 
   # Wait until all changes so far are in the backup, then check it
   holdfast backup wait --timeout 1h
-  holdfast backup verify";
+  holdfast backup verify
+
+  # Get a folder back as it was two days ago
+  holdfast backup ls docs/plans --at 2d
+  holdfast backup restore docs/plans --at 2d";
 
 #[derive(Debug, Subcommand)]
 pub enum BackupCommand {
@@ -25,9 +29,47 @@ pub enum BackupCommand {
     Enable(EnableArgs),
     /// Show the state, the recovery point and the last verification
     Status,
-    /// Change the retention or the bandwidth limit
-    #[command(group(ArgGroup::new("change").args(["retention", "limit"]).required(true).multiple(true)))]
-    Set(LimitArgs),
+    /// Change the retention, the bandwidth limit or the time between drills
+    #[command(group(ArgGroup::new("change").args(["retention", "limit", "drill_every"]).required(true).multiple(true)))]
+    Set {
+        #[command(flatten)]
+        limits: LimitArgs,
+        /// Apply a shorter retention at once, with no time to take it back
+        #[arg(long, requires = "retention")]
+        now: bool,
+        /// Time between the cluster's own drills, or "off"; 7d at first
+        #[arg(long, value_name = "DURATION", value_parser = seconds_or_off)]
+        drill_every: Option<u64>,
+    },
+    /// List the buckets or a folder in the backup
+    Ls {
+        /// Folder to list [default: all buckets]
+        #[arg(value_name = "BUCKET[/PATH]")]
+        path: Option<String>,
+        #[command(flatten)]
+        time: TimeArgs,
+    },
+    /// Restore a file, a folder or a bucket into the running site, and exit with 1 if anything is left out
+    ///
+    /// The cluster does the work, and continues if this command is interrupted or a host restarts.
+    Restore(RestoreArgs),
+    /// List the restores into the running site, or stop or resume one
+    Restores {
+        /// Stop this restore; its files so far stay
+        #[arg(long, value_name = "ID", conflicts_with = "resume")]
+        stop: Option<u64>,
+        /// Continue this restore, and wait for its end
+        #[arg(long, value_name = "ID")]
+        resume: Option<u64>,
+    },
+    /// End the warning that earlier times cannot be restored
+    Acknowledge,
+    /// Free a full target by deleting all its recovery points; the packs of the present data stay
+    ClearHistory {
+        /// Accept that nothing can be restored until the backup has caught up
+        #[arg(long)]
+        force: bool,
+    },
     /// Stop the backup; the target keeps its objects
     Disable {
         /// Also during a refill, which loses access to data, or on a superseded site, which makes it writable again
@@ -38,7 +80,7 @@ pub enum BackupCommand {
     ///
     /// Missing and damaged objects are uploaded again.
     Verify {
-        /// Read every pack, and not only a sample
+        /// Read every object and replay every restorable time, and not only a sample
         #[arg(long)]
         all: bool,
         /// Return at once; "holdfast backup status" shows the result later
@@ -111,6 +153,38 @@ pub struct RollbackArgs {
     /// Count the changes without making them
     #[arg(long)]
     pub dry_run: bool,
+}
+
+#[derive(Debug, Args)]
+pub struct TimeArgs {
+    /// Time in UTC, such as 2026-03-01T12:00:00Z, or an age such as 2h [default: the newest]
+    #[arg(long, value_name = "TIME", value_parser = units::time_ms)]
+    pub at: Option<u64>,
+    /// Recovery point, as a listing or a drill prints it
+    #[arg(long, conflicts_with = "at")]
+    pub point: Option<String>,
+}
+
+#[derive(Debug, Args)]
+pub struct RestoreArgs {
+    /// File, folder or bucket to restore
+    #[arg(value_name = "BUCKET[/PATH]")]
+    pub path: String,
+    #[command(flatten)]
+    pub time: TimeArgs,
+    /// Destination [default: the original place if it is free, and otherwise a new name beside it]
+    #[arg(long, value_name = "BUCKET[/PATH]")]
+    pub to: Option<String>,
+    /// Restore over files that exist, in the original place unless --to is given; their content stays as an older version
+    #[arg(long)]
+    pub overwrite: bool,
+    /// Return once it has started; "holdfast backup restores" shows its progress
+    #[arg(long)]
+    pub no_wait: bool,
+}
+
+fn seconds_or_off(text: &str) -> Result<u64, humantime::DurationError> {
+    if text == "off" { Ok(0) } else { Ok(humantime::parse_duration(text)?.as_secs().max(1)) }
 }
 
 fn rate(text: &str) -> Result<u64, String> {

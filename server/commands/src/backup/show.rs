@@ -52,7 +52,7 @@ pub(super) fn verification(last: &BackupVerification) -> String {
         (last.packs_missing, "packs missing"),
         (last.packs_damaged, "packs damaged"),
         (last.metadata_damaged, "metadata objects of the recovery point damaged"),
-        (last.history_damaged, "metadata objects of earlier times damaged"),
+        (last.history_damaged, "objects of earlier times missing or damaged"),
     ];
     for (count, fault) in faults.into_iter().filter(|(count, _)| *count > 0) {
         text += &format!(", {count} {fault}");
@@ -68,6 +68,47 @@ pub(super) fn has_faults(last: &BackupVerification) -> bool {
     !last.ok || last.history_damaged > 0
 }
 
+/// The times that the retention does not cover.
+pub(super) fn expiring_times(status: &BackupStatus) -> String {
+    let limit_ms = status.now_ms.saturating_sub(status.retention_s * 1000);
+    let range = status
+        .earliest_ms
+        .filter(|ms| *ms < limit_ms)
+        .map(|ms| format!(" ({} to {})", time(ms), time(limit_ms)));
+    format!("all times older than {}{}", in_words(status.retention_s), range.unwrap_or_default())
+}
+
+/// Spells minutes out, because `3m` is easily taken for months.
+fn in_words(seconds: u64) -> String {
+    if (120..3600).contains(&seconds) && seconds.is_multiple_of(60) {
+        format!("{} minutes", seconds / 60)
+    } else {
+        duration(seconds)
+    }
+}
+
+fn hold(status: &BackupStatus) -> Option<String> {
+    let (hold, times) = (status.retention_hold?, expiring_times(status));
+    let (before, wait) = (hold.retention_s, in_words(hold.ends_in_s));
+    let before =
+        if before.is_multiple_of(86_400) { format!("{}d", before / 86_400) } else { format!("{before}s") };
+    Some(format!(
+        "{times} are deleted in {wait}. To keep them, run \"holdfast backup set --retention {before}\""
+    ))
+}
+
+fn drill(status: &BackupStatus) -> String {
+    let last = status.drill.as_ref().map_or("not yet".to_owned(), |last| match &last.fault {
+        Some(fault) => format!("failed {}: {fault}", time(last.ended_ms)),
+        None => format!("passed {}", time(last.ended_ms)),
+    });
+    if status.drill_every_s == 0 {
+        format!("{last} (off)")
+    } else {
+        format!("{last} (every {})", duration(status.drill_every_s))
+    }
+}
+
 pub(super) fn status(status: &BackupStatus) -> String {
     let mut rows = vec![("state", Some(state(status.state).to_owned())), ("target", status.target.clone())];
     let packs = |count: u64, bytes: u64| Some(format!("{count} packs, {}", size(bytes)));
@@ -78,6 +119,8 @@ pub(super) fn status(status: &BackupStatus) -> String {
             ("recovery point", Some(recovery_point(status))),
             ("earliest time", status.earliest_ms.map(time)),
             ("retention", Some(duration(status.retention_s))),
+            ("shortened", hold(status)),
+            ("history lost", status.history_lost.clone()),
             ("limit", Some(limit)),
             ("waiting", packs(status.queued_packs, status.queued_bytes)),
             ("shipped", packs(status.shipped_packs, status.shipped_bytes)),
@@ -89,6 +132,7 @@ pub(super) fn status(status: &BackupStatus) -> String {
             ),
             ("verified", Some(verified)),
             ("verifying", status.verifying.then(|| "a requested verification has not ended".to_owned())),
+            ("drill", Some(drill(status))),
             ("cannot delete", status.prune_problem.clone()),
         ]);
     }

@@ -386,8 +386,13 @@ async fn remote(client: &AdminClient, json: bool, command: RemoteCommand) -> Res
             if json { answer } else { answer["backlogs"].take() }
         }
         RemoteCommand::Status { bucket } => {
-            columns = &["destination", "waiting", "existing", "scanned", "failed"];
+            columns = &["destination", "waiting", "existing", "scanned", "failed", "skipped"];
             client.send(Method::GET, &format!("/v1/buckets/{}/replication", encoded(&bucket)), &()).await?
+        }
+        RemoteCommand::Missing { bucket, clear } => {
+            columns = &["destination", "key", "cause"];
+            let verb = if clear { "clear-missing-replicas" } else { "missing-replicas" };
+            client.send(Method::POST, &format!("/v1/buckets/{}/{verb}", encoded(&bucket)), &()).await?
         }
         RemoteCommand::CopyExisting { bucket } => {
             columns = &["destination", "existing"];

@@ -1,5 +1,6 @@
 //! The backup's status, as the admin API, the commands and the metrics show it.
 
+use super::{BackupDrill, BackupHold, BackupPosition, history};
 use crate::Facts;
 use holdfast_core::text::in_one_line;
 use holdfast_meta_raft_machine::{
@@ -95,6 +96,16 @@ pub struct BackupStatus {
     pub refill: Option<RefillProgress>,
     /// Lifecycle rules, events, replication and mail are paused after a restore.
     pub jobs_paused: bool,
+    /// The partitions that answer.
+    #[serde(default)]
+    pub partitions: Vec<BackupPosition>,
+    /// Why earlier times cannot be restored, until it is acknowledged.
+    pub history_lost: Option<String>,
+    pub retention_hold: Option<BackupHold>,
+    pub drill: Option<BackupDrill>,
+    /// 0 if drills are off.
+    #[serde(default)]
+    pub drill_every_s: u64,
 }
 
 /// The last comparison of the target with the cluster.
@@ -112,7 +123,7 @@ pub struct BackupVerification {
     pub packs_damaged: u64,
     /// Missing or damaged metadata that the recovery point needs.
     pub metadata_damaged: u64,
-    /// Missing or damaged metadata that only earlier times need.
+    /// Missing or damaged objects that only earlier times need.
     pub history_damaged: u64,
     pub first_fault: Option<String>,
 }
@@ -185,6 +196,11 @@ impl BackupStatus {
             problem: super::failure(report, now_ms),
             prune_problem: progress.prune_problem.as_deref().map(in_one_line),
             refill: report.refilling.then(|| facts.liveness().refill_progress()),
+            partitions: report.partitions.iter().map(history::position).collect(),
+            history_lost: history::lost(&report.partitions),
+            retention_hold: history::hold(report),
+            drill: history::drill(&report.partitions),
+            drill_every_s: history::drill_interval_ms(&report.partitions) / 1000,
             ..off
         }
     }

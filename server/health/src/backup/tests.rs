@@ -41,6 +41,7 @@ fn verified(age_s: u64, packs_missing: u64) -> Option<Verification> {
 /// A healthy cluster whose backup has worked for ten days, after `change`.
 fn facts_with(change: Change) -> Facts {
     let mut report = BackupReport {
+        partitions: Vec::new(),
         phase: BackupPhase::Following { since: 1 },
         limits: BackupLimits::default(),
         changed_ms: ago(10 * DAY_S),

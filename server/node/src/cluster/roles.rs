@@ -28,7 +28,7 @@ use crate::{
 use futures::FutureExt;
 use holdfast_boxed::boxed;
 use holdfast_core::{buffer::BufferPool, ids::HostId, roles::Role, simd, size::MIB};
-use holdfast_gateway_backup::{Fallback, Shipper};
+use holdfast_gateway_backup::{Fallback, SCRATCH_DIR, Scratch, Shipper, restore::Browser};
 use holdfast_gateway_bucket::Gateway;
 use holdfast_gateway_identity::{Credentials, root_key};
 use holdfast_gateway_pipeline::{DeviceSlots, Engine, EngineConfig, GatewayMetrics, ReadCacheConfig};
@@ -94,6 +94,7 @@ struct Host {
     /// The admin API, on a metadata member.
     admin: Arc<OnceLock<axum::Router>>,
     local_s3: Arc<OnceLock<LocalS3>>,
+    backup_browser: Browser,
     /// Set when a shutdown begins, which is `shutdown_delay` before `stopped`.
     closing: Arc<AtomicBool>,
     stopped: watch::Receiver<bool>,
@@ -312,11 +313,13 @@ async fn start(
         let meta = Meta::Remote(remote.clone());
         holdfast_gateway_identity::external_keys::configure(&meta, Arc::new(vault), settings.times);
     }
+    Scratch::sweep(&config.data.join(SCRATCH_DIR));
+    let backup_browser = Browser::new(config.data.join(SCRATCH_DIR));
     let mut socket_api = None;
     if let Some(node) = &node {
         let service = Admin::new(remote.clone(), &identity, tls.clone())?
             .on_member(node.handle(), local_s3.clone())
-            .with_data_dir(config.data.clone());
+            .with_data_dir(config.data.clone(), backup_browser.clone());
         admin.get_or_init(|| admin::router(service.clone(), monitor.health_source()));
         socket_api = Some(local::router(service));
     }
@@ -338,6 +341,7 @@ async fn start(
     });
     let host = Host {
         config: Arc::new(config),
+        backup_browser,
         budgets,
         single: single.map(Arc::new),
         id: identity.host(),

@@ -2,28 +2,27 @@
 //!
 //! Nothing is written to the backup before the replay has succeeded and the packs have been found.
 
-mod choice;
 mod destination;
 mod drill;
+mod old_site;
 mod parts;
 mod summary;
 mod take_over;
 
 use super::{Recovering, SKIPPED_HOSTS, recovery_key, restore_root_key, start};
 use crate::system::{SystemError, refuse, told_to_stop};
-use bytesize::ByteSize;
-use choice::show_time;
 use destination::Destination;
 use holdfast_core::ids::HostId;
-use holdfast_gateway_backup::{Catalog, PackCheck, Repository, store::Location};
-use holdfast_gateway_common::clock::unix_ms;
+use holdfast_gateway_backup::{
+    Origin, PackCheck, Part, Recovery, Repository, Wanted, show_time, store::Location,
+};
 use holdfast_meta_raft_archive::{RecoveryKey, backup::OpenedKeys};
 use holdfast_meta_raft_machine::{
     backup, query,
-    records::{Backup, Checkpoint, Generation},
+    records::{Backup, Generation},
     restore::{self, NewSite},
 };
-use holdfast_meta_raft_server::{MemberId, MetaConfig, MetaError, Restore};
+use holdfast_meta_raft_server::{MemberId, MetaConfig, MetaError};
 use holdfast_server_config::flags::RecoverArgs;
 use std::{fmt::Display, path::Path};
 use summary::Summary;
@@ -54,117 +53,106 @@ pub async fn run(url: &str, args: &RecoverArgs, operator: &Path) -> Result<(), S
     }
 }
 
-/// An unlocked backup, and the checkpoint to restore.
+/// An unlocked backup, and what to restore of it.
 struct Source {
     location: Location,
     repository: Repository,
     recovery: RecoveryKey,
     keys: OpenedKeys,
-    catalog: Catalog,
-    checkpoint: Checkpoint,
-    at: Option<u64>,
+    wanted: Wanted,
 }
 
 impl Source {
     async fn open(url: &str, args: &RecoverArgs) -> Result<Self, SystemError> {
         let Some(key) = &args.key else { return refuse("pass the recovery key with --key FILE") };
         let recovery = recovery_key(key)?;
+        let point = args.point.as_deref().map(str::parse).transpose().map_err(failed)?;
+        let wanted = point.map(Wanted::Point).or(args.at.map(Wanted::Time)).unwrap_or(Wanted::Newest);
         let location = Location::parse(url, args.region.as_deref()).map_err(failed)?;
         println!("Opening the backup at {location}.");
         let store = location.open().map_err(failed)?;
         let (repository, keys) = Repository::unlock(store, &recovery).await.map_err(failed)?;
         let catalog = repository.catalog().await.map_err(failed)?;
-        let checkpoint = choice::select(&catalog, args.at).map_err(SystemError::Cluster)?.clone();
-        println!("It belongs to cluster {}, and covers {}.", keys.cluster, choice::ranges(&catalog));
-        Ok(Self { location, repository, recovery, keys, catalog, checkpoint, at: args.at })
-    }
-
-    /// Looks for generations after the last one that has a checkpoint. If one has metadata, newer changes may be missing:
-    /// this is returned as a fault, unless a time was chosen.
-    async fn check_later_generations(&self) -> Result<Option<String>, SystemError> {
-        let last = self.catalog.checkpoints.iter().map(|checkpoint| checkpoint.generation).max();
-        let mut fault = None;
-        for generation in self.repository.generations().await.map_err(failed)? {
-            if Some(generation) <= last || !self.repository.is_authentic(generation).await.map_err(failed)? {
-                continue;
-            }
-            let number = generation.number;
-            if !self.repository.has_metadata(generation).await.map_err(failed)? {
-                println!(
-                    "Note: generation {number} was started but has no metadata, as after an interrupted restore."
-                );
-                continue;
-            }
-            let problem = format!(
-                "generation {number} of the backup has metadata but no readable checkpoint, so its changes cannot be restored"
-            );
-            if self.at.is_some() {
-                println!("Warning: {problem}.");
-            } else {
-                fault = Some(format!(
-                    "{problem}. If checkpoints were deleted, roll the backup back. If that site has not reached its first \
-                     checkpoint, use the last time that works: pass --at {}",
-                    show_time(self.checkpoint.mark.time_ms)
-                ));
-            }
-        }
-        Ok(fault)
-    }
-
-    /// The highest generation number that the target or the restored settings know.
-    async fn newest_generation(&self, recorded: Option<Backup>) -> Result<u32, SystemError> {
-        let marked = self.repository.newest_generation().await.map_err(failed)?;
-        // A generation whose marker is damaged is known by its checkpoints.
-        let written = self.catalog.checkpoints.iter().map(|checkpoint| checkpoint.generation).max();
-        let known = marked.into_iter().chain(written).chain(recorded.map(|backup| backup.generation));
-        Ok(known.fold(self.checkpoint.generation, Generation::max).number)
-    }
-
-    /// Starts the generation of the new `site`, which stops the old one. A copy writes nothing.
-    async fn claim(&self, site: u64, newest: u32, is_copy: bool) -> Result<Generation, SystemError> {
-        let restored = self.checkpoint.generation;
-        if is_copy {
-            // If the copy starts a backup of its own later, it must not pass for the original site.
-            return Ok(Generation { site, ..restored });
-        }
-        let generation = self.repository.claim(site, newest).await.map_err(failed)?;
-        // The old site could delete expired objects until now. It deletes a snapshot's checkpoints first.
-        let retained = self.repository.catalog().await.map_err(failed)?.checkpoints;
-        if !retained
-            .iter()
-            .any(|other| other.generation == restored && other.snapshot == self.checkpoint.snapshot)
-        {
-            return refuse("the chosen time expired during the restore: run it again with a later time");
-        }
-        Ok(generation)
+        catalog.newest().map_err(failed)?;
+        println!("It belongs to cluster {}, and covers {}.", keys.cluster, catalog.periods());
+        Ok(Self { location, repository, recovery, keys, wanted })
     }
 
     /// Rebuilds the metadata in `config.dir`, and compares its packs with the backup's listing.
-    async fn replay(&self, config: &MetaConfig) -> Result<(Restore, Summary), SystemError> {
-        let Checkpoint { snapshot, log_bytes, .. } = self.checkpoint;
-        println!("Replaying {} of metadata.", ByteSize(snapshot.bytes + log_bytes));
-        let mut restore = Restore::begin(config)?;
-        let replayed = self.repository.replay(&self.checkpoint, self.at, &mut restore).await;
-        let replayed = replayed.map_err(|error| match error.is_damage() {
+    async fn replay(&self, config: &MetaConfig) -> Result<(Recovery, Summary), SystemError> {
+        println!("Replaying the metadata.");
+        let recovery = Recovery::run(&self.repository, &self.wanted, config).await.map_err(|error| match error.is_damage() {
             true => failed(format!(
-                "{error}. Nothing was restored. The snapshot in use is from {}, and is damaged or has expired. Another time may work: pass --at TIME",
-                show_time(snapshot.time_ms)
+                "{error}. Nothing was restored, and no earlier time works. If the backup covers a later time, try that. \
+                 Otherwise get the object back from the target's versions or snapshots"
             )),
             false => failed(error),
         })?;
-        if let Some(at) = self.at.filter(|at| replayed.time_ms < *at) {
-            println!(
-                "The backup does not cover {}. The nearest earlier time is {}.",
-                show_time(at),
-                show_time(replayed.time_ms)
-            );
-        }
         println!("Checking that the backup has every pack.");
-        let packs = self.repository.check_packs(restore.state()).await.map_err(failed)?;
-        let summary = Summary::of(restore.state(), replayed.time_ms, packs).map_err(MetaError::from)?;
-        summary.print();
-        Ok((restore, summary))
+        let summary = Summary::of(&recovery).await.map_err(failed)?;
+        summary.print(&recovery, &self.wanted);
+        Ok((recovery, summary))
     }
+}
+
+/// The highest generation number that the target or the restored settings know.
+async fn newest_generation(origin: &Origin, recorded: Option<Backup>) -> Result<u32, SystemError> {
+    let marked = origin.repository.newest_generation().await.map_err(failed)?;
+    // A generation whose marker is damaged is known by its checkpoints.
+    let written = origin.catalog.chains.iter().map(|chain| chain.checkpoint.generation);
+    let known = written.chain(marked).chain(recorded.map(|backup| backup.generation));
+    Ok(known.map(|generation| generation.number).max().unwrap_or(0))
+}
+
+/// Starts the generation of the new `site`, which stops the old one. A copy writes nothing.
+async fn claim(origin: &Origin, site: u64, newest: u32, is_copy: bool) -> Result<Generation, SystemError> {
+    if is_copy {
+        // If the copy starts a backup of its own later, it must not pass for the original site.
+        return Ok(Generation { site, number: origin.position().generation });
+    }
+    let generation = origin.repository.claim(site, newest).await.map_err(|error| {
+        failed(format!(
+            "cannot take the backup over: {error}. If the target cannot be written, restore with --copy"
+        ))
+    })?;
+    // The old site could delete expired objects until now. It stops offering a time first.
+    let retained = origin.repository.catalog().await.map_err(failed)?.chains;
+    if !retained.iter().any(|chain| chain.contains(origin.position())) {
+        return refuse("the chosen time expired during the restore: run it again with a later time");
+    }
+    Ok(generation)
+}
+
+/// All that the restore lacks of what was asked for.
+fn losses(recovery: &Recovery, summary: &Summary) -> Vec<String> {
+    let mut losses = Vec::new();
+    for Part { origin: Origin { id, place, shortfall, .. }, .. } in recovery.parts() {
+        let time = show_time(place.time_ms);
+        losses.extend(
+            shortfall.iter().map(|cause| format!("partition {id} lacks the changes after {time}: {cause}")),
+        );
+    }
+    for lost in &recovery.lost {
+        let buckets = if lost.buckets.is_empty() { "none".to_owned() } else { lost.buckets.join(", ") };
+        losses.push(format!(
+            "partition {} cannot be restored: {}. Its buckets: {buckets}",
+            lost.id, lost.cause
+        ));
+    }
+    losses.extend((summary.packs.missing > 0).then(|| describe_missing(&summary.packs)));
+    losses
+}
+
+/// How to restore despite the [`losses`].
+fn way_out(recovery: &Recovery, summary: &Summary) -> String {
+    if recovery.lost.is_empty() && summary.packs.missing == 0 {
+        return format!(
+            "The newest point that works is from {}: pass --point {}",
+            show_time(summary.time_ms),
+            recovery.point()
+        );
+    }
+    "Try another time with --at, or restore the rest with --accept-missing".to_owned()
 }
 
 fn describe_missing(packs: &PackCheck) -> String {
@@ -185,22 +173,20 @@ fn new_host_id(last: HostId, later_generations: u32, is_copy: bool) -> HostId {
 
 async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs) -> Result<(), SystemError> {
     if !args.force && !args.copy {
-        choice::check_stopped(&source.catalog, unix_ms()).map_err(SystemError::Cluster)?;
-    }
-    if let Some(fault) = source.check_later_generations().await? {
-        return refuse(fault);
+        old_site::check_stopped(&source.repository).await?;
     }
     let _lock = destination.prepare(&source.keys.cluster, args.copy)?;
     let mut recovering = Recovering::begin(destination.data())?;
-    let (mut state, mut summary) = source.replay(&recovering.meta).await?;
-    let parts = parts::replay(source, state.state(), &recovering.meta, &mut summary).await?;
-    if summary.packs.missing > 0 && !args.accept_missing {
+    let (recovery, summary) = source.replay(&recovering.meta).await?;
+    let losses = losses(&recovery, &summary);
+    if !losses.is_empty() && !args.accept_missing {
         return refuse(format!(
-            "{}. Nothing was restored. Try another time with --at, or restore the rest with --accept-missing. \
-             \"holdfast object damaged\" then lists the affected files",
-            describe_missing(&summary.packs)
+            "{}.\nNothing was restored. {}",
+            losses.join(".\n"),
+            way_out(&recovery, &summary)
         ));
     }
+    let Recovery { root: Part { origin, mut state }, others, lost } = recovery;
     let hosts = query::hosts(state.state()).map_err(MetaError::from)?;
     let Some(authority) = query::authority(state.state()).map_err(MetaError::from)? else {
         return refuse("the restored metadata has no certificate authority: try another time with --at");
@@ -214,16 +200,16 @@ async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs)
     let pools = summary::pools(state.state()).map_err(MetaError::from)?;
 
     let recorded = backup::settings(state.state()).map_err(MetaError::from)?;
-    let (restored, newest) = (source.checkpoint.generation, source.newest_generation(recorded).await?);
+    let (restored, newest) = (origin.position().generation, newest_generation(&origin, recorded).await?);
     let last = hosts.last().map_or(HostId::LOCAL, |(id, _)| *id);
-    let id = new_host_id(last, newest - restored.number, args.copy);
+    let id = new_host_id(last, newest - restored, args.copy);
     recovering.meta.member = MemberId(id.0);
     state.finish(recovering.meta.member)?;
-    let parts = parts::finish(parts, site, recovering.meta.member)?;
+    let parts = parts::finish(others, site, recovering.meta.member)?;
     if !args.copy {
         println!("Taking over the backup. If the old site returns, it becomes read-only.");
     }
-    let generation = source.claim(rand::random(), newest, args.copy).await?;
+    let generation = claim(&origin, rand::random(), newest, args.copy).await?;
 
     println!("Replacing the old hosts and disks with this host.");
     let node = start(&recovering.meta)?;
@@ -232,7 +218,7 @@ async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs)
     TakeOver { id, host: destination.record()?, location, keys, generation, time_ms, read_only: args.copy }
         .run(&node)
         .await?;
-    parts::take_over(parts, &node, &recovering.meta).await?;
+    parts::take_over(parts, &lost, &node, &recovering.meta).await?;
     if destination.is_single() {
         restore_root_key(destination.data(), &node)?;
     }
@@ -240,6 +226,7 @@ async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs)
     destination.write_identities(id, &authority, &source.recovery, &pools)?;
     recovering.finish()?;
 
+    losses.iter().for_each(|loss| println!("Lost: {loss}."));
     println!("\nRestored to {}. Next steps:", show_time(summary.time_ms));
     let mut steps = destination.first_steps(&pools);
     if summary.needs_vault {

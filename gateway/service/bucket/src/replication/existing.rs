@@ -83,6 +83,13 @@ pub fn restart(rules: &[Rule]) -> Vec<DocumentChange> {
     fingerprints(rules).into_iter().map(|(to, rules)| new_request(to, rules, true)).collect()
 }
 
+/// After a restore, compares the versions that were replicated with each destination again. An operator's copy goes on.
+pub fn recheck(config: &BucketConfig, rules: &[Rule]) -> Vec<DocumentChange> {
+    let is_asked =
+        |to| state(config, to).is_some_and(|(request, progress)| request.all_rules && !progress.done);
+    fingerprints(rules).into_iter().map(|(to, rules)| new_request(to, rules, is_asked(to))).collect()
+}
+
 /// The requests that new `rules` start or cancel. Saving the same rules again changes nothing.
 pub fn follow_rules(config: &BucketConfig, rules: &[Rule]) -> Vec<DocumentChange> {
     let (mut changes, mut kept) = (Vec::new(), BTreeSet::new());

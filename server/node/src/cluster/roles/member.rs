@@ -6,7 +6,7 @@ use crate::{
     system::{SystemError, io_at, refuse},
 };
 use futures::FutureExt;
-use holdfast_gateway_backup::Coordinator;
+use holdfast_gateway_backup::{Coordinator, SCRATCH_DIR, restore::Restorer};
 use holdfast_gateway_bucket::Gateway;
 use holdfast_gateway_workers::{Lifecycle, journal::Journals, notify::Notifier, replicate::Replicator};
 use holdfast_meta_raft_machine::{
@@ -151,7 +151,13 @@ pub(super) fn start_workers(
     let engine = gateway.engine.in_partition(member.partition());
     let archivist = Archivist::new(member.clone(), engine.clone(), host.cluster.clone());
     duties.spawn(async move { archivist.run().await.map_err(SystemError::from) });
-    duties.spawn(Coordinator::new(member.clone(), engine.clone(), host.cluster.clone()).run().map(Ok));
+    let scratch = host.config.data.join(SCRATCH_DIR);
+    duties
+        .spawn(Coordinator::new(member.clone(), engine.clone(), host.cluster.clone(), scratch).run().map(Ok));
+    if member.partition().is_root() {
+        duties
+            .spawn(Restorer::new(member.clone(), gateway.clone(), host.backup_browser.clone()).run().map(Ok));
+    }
     let lifecycle = Lifecycle::new(member.clone(), engine.clone(), host.config.lifecycle_day);
     duties.spawn(async move { lifecycle.run().await.map_err(SystemError::from) });
     let notifier = Notifier::new(member.clone())?;

@@ -1,27 +1,20 @@
 //! A restore drill: replays the metadata into a temporary directory, checks it, and reads packs. The backup is only read.
 
 use super::{
-    Source, VAULT_NEEDED,
-    choice::show_duration,
-    describe_missing, failed,
-    summary::{self, Summary},
+    Source, VAULT_NEEDED, failed, losses,
+    summary::{self, Summary, show_duration},
+    way_out,
 };
-use crate::system::{SystemError, io_at, panicked, refuse};
+use crate::system::{SystemError, panicked, refuse};
 use bytesize::ByteSize;
 use futures::{StreamExt, stream};
-use holdfast_core::ids::HostId;
-use holdfast_gateway_backup::BackupError;
-use holdfast_kv::{Family, durable};
+use holdfast_gateway_backup::{BackupError, Origin, Part, Scratch};
+use holdfast_kv::Family;
 use holdfast_meta_raft_archive::backup::Name;
 use holdfast_meta_raft_machine::{audit::audit, backup::PACKS_MAX, query};
-use holdfast_meta_raft_server::{MemberId, MetaConfig, MetaError};
+use holdfast_meta_raft_server::MetaError;
 use holdfast_server_config::flags::RecoverArgs;
-use std::{
-    fs::DirBuilder,
-    os::unix::fs::DirBuilderExt,
-    path::{Path, PathBuf},
-    time::Instant,
-};
+use std::time::Instant;
 
 /// Packs that are read without `--read-all`. If 5 % of all packs are damaged, 99 of 100 drills notice.
 const SAMPLE: u64 = 100;
@@ -29,49 +22,25 @@ const SAMPLE: u64 = 100;
 /// Packs that are downloaded at the same time. Each takes a few megabytes.
 const PACKS_AT_ONCE: usize = 8;
 
-/// A directory that is removed when this is dropped. Only its owner can read it, because the metadata has secrets.
-struct Scratch(PathBuf);
-
-impl Scratch {
-    fn below(parent: &Path) -> Result<Self, SystemError> {
-        durable::create_dir(parent).map_err(io_at(parent))?;
-        let dir = parent.join(format!("holdfast-drill-{:016x}", rand::random::<u64>()));
-        DirBuilder::new().mode(0o700).create(&dir).map_err(io_at(&dir))?;
-        Ok(Self(dir))
-    }
-}
-
-impl Drop for Scratch {
-    fn drop(&mut self) {
-        if let Err(error) = std::fs::remove_dir_all(&self.0) {
-            eprintln!("holdfast: cannot remove {}, which holds secrets: {error}", self.0.display());
-        }
-    }
-}
-
 /// # Errors
 /// With every fault that was found.
 pub async fn run(source: &Source, args: &RecoverArgs) -> Result<(), SystemError> {
-    let scratch = Scratch::below(&args.data.clone().unwrap_or_else(std::env::temp_dir))?;
-    let config = MetaConfig::new(scratch.0.join("meta"), MemberId(HostId::LOCAL.0), false, rand::random());
+    let scratch = Scratch::below(&args.data.clone().unwrap_or_else(std::env::temp_dir)).map_err(failed)?;
     let began = Instant::now();
-    let (restore, mut summary) = source.replay(&config).await?;
-    let (state, root_packs) = (restore.state(), summary.packs.packs);
-    let parts = super::parts::replay(source, state, &config, &mut summary).await?;
+    let (recovery, summary) = source.replay(&scratch.config()).await?;
     println!(
         "  Duration: {} until a restored host can start",
         show_duration(began.elapsed().as_millis() as u64)
     );
-    print_hardware(state, &summary)?;
+    print_hardware(recovery.root.state.state(), &summary)?;
 
-    let mut faults = Vec::from_iter((summary.packs.missing > 0).then(|| describe_missing(&summary.packs)));
-    if !parts.is_empty() {
-        println!("Partition 0:");
-    }
-    faults.extend(check(source, state, root_packs, args).await?);
-    for (part, restore) in &parts {
-        println!("Partition {}:", part.id);
-        faults.extend(check(&part.source, restore.state(), part.summary.packs.packs, args).await?);
+    let mut faults = losses(&recovery, &summary);
+    faults.extend((!faults.is_empty()).then(|| way_out(&recovery, &summary)));
+    for (Part { origin, state }, packs) in recovery.parts().zip(&summary.packs_by_part) {
+        if !recovery.others.is_empty() {
+            println!("Partition {}:", origin.id);
+        }
+        faults.extend(check(origin, state.state(), *packs, args).await?);
     }
     if summary.needs_vault {
         println!("{VAULT_NEEDED} The drill did not test Vault.");
@@ -85,14 +54,13 @@ pub async fn run(source: &Source, args: &RecoverArgs) -> Result<(), SystemError>
 
 /// The faults of one partition, which has `total` packs.
 async fn check(
-    source: &Source,
+    origin: &Origin,
     state: &Family,
     total: u64,
     args: &RecoverArgs,
 ) -> Result<Vec<String>, SystemError> {
     let damaged = |name| BackupError::Damaged(Name::Checkpoint(name)).to_string();
-    let mut faults: Vec<String> = source.catalog.damaged.iter().copied().map(damaged).collect();
-    faults.extend(source.check_later_generations().await?);
+    let mut faults: Vec<String> = origin.catalog.damaged.iter().copied().map(damaged).collect();
     println!("Checking the reference counts.");
     let view = state.clone();
     let audited = tokio::task::spawn_blocking(move || audit(&view)).await.map_err(panicked)?;
@@ -101,7 +69,7 @@ async fn check(
     }
     let wanted = if args.read_all { total } else { total.min(SAMPLE) };
     println!("Reading {wanted} of {total} packs.");
-    faults.extend(read_packs(source, state, wanted, total).await?);
+    faults.extend(read_packs(origin, state, wanted, total).await?);
     Ok(faults)
 }
 
@@ -121,12 +89,12 @@ fn print_hardware(state: &Family, summary: &Summary) -> Result<(), MetaError> {
 
 /// Downloads and authenticates `wanted` random packs of `total`. Returns the fault, if some are damaged.
 async fn read_packs(
-    source: &Source,
+    origin: &Origin,
     state: &Family,
     mut wanted: u64,
     mut total: u64,
 ) -> Result<Option<String>, SystemError> {
-    let packs = &source.repository.packs();
+    let packs = &origin.repository.packs();
     let (mut after, mut damaged, mut first) = (None, 0u64, None);
     while wanted > 0 {
         let page = query::packs(state, None, after, PACKS_MAX).map_err(MetaError::from)?;

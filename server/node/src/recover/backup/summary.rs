@@ -1,9 +1,8 @@
 //! The contents of a restored state, and the hardware that it needs.
 
-use super::choice::{show_duration, show_time};
 use bytesize::ByteSize;
 use holdfast_core::{kv::KvError, topology::FailureDomain};
-use holdfast_gateway_backup::PackCheck;
+use holdfast_gateway_backup::{BackupError, PackCheck, Part, Recovery, Wanted, show_time};
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_identity::kms::{KmsKey, Wrapper};
 use holdfast_kv::Family;
@@ -11,7 +10,18 @@ use holdfast_meta_raft_machine::{
     query,
     records::{ARCHIVE_BUCKET, Pool},
 };
+use std::time::Duration;
 
+/// A recovery point of this age belongs to a site or a disk that is no longer in use.
+const STALE_MS: u64 = 24 * 60 * 60 * 1000;
+
+/// A duration in whole seconds.
+pub fn show_duration(ms: u64) -> String {
+    humantime::format_duration(Duration::from_secs(ms / 1000)).to_string()
+}
+
+/// The sums of all partitions.
+#[derive(Default)]
 pub struct Summary {
     pub time_ms: u64,
     pub packs: PackCheck,
@@ -21,37 +31,66 @@ pub struct Summary {
     objects: u64,
     bytes: u64,
     users: usize,
-    /// Only the root partition has users.
-    is_root: bool,
+    /// The number of packs in each partition.
+    pub packs_by_part: Vec<u64>,
 }
 
 impl Summary {
-    pub fn of(state: &Family, time_ms: u64, packs: PackCheck) -> Result<Self, KvError> {
-        let identities = query::identities(state)?;
+    pub async fn of(recovery: &Recovery) -> Result<Self, BackupError> {
+        let identities = query::identities(recovery.root.state.state())?;
         let needs_vault = identities
             .iter()
             .filter(|(name, _)| name.starts_with("kms/"))
             .filter_map(|(_, text)| serde_json::from_str::<KmsKey>(text).ok())
             .any(|key| key.versions.iter().any(|version| version.wrapper == Wrapper::Vault));
         let users = identities.iter().filter(|(name, _)| name.starts_with("user/")).count();
-        let is_root = query::header(state)?.is_none_or(|header| header.partition().is_root());
-        let mut summary =
-            Self { is_root, time_ms, packs, needs_vault, buckets: 0, objects: 0, bytes: 0, users };
-        for bucket in query::buckets(state)?.iter().filter(|bucket| bucket.name != ARCHIVE_BUCKET) {
-            let usage = query::usage(state, bucket.id)?.unwrap_or_default();
-            summary.buckets += 1;
-            summary.objects += usage.objects;
-            summary.bytes += usage.bytes;
+        let mut summary = Self { time_ms: recovery.time_ms(), needs_vault, users, ..Self::default() };
+        for Part { origin, state } in recovery.parts() {
+            summary.add(state.state(), origin.repository.check_packs(state.state()).await?)?;
         }
         Ok(summary)
     }
 
-    pub fn print(&self) {
+    fn add(&mut self, state: &Family, packs: PackCheck) -> Result<(), KvError> {
+        for bucket in query::buckets(state)?.iter().filter(|bucket| bucket.name != ARCHIVE_BUCKET) {
+            let usage = query::usage(state, bucket.id)?.unwrap_or_default();
+            self.buckets += 1;
+            self.objects += usage.objects;
+            self.bytes += usage.bytes;
+        }
+        self.packs_by_part.push(packs.packs);
+        self.packs.packs += packs.packs;
+        self.packs.bytes += packs.bytes;
+        self.packs.missing += packs.missing;
+        self.packs.first_missing.extend(packs.first_missing);
+        Ok(())
+    }
+
+    pub fn print(&self, recovery: &Recovery, wanted: &Wanted) {
+        match *wanted {
+            Wanted::Time(at_ms) if self.time_ms < at_ms => {
+                println!(
+                    "The backup does not cover {}. The nearest earlier time is {}.",
+                    show_time(at_ms),
+                    show_time(self.time_ms)
+                );
+            }
+            Wanted::Newest if unix_ms().saturating_sub(self.time_ms) > STALE_MS => {
+                println!(
+                    "Warning: the recovery point is more than a day old. If the site is running, check its backup."
+                );
+            }
+            Wanted::Newest | Wanted::Time(_) | Wanted::Point(_) => {}
+        }
+        if recovery.parts().any(|part| part.origin.has_later_stamps) {
+            println!(
+                "Note: the site's clock was wrong for a while, so this point includes changes that are dated later."
+            );
+        }
         let age = show_duration(unix_ms().saturating_sub(self.time_ms));
         println!("  Time:     {} ({age} ago)", show_time(self.time_ms));
-        if self.is_root {
-            println!("  Users:    {}", self.users);
-        }
+        println!("  Point:    {}", recovery.point());
+        println!("  Users:    {}", self.users);
         println!("  Buckets:  {}", self.buckets);
         println!("  Objects:  {} ({})", self.objects, ByteSize(self.bytes));
         let PackCheck { packs, bytes, missing, .. } = self.packs;

@@ -1,6 +1,5 @@
 //! Makes restored metadata that of a new site: with one host, no disk in service, and all packs in the backup.
 
-use super::choice::show_time;
 use crate::{
     recover::{SKIPPED_EPOCHS, take_over_with},
     system::{SystemError, io_at},
@@ -9,7 +8,7 @@ use holdfast_core::{
     ids::{HostId, PackId},
     limits::COLLECT_STEPS_MAX,
 };
-use holdfast_gateway_backup::store::Location;
+use holdfast_gateway_backup::{show_time, store::Location};
 use holdfast_gateway_identity::{
     change::put_remote,
     targets::{Remote, is_same_store},

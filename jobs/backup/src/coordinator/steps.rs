@@ -1,0 +1,155 @@
+//! What the leader's jobs share: commands in one run of the backup, and checks that the run may still use the target.
+
+use crate::{BackupError, Repository};
+use futures::{StreamExt, TryStreamExt};
+use holdfast_boxed::boxed;
+use holdfast_meta_raft_archive::backup::{CheckpointName, Name, OpenedKeys};
+use holdfast_meta_raft_machine::{
+    ask::{BackupNow, HeaderNow, KeyringNow},
+    cluster_version::BACKUP_HISTORY,
+    command::{BackupChange, BackupStep, Finding, Rejection, Request},
+    records::{Backup, Checkpoint, Generation},
+};
+use holdfast_meta_raft_server::MetaHandle;
+use std::path::PathBuf;
+
+/// A check writes the newest checkpoint again if it is this old. It is more than the time between an idle cluster's checkpoints.
+const REWRITE_AFTER_MS: u64 = 45 * 1000;
+
+const DELETIONS_AT_ONCE: usize = 16;
+
+#[derive(Clone)]
+pub(crate) struct Steps {
+    pub meta: MetaHandle,
+    /// This partition's part of the target.
+    pub repository: Repository,
+    /// The target's root, which only the root partition can decrypt.
+    pub whole: Repository,
+    /// The settings when the session began.
+    pub backup: Backup,
+    pub cluster: String,
+    /// The parent of scratch directories.
+    pub scratch: PathBuf,
+}
+
+pub(super) async fn submit(meta: &MetaHandle, run: u64, step: BackupStep) -> Result<(), BackupError> {
+    meta.request(Request::idempotent(BackupChange::Step { run, step }.into())).await?.accepted()?;
+    Ok(())
+}
+
+impl Steps {
+    pub async fn submit(&self, step: BackupStep) -> Result<(), BackupError> {
+        submit(&self.meta, self.backup.run, step).await
+    }
+
+    pub fn records_findings(&self) -> bool {
+        self.meta.cluster_version() >= BACKUP_HISTORY
+    }
+
+    pub async fn report(&self, finding: Finding) -> Result<(), BackupError> {
+        if let Finding::Lost(cause) = &finding {
+            tracing::warn!(cause, "earlier times in the backup cannot be restored");
+        }
+        if self.records_findings() { self.submit(BackupStep::Found(finding)).await } else { Ok(()) }
+    }
+
+    /// See [`Repository::keep_keys`].
+    pub async fn keep_keys(&self) -> Result<Option<BackupError>, BackupError> {
+        let Some(keyring) = self.meta.ask(KeyringNow {}).await? else { return Ok(None) };
+        let keys = OpenedKeys { key: self.backup.key, cluster: self.cluster.clone(), keyring };
+        let fault = self.repository.keep_keys(&keys).await?;
+        Ok(fault.inspect(|fault| tracing::warn!(%fault, "repaired the backup's key")))
+    }
+
+    /// Checks before each batch that no other site or leader has taken the backup over.
+    #[boxed]
+    pub async fn delete(&self, names: Vec<Name>) -> Result<(), BackupError> {
+        for batch in Vec::from_iter(names.chunks(1000).map(<[Name]>::to_vec)) {
+            if self.backup.is_claimed {
+                self.check_generation().await?;
+            } else if self
+                .meta
+                .ask(BackupNow {})
+                .await?
+                .is_some_and(|now| super::is_same_session(&now, &self.backup))
+            {
+                self.check_not_superseded(self.repository.generations().await?).await?;
+            } else {
+                return Err(Rejection::PreconditionFailed.into());
+            }
+            let deletions = futures::stream::iter(batch).map(|name| self.repository.delete(name));
+            deletions.buffer_unordered(DELETIONS_AT_ONCE).try_collect::<()>().await?;
+        }
+        Ok(())
+    }
+
+    /// Submits a step after which the current work must not go on.
+    async fn stop_with<T>(&self, step: BackupStep) -> Result<T, BackupError> {
+        self.submit(step).await?;
+        Err(Rejection::PreconditionFailed.into())
+    }
+
+    /// Fails, and makes this site read-only, if another site has started a later generation. Returns the listed generations
+    /// without the later ones whose markers are not authentic.
+    pub(super) async fn check_not_superseded(
+        &self,
+        listed: Vec<Generation>,
+    ) -> Result<Vec<Generation>, BackupError> {
+        let (own, mut generations) = (self.backup.generation, Vec::new());
+        for generation in listed {
+            if generation <= own || self.repository.is_authentic(generation).await? {
+                generations.push(generation);
+            }
+        }
+        if generations.last().is_some_and(|last| *last > own && last.site != own.site) {
+            // A takeover happens on a target that this site has written to.
+            if generations.iter().all(|generation| generation.site != own.site) {
+                return Err(BackupError::OtherSite);
+            }
+            tracing::error!(
+                "another site was restored from this cluster's backup, so this cluster is now read-only"
+            );
+            return self.stop_with(BackupStep::Superseded).await;
+        }
+        Ok(generations)
+    }
+
+    /// Fails unless this run may still write to the target.
+    pub async fn check_generation(&self) -> Result<(), BackupError> {
+        let generations = self.check_not_superseded(self.repository.generations().await?).await?;
+        if generations.iter().rfind(|own| own.site == self.backup.generation.site)
+            == Some(&self.backup.generation)
+        {
+            return Ok(());
+        }
+        self.restart().await
+    }
+
+    /// Restarts the backup if this generation has a checkpoint that is ahead of the log: the cluster's disks were reverted to a
+    /// snapshot, and a restore would choose the abandoned history. `listed` was read before the call.
+    pub async fn check_not_rolled_back(&self, listed: &[CheckpointName]) -> Result<(), BackupError> {
+        let applied = self.meta.ask(HeaderNow {}).await?.map_or(u64::MAX, |header| header.applied_index);
+        if listed.iter().any(|name| name.generation == self.backup.generation && name.index > applied) {
+            return self.restart().await;
+        }
+        Ok(())
+    }
+
+    /// Shows a restore that this site is running, although its recovery point does not advance.
+    pub(super) async fn rewrite_checkpoint(&self, last: &Checkpoint, now_ms: u64) -> Result<(), BackupError> {
+        if now_ms.abs_diff(last.written_ms) > REWRITE_AFTER_MS
+            && self.repository.exists(Name::Checkpoint(CheckpointName::of(last))).await?
+        {
+            self.repository.put_checkpoint(&Checkpoint { written_ms: now_ms, ..last.clone() }).await?;
+        }
+        Ok(())
+    }
+
+    /// The target was emptied, exchanged or rolled back, or this cluster was.
+    pub(super) async fn restart<T>(&self) -> Result<T, BackupError> {
+        tracing::warn!(
+            "the backup's target does not match what this cluster wrote to it last; checking every pack again"
+        );
+        self.stop_with(BackupStep::Restart).await
+    }
+}

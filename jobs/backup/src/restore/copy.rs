@@ -1,0 +1,277 @@
+//! Restores one file. Doing it again continues it, and never writes a version twice.
+
+use super::{
+    RestoreJob,
+    source::{self, Source},
+};
+use crate::BackupError;
+use holdfast_boxed::boxed;
+use holdfast_core::ids::BucketId;
+use holdfast_gateway_bucket::{
+    BucketView, ErrorKind, Gateway,
+    classes::class_of,
+    encryption::Encryption,
+    lifecycle::VERSION_NAME,
+    write::{NewVersion, Writer},
+};
+use holdfast_gateway_pipeline::EngineError;
+use holdfast_meta_raft_machine::{
+    ask::{LookedUp, Object},
+    command::{Command, Condition, NewContent, NewObject, Rejection, Request},
+    query,
+    records::{
+        AUTHOR, CONTENT, CUSTOM_PROPERTIES, Content, ENCRYPTION, Extra, FILE, IMPORT, IMPORTED, Import,
+        PLAIN_CHUNK, STORAGE_CLASS, Version, VersionName, Versioning,
+    },
+};
+use std::sync::Arc;
+
+/// The documents that a version keeps. Its ACL may have been revoked since, and the others describe the original's place.
+const KEPT_DOCUMENTS: [&str; 9] = [
+    AUTHOR,
+    CONTENT,
+    CUSTOM_PROPERTIES,
+    ENCRYPTION,
+    FILE,
+    PLAIN_CHUNK,
+    STORAGE_CLASS,
+    VERSION_NAME,
+    "redirect",
+];
+
+/// Ends the import ID of a version below which one is missing.
+const AFTER_GAP: char = '!';
+
+/// A key of the backup with its versions, newest first.
+pub(super) struct File {
+    pub key: Vec<u8>,
+    pub versions: Vec<VersionName>,
+}
+
+#[derive(Default)]
+pub(super) struct Copied {
+    pub versions: u64,
+    pub bytes: u64,
+    pub failure: Option<String>,
+}
+
+impl Copied {
+    /// Counts an attempt, and returns whether it succeeded. An error that is not the file's own ends the work.
+    fn count(&mut self, object: &Object, result: Result<(), BackupError>) -> Result<bool, BackupError> {
+        let Err(error) = result else {
+            self.versions += u64::from(!object.extra.marker);
+            self.bytes += object.version.bytes;
+            return Ok(true);
+        };
+        let is_unfit =
+            matches!(rejection_of(&error), Some(Rejection::BadKey | Rejection::TooLarge | Rejection::Locked));
+        if !(is_unfit || error.is_damage() || matches!(error, BackupError::Refused(_))) {
+            return Err(error);
+        }
+        self.failure = Some(format!(
+            "{}: {error}",
+            if object.latest { "its current version" } else { "an older version" }
+        ));
+        Ok(false)
+    }
+}
+
+pub(super) fn rejection_of(error: &BackupError) -> Option<&Rejection> {
+    if let BackupError::Rejected(rejection) | BackupError::Engine(EngineError::Rejected(rejection)) = error {
+        return Some(rejection);
+    }
+    None
+}
+
+pub(super) struct Copier {
+    pub gateway: Gateway,
+    pub source: Source,
+    /// The bucket in the backup.
+    pub bucket: BucketId,
+    pub job: RestoreJob,
+}
+
+impl Copier {
+    /// The destination, and the newest version of a key in it.
+    pub async fn look(
+        &self,
+        key: Option<&[u8]>,
+    ) -> Result<(Arc<BucketView>, Option<Box<Object>>), BackupError> {
+        let (view, found) =
+            self.gateway.lookup(&self.job.to_bucket, key.map(|key| (key.to_vec(), None))).await?;
+        let view = view.filter(|view| format!("{:x}", view.bucket.id.0) == self.job.to_bucket_id);
+        Ok((
+            view.ok_or(Rejection::NoSuchBucket)?,
+            if let LookedUp::Found(object) = found { Some(object) } else { None },
+        ))
+    }
+
+    fn backed_up(&self, file: &File, name: VersionName) -> Result<Box<Object>, BackupError> {
+        let LookedUp::Found(object) =
+            query::look_up(self.source.opened.state(), self.bucket, &file.key, Some(name))?
+        else {
+            return Err(BackupError::Inconsistent("a listed version is unknown".to_owned()));
+        };
+        Ok(object)
+    }
+
+    fn import_id(&self, version: &Version) -> String {
+        format!("backup-{:x}-{:x}", self.bucket.0, version.id.0)
+    }
+
+    #[boxed]
+    pub async fn restore(&self, file: &File) -> Result<Copied, BackupError> {
+        let (key, mut copied) = (self.job.destination_of(&file.key), Copied::default());
+        // The marker of a folder that becomes the bucket's top.
+        if key.is_empty() {
+            return Ok(copied);
+        }
+        let (view, present) = self.look(Some(&key)).await?;
+        let keeps_versions = view.config.versioning != Versioning::Off;
+        let mut wanted = &file.versions[..if keeps_versions { file.versions.len() } else { 1 }];
+        let mut after = present.as_ref().and_then(|present| present.extra.documents.get(IMPORTED).cloned());
+        if let Some(present) = present {
+            let last = after.as_deref().map(|id| id.trim_end_matches(AFTER_GAP));
+            let is_last = |name: &VersionName| {
+                last.is_some_and(|last| {
+                    self.backed_up(file, *name).is_ok_and(|object| self.import_id(&object.version) == last)
+                })
+            };
+            let Some(done_from) = wanted.iter().position(is_last) else {
+                return self.restore_over(&view, &key, &*self.backed_up(file, wanted[0])?, &present).await;
+            };
+            wanted = &wanted[..done_from];
+            copied.failure =
+                (last != after.as_deref()).then(|| "an earlier attempt left an older version out".to_owned());
+        }
+        for name in wanted.iter().rev() {
+            let object = self.backed_up(file, *name)?;
+            if object.extra.marker && after.is_none() {
+                continue;
+            }
+            let mut id = self.import_id(&object.version);
+            id.extend(copied.failure.as_ref().map(|_| AFTER_GAP));
+            let import = Import {
+                modified_ms: object.version.modified_ms,
+                is_null: !keeps_versions,
+                id,
+                after: after.clone(),
+            };
+            if copied.count(
+                &object,
+                self.write(&view, &key, &object, Some(import.to_string()), Condition::Always).await,
+            )? {
+                after = Some(import.id);
+            }
+        }
+        Ok(copied)
+    }
+
+    /// The key has a history of its own, so only the backup's current version can be added.
+    async fn restore_over(
+        &self,
+        view: &BucketView,
+        key: &[u8],
+        object: &Object,
+        present: &Object,
+    ) -> Result<Copied, BackupError> {
+        let mut copied = Copied::default();
+        let is_same =
+            (present.version.etag, present.version.bytes) == (object.version.etag, object.version.bytes);
+        if object.extra.marker || (is_same && !present.extra.marker) {
+            return Ok(copied);
+        }
+        if view.config.versioning == Versioning::Enabled && (present.extra.marker || self.job.overwrite) {
+            let condition = if present.extra.marker {
+                Condition::Absent
+            } else {
+                Condition::Matches(present.version.etag)
+            };
+            copied.count(object, self.write(view, key, object, None, condition).await)?;
+        } else {
+            copied.failure =
+                Some("the destination has another file of this name: see --overwrite and --to".to_owned());
+        }
+        Ok(copied)
+    }
+
+    fn extra_for(&self, view: &BucketView, mut extra: Extra) -> Result<Extra, BackupError> {
+        extra.documents.retain(|name, _| KEPT_DOCUMENTS.contains(&name.as_str()));
+        if extra.owner == query::bucket_config(self.source.opened.state(), self.bucket)?.owner {
+            extra.owner.clone_from(&view.config.owner);
+        }
+        if !view.config.object_lock {
+            (extra.retention, extra.legal_hold) = (None, false);
+        }
+        Ok(extra)
+    }
+
+    fn inline(&self, version: &Version) -> Result<Vec<u8>, BackupError> {
+        let found = query::inline(self.source.opened.state(), self.bucket, version.node, version.id)?;
+        let found = found.or((version.bytes == 0).then(Vec::new));
+        found.ok_or_else(|| BackupError::Inconsistent("the file's content is unknown".to_owned()))
+    }
+
+    /// Chunks are copied as they are stored, so the running site must still have their key.
+    async fn check_key(&self, Object { version, extra, .. }: &Object) -> Result<(), BackupError> {
+        if Encryption::is_by_client(extra) {
+            return Ok(());
+        }
+        let unusable =
+            |cause: String| BackupError::Refused(format!("its encryption key cannot be used here: {cause}"));
+        let seal = match Encryption::opened(&self.gateway, None, None, extra).await {
+            Ok(Some(encryption)) if version.bytes > 0 => encryption.seal,
+            Ok(_) => return Ok(()),
+            Err(error) if error.kind() == ErrorKind::Busy => return Err(error.into()),
+            Err(error) => return Err(unusable(error.to_string())),
+        };
+        let sealed = match &version.content {
+            Content::Inline => self.inline(version)?.into(),
+            Content::Segments(segments) => {
+                let first = segments.iter().find(|segment| segment.bytes > 0).ok_or(EngineError::Gone)?;
+                let (segment, _) = self.source.read_segment(first.id)?;
+                self.source.chunk(segment.domain, *segment.chunks.first().ok_or(EngineError::Gone)?).await?
+            }
+        };
+        seal.open(sealed).map(drop).map_err(|_| unusable("another key has its name".to_owned()))
+    }
+
+    #[boxed]
+    async fn write(
+        &self,
+        view: &BucketView,
+        key: &[u8],
+        object: &Object,
+        import: Option<String>,
+        condition: Condition,
+    ) -> Result<(), BackupError> {
+        let (bucket, version) = (view.bucket.id, &object.version);
+        let (engine, mut extra) =
+            (self.gateway.engine.of(bucket), self.extra_for(view, object.extra.clone())?);
+        let submit = async |command| {
+            Ok(engine.meta().request(Request::idempotent(command)).await?.accepted().map(drop)?)
+        };
+        if let Some(import) = import.clone().filter(|_| extra.marker) {
+            return submit(Command::ImportMarker { bucket, key: key.to_vec(), owner: extra.owner, import })
+                .await;
+        }
+        self.check_key(object).await?;
+        extra.documents.extend(import.map(|text| (IMPORT.to_owned(), text)));
+        let pool = engine.pool_for(class_of(&extra));
+        let new =
+            NewVersion { bucket: view, key, writer: Writer::System, extra, encryption: None, replica: None };
+        let prepared = self.gateway.prepare_version(new).await?;
+        let Version { bytes, etag, attributes, checksum, parts, .. } = version.clone();
+        let put = move |content| {
+            prepared.put(condition, NewObject { bytes, etag, content, attributes, checksum, parts })
+        };
+        match &version.content {
+            Content::Inline => submit(put(NewContent::Inline(self.inline(version)?))).await,
+            Content::Segments(segments) => {
+                let transfer = engine
+                    .transfer_from(&self.source, segments, pool, |moved| put(NewContent::Segments(moved)));
+                transfer.await.map(drop).map_err(source::unwrap)
+            }
+        }
+    }
+}

@@ -1,0 +1,241 @@
+//! Chooses where a restore puts its files, and starts it.
+
+use super::{Opened, RestoreJob, browser::as_folder, job};
+use crate::{BackupError, show_time};
+use holdfast_boxed::boxed;
+use holdfast_core::ids::BucketId;
+use holdfast_gateway_bucket::{
+    GatewayError,
+    buckets::is_hidden,
+    create::{NewBucket, Sender, create_bucket},
+    lifecycle::SPACING,
+    policy,
+};
+use holdfast_gateway_common::clock::unix_ms;
+use holdfast_meta_raft_machine::{
+    ask::{LookAt, VersionListing},
+    list::{ListRequest, VersionItem},
+    names, query,
+    records::{Bucket, BucketConfig, ENCRYPTION, Versioning},
+    trash::PURGE_RESERVED,
+};
+use holdfast_meta_raft_server::Meta;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// The settings that a new bucket takes over. The others grant access, send data elsewhere or delete it.
+const KEPT_SETTINGS: [&str; 4] = [ENCRYPTION, "ownership", SPACING, PURGE_RESERVED];
+
+/// Leaves room for the suffix within 63 characters.
+const BUCKET_STEM_MAX: usize = 38;
+
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewRestore {
+    /// From a listing of the bucket.
+    pub point: String,
+    pub bucket: String,
+    /// A file or a folder. Empty for the whole bucket.
+    #[serde(default)]
+    pub path: String,
+    /// `BUCKET` or `BUCKET/PATH`. The default is the original place if that is free, and otherwise a new name beside it.
+    pub to: Option<String>,
+    /// Make the restored content the newest version of files that exist. The default place is then the original one.
+    #[serde(default)]
+    pub overwrite: bool,
+}
+
+fn refuse<T>(text: impl Into<String>) -> Result<T, BackupError> {
+    Err(BackupError::Refused(text.into()))
+}
+
+fn has_denials(config: &BucketConfig) -> bool {
+    config.documents.get(policy::DOCUMENT).is_some_and(|text| text.contains("Deny"))
+}
+
+/// A name beside `path`, or beside the bucket, with the restored time.
+fn beside(bucket: &str, path: &str, time_ms: u64) -> (String, String) {
+    let time = show_time(time_ms).replace(':', "");
+    let (day, clock) = (&time[..10], &time[11..17]);
+    if path.is_empty() {
+        let stem: String = bucket.chars().take(BUCKET_STEM_MAX).collect();
+        return (
+            format!("{}-restored-{}-{clock}", stem.trim_end_matches(['.', '-']), day.replace('-', "")),
+            String::new(),
+        );
+    }
+    let name_at = path.rfind('/').map_or(0, |at| at + 1);
+    let extension_at = path.rfind('.').filter(|at| *at > name_at);
+    let (stem, rest) = path.split_at(extension_at.unwrap_or(path.strip_suffix('/').unwrap_or(path).len()));
+    (bucket.to_owned(), format!("{stem} (restored {day} {clock}){rest}"))
+}
+
+async fn live_bucket(meta: &Meta, name: &str) -> Result<Option<(BucketId, BucketConfig)>, BackupError> {
+    let look = meta.ask(LookAt { bucket: name.to_owned(), seen: None, key: None }).await?;
+    Ok(look.bucket.filter(|_| !is_hidden(name)).map(|bucket| (bucket.id, look.config.unwrap_or_default())))
+}
+
+/// Whether a file or a folder has the path, also in the trash.
+async fn is_taken(meta: &Meta, bucket: BucketId, path: &str) -> Result<bool, BackupError> {
+    for prefix in [as_folder(path), path.trim_end_matches('/').to_owned()] {
+        let wanted = ListRequest { prefix: prefix.clone().into_bytes(), max: 1, ..ListRequest::default() };
+        let first = meta.ask(VersionListing { bucket, wanted, after: None }).await?.items.pop();
+        if matches!(first, Some(VersionItem::Version(found)) if prefix == as_folder(path) || found.key == prefix.as_bytes())
+        {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+async fn default_place(
+    meta: &Meta,
+    job: &RestoreJob,
+    source: &Bucket,
+    then: &BucketConfig,
+) -> Result<(String, String), BackupError> {
+    let original = (job.bucket.clone(), job.path.clone());
+    let Some((id, now)) = live_bucket(meta, &job.bucket).await? else { return Ok(original) };
+    if id != source.id && now.owner != then.owner {
+        return refuse(format!(
+            "the name {} now belongs to another owner's bucket: choose a destination with --to",
+            job.bucket
+        ));
+    }
+    if job.overwrite || !is_taken(meta, id, &job.path).await? {
+        return Ok(original);
+    }
+    if has_denials(&now) {
+        return refuse(
+            "the bucket's policy denies some access, and might not cover a new name: choose a destination with --to",
+        );
+    }
+    Ok(beside(&job.bucket, &job.path, job.time_ms))
+}
+
+async fn create_like(
+    meta: &Meta,
+    job: &mut RestoreJob,
+    source: &Bucket,
+    then: &BucketConfig,
+) -> Result<(), BackupError> {
+    // The bucket may have been handed over since.
+    let now =
+        live_bucket(meta, &job.bucket).await?.filter(|(id, _)| *id == source.id).map(|(_, config)| config);
+    let owner = now.as_ref().unwrap_or(then).owner.clone();
+    let identities = holdfast_gateway_identity::current(meta).await.map_err(GatewayError::from)?;
+    let keeps_owner = identities.is_subject(&owner) && !has_denials(now.as_ref().unwrap_or(then));
+    let mut config = BucketConfig {
+        number: 0,
+        owner: if keeps_owner { owner } else { String::new() },
+        default_retention: None,
+        ..then.clone()
+    };
+    config.documents.retain(|name, _| KEPT_SETTINGS.contains(&name.as_str()));
+    job.notes.push(format!(
+        "Created the bucket {} for {}. It has no policy, shares, links, quota, default retention or rules.",
+        job.to_bucket,
+        if keeps_owner { &config.owner } else { "the root account" }
+    ));
+    let new = NewBucket { name: job.to_bucket.clone(), chunker: source.chunker, config };
+    create_bucket(meta, new, Sender::Administrator)
+        .await
+        .or_else(|error| refuse(format!("cannot create {:?}: {error}", job.to_bucket)))
+}
+
+/// What the destination does not keep as it was.
+fn warnings(job: &RestoreJob, then: &BucketConfig, now: &BucketConfig) -> Vec<String> {
+    let rules = now.documents.get("lifecycle").map_or("", String::as_str);
+    let all = [
+        (
+            (&job.bucket, &job.path) != (&job.to_bucket, &job.to_path),
+            "Access follows the new place. Policies, shares and links of the original path do not apply.",
+        ),
+        (
+            then.versioning != Versioning::Off && now.versioning == Versioning::Off,
+            "The destination keeps no versions, so only the current ones are restored.",
+        ),
+        (
+            then.object_lock && !now.object_lock,
+            "The destination has no Object Lock, so holds and retention are left out.",
+        ),
+        (
+            rules.contains("<Expiration><Da"),
+            "The destination has a lifecycle rule that expires objects. Restored files keep their dates, so it may delete them again.",
+        ),
+    ];
+    all.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_owned()).collect()
+}
+
+/// Checks a request, creates its bucket if needed, and stores the job.
+///
+/// # Errors
+/// If the backup lacks the path, or the destination is unsuitable.
+#[boxed]
+pub async fn start(meta: &Meta, opened: &Opened, new: NewRestore) -> Result<RestoreJob, BackupError> {
+    let NewRestore { bucket, mut path, to, overwrite, .. } = new;
+    let (state, source) = (opened.state(), opened.bucket(&bucket)?);
+    if path.is_empty() || query::object(state, source.id, path.as_bytes())?.is_none() {
+        names::names_in(state, source.id, as_folder(&path).as_bytes(), &[], 1)?
+            .base
+            .ok_or_else(|| opened.lacks(&format!("file or folder {path:?}")))?;
+        path = as_folder(&path);
+    }
+    let (point, time_ms, then) =
+        (opened.point.to_string(), opened.time_ms(), query::bucket_config(state, source.id)?);
+    let mut job = RestoreJob {
+        started_ms: unix_ms(),
+        point,
+        time_ms,
+        bucket,
+        path,
+        overwrite,
+        ..RestoreJob::default()
+    };
+    (job.to_bucket, job.to_path) = match to.as_deref().map(|to| to.split_once('/').unwrap_or((to, ""))) {
+        None => default_place(meta, &job, &source, &then).await?,
+        Some((_, path))
+            if path != job.path && path.split_terminator('/').any(|name| ["", ".", ".."].contains(&name)) =>
+        {
+            return refuse(
+                "the destination has an empty name, \".\" or \"..\": write it as BUCKET or BUCKET/FOLDER",
+            );
+        }
+        Some((bucket, path)) if !job.is_single_file() => (bucket.to_owned(), as_folder(path)),
+        Some((bucket, path)) => {
+            let name = job.path.rsplit('/').next().filter(|_| path == as_folder(path));
+            (bucket.to_owned(), format!("{path}{}", name.unwrap_or_default()))
+        }
+    };
+    let is_new = live_bucket(meta, &job.to_bucket).await?.is_none();
+    if is_new {
+        create_like(meta, &mut job, &source, &then).await?;
+    }
+    let Some((id, now)) = live_bucket(meta, &job.to_bucket).await? else {
+        return refuse("the destination was deleted");
+    };
+    if overwrite && !is_new && now.versioning != Versioning::Enabled {
+        return refuse(
+            "--overwrite would destroy the present content: enable versioning on the bucket, or restore to another place",
+        );
+    }
+    job.to_bucket_id = format!("{:x}", id.0);
+    job.notes.extend(warnings(&job, &then, &now));
+    job::add(meta, job).await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_new_name_keeps_the_folder_and_the_extension() {
+        for (path, expected) in
+            [("a/b.c/", "a/b.c*/"), ("a.b/c", "a.b/c*"), ("a/b.tar.gz", "a/b.tar*.gz"), (".rc", ".rc*")]
+        {
+            assert_eq!(beside("box", path, 61_000).1, expected.replace('*', " (restored 1970-01-01 000101)"));
+        }
+        assert_eq!(beside("box", "", 61_000).0, "box-restored-19700101-000101");
+        assert_eq!(beside(&"a".repeat(63), "", 0).0.len(), 63);
+    }
+}

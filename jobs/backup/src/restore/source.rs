@@ -1,0 +1,105 @@
+//! Reads the chunks of a recovery point from the backup's packs.
+
+use super::Opened;
+use crate::BackupError;
+use bytes::Bytes;
+use futures::{StreamExt, TryFutureExt, TryStreamExt, future::BoxFuture};
+use holdfast_core::ids::{DomainId, PackId, SegmentId};
+use holdfast_gateway_object::open_chunk;
+use holdfast_gateway_pipeline::{EngineError, SegmentSource};
+use holdfast_meta_raft_archive::backup::Name;
+use holdfast_meta_raft_machine::{
+    query,
+    records::{ChunkRef, Segment},
+};
+use std::{
+    collections::VecDeque,
+    sync::{
+        Arc, Mutex, PoisonError,
+        atomic::{AtomicU64, Ordering},
+    },
+};
+use tokio::sync::OnceCell;
+
+/// Packs that stay in memory, because neighbouring chunks and small files share them.
+const CACHED_PACKS: usize = 16;
+
+const CHUNKS_AT_ONCE: usize = 2;
+
+pub(super) struct Source {
+    pub opened: Arc<Opened>,
+    pub fetched_bytes: AtomicU64,
+    /// The one that was used last is at the front.
+    cache: Mutex<VecDeque<(PackId, Arc<OnceCell<Bytes>>)>>,
+}
+
+fn unknown(what: &str) -> BackupError {
+    BackupError::Inconsistent(format!("a {what} of the file is unknown"))
+}
+
+impl Source {
+    pub fn new(opened: Arc<Opened>) -> Self {
+        Self { opened, fetched_bytes: AtomicU64::new(0), cache: Mutex::default() }
+    }
+
+    async fn pack(&self, id: PackId) -> Result<Bytes, BackupError> {
+        let cell = {
+            let mut cache = self.cache.lock().unwrap_or_else(PoisonError::into_inner);
+            let known = cache.iter().position(|(cached, _)| *cached == id).and_then(|at| cache.remove(at));
+            let cell = known.map(|(_, cell)| cell).unwrap_or_default();
+            cache.push_front((id, cell.clone()));
+            cache.truncate(CACHED_PACKS);
+            cell
+        };
+        let fetch = async {
+            let pack = self.opened.part.origin.repository.packs().get(id).await?;
+            self.fetched_bytes.fetch_add(pack.len() as u64, Ordering::Relaxed);
+            Ok(pack)
+        };
+        cell.get_or_try_init(|| fetch).await.cloned()
+    }
+
+    pub async fn chunk(&self, domain: DomainId, chunk: ChunkRef) -> Result<Bytes, BackupError> {
+        let place = query::chunks(self.opened.state(), domain, [chunk.id])?
+            .pop()
+            .flatten()
+            .ok_or_else(|| unknown("chunk"))?;
+        let (pack, start) = (self.pack(place.pack).await?, place.offset as usize);
+        // A copy, so that the chunk does not keep its whole pack in memory.
+        let stored = pack.get(start..start + place.stored as usize).map(Bytes::copy_from_slice);
+        let opened =
+            stored.and_then(|stored| open_chunk(chunk.id, place.codec, stored, place.plain as usize).ok());
+        opened.ok_or(BackupError::Damaged(Name::Pack(place.pack)))
+    }
+
+    pub fn read_segment(&self, id: SegmentId) -> Result<(Segment, Vec<ChunkRef>), BackupError> {
+        let state = self.opened.state();
+        let plain = query::plain_chunks(state, id)?.map(|plain| plain.0).unwrap_or_default();
+        Ok((query::segment(state, id)?.ok_or_else(|| unknown("segment"))?, plain))
+    }
+}
+
+fn wrap(error: BackupError) -> EngineError {
+    EngineError::Body(Box::new(error))
+}
+
+/// The source's own error, if it is why a transfer failed.
+pub(super) fn unwrap(error: EngineError) -> BackupError {
+    let EngineError::Body(inner) = error else { return error.into() };
+    inner.downcast().map_or_else(|other| EngineError::Body(other).into(), |own| *own)
+}
+
+impl SegmentSource for Source {
+    fn segment(&self, id: SegmentId) -> BoxFuture<'_, Result<(Segment, Vec<ChunkRef>), EngineError>> {
+        Box::pin(async move { self.read_segment(id).map_err(wrap) })
+    }
+
+    fn chunks<'a>(
+        &'a self,
+        domain: DomainId,
+        chunks: &'a [ChunkRef],
+    ) -> BoxFuture<'a, Result<Vec<Bytes>, EngineError>> {
+        let reads = futures::stream::iter(chunks).map(move |chunk| self.chunk(domain, *chunk));
+        Box::pin(reads.buffered(CHUNKS_AT_ONCE).try_collect().map_err(wrap))
+    }
+}
