@@ -1,17 +1,29 @@
-import { DatabaseBackup, Play, ScanSearch } from 'lucide-react';
+import { ArchiveRestore, DatabaseBackup, Play, ScanSearch } from 'lucide-react';
 import { useState } from 'react';
 import type { AdminSchemas } from '../../../api';
 import { formatBytes, formatDateTime, formatDuration, formatNumber } from '../../../lib/format';
 import { rich, t } from '../../../lib/i18n';
 import { CopyField, displayName, EmptyState, Notice, Page, ProgressBar } from '../../../ui';
 import { LIVE } from '../cluster';
-import { DialogButton, Facts, Loaded, Section, ServerMessage, Status, useAdminQuery } from '../shared';
-import { ago, BackupState, ships, STATES, verdict, type Backup } from './backup';
+import {
+  DialogButton,
+  Facts,
+  Loaded,
+  Section,
+  ServerMessage,
+  Status,
+  useAdminQuery,
+  useCanChange,
+} from '../shared';
+import { BackupState, ships, STATES, verdict, when, type Backup } from './backup';
+import { BrowseDialog } from './BrowseDialog';
 import { DisableDialog, EnableDialog, LimitsDialog, ResumeDialog, VerifyDialog } from './dialogs';
+import { DrillCard } from './DrillCard';
+import { LostHistory, RetentionHold } from './History';
+import { Restores } from './Restores';
+import './backup.css';
 
 type Enabled = AdminSchemas['BackupEnabled'];
-
-const when = (backup: Backup, ms: number) => `${formatDateTime(ms)} (${ago(backup, ms)})`;
 
 function NoBackup({ backup, onEnabled }: { backup: Backup; onEnabled: (answer: Enabled) => void }) {
   const turnOn = (
@@ -164,7 +176,7 @@ function VerificationCard({ backup }: { backup: Backup }) {
             [t('Missing packs'), faults(last.packs_missing)],
             [t('Damaged packs'), faults(last.packs_damaged)],
             [t('Damaged metadata objects'), faults(last.metadata_damaged)],
-            [t('Damaged objects of earlier times'), faults(last.history_damaged)],
+            [t('Damaged packs and metadata of earlier times'), faults(last.history_damaged)],
             [t('First fault'), last.first_fault],
           ]}
         />
@@ -206,19 +218,35 @@ function NextSteps({ enabled }: { enabled: Enabled }) {
   );
 }
 
+function RestoreButton({ backup }: { backup: Backup }) {
+  if (backup.state === 'off') return null;
+  return (
+    <DialogButton
+      icon={ArchiveRestore}
+      dialog={(onClose) => <BrowseDialog backup={backup} onClose={onClose} />}
+    >
+      {t('Restore files')}
+    </DialogButton>
+  );
+}
+
 export function BackupPage() {
   const query = useAdminQuery('/v1/backup', {}, LIVE);
   const [enabled, setEnabled] = useState<Enabled>();
+  const canRestore = useCanChange();
   return (
-    <Page title={t('Backup')}>
+    <Page title={t('Backup')} actions={canRestore && query.data && <RestoreButton backup={query.data} />}>
       <Loaded query={query} rows={6}>
         {(backup) => (
           <>
             <Problems backup={backup} />
+            <LostHistory backup={backup} />
+            <RetentionHold backup={backup} />
             {backup.jobs_paused && backup.state !== 'read_only' && backup.state !== 'superseded' && (
               <PausedJobs />
             )}
             {backup.refill && <Refill refill={backup.refill} />}
+            {canRestore && <Restores />}
             {backup.state === 'off' ? (
               <NoBackup backup={backup} onEnabled={setEnabled} />
             ) : (
@@ -228,6 +256,7 @@ export function BackupPage() {
                   <StateCard backup={backup} />
                   <VerificationCard backup={backup} />
                 </div>
+                <DrillCard backup={backup} />
                 <p className="muted small">
                   {rich(
                     'A restore with <code>holdfast recover --from-backup</code> brings back every change that was acknowledged before the recovery point. It needs the recovery key and access to the target, so keep both off site.',

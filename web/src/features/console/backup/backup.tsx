@@ -1,6 +1,6 @@
 // The backup's status in words, for its page and for the overview.
 import type { AdminSchemas } from '../../../api';
-import { formatDuration } from '../../../lib/format';
+import { formatDateTime, formatDuration } from '../../../lib/format';
 import { t } from '../../../lib/i18n';
 import { Status, type Tone } from '../shared';
 
@@ -35,6 +35,13 @@ export const STATES: Record<Backup['state'], { label: string; tone: Tone; meanin
   },
 };
 
+export const UNCHANGED_LIMITS: AdminSchemas['BackupLimitsChange'] = {
+  retention_s: null,
+  bytes_per_s: null,
+  drill_every_s: null,
+  now: false,
+};
+
 /** Whether the cluster writes to the target. */
 export const ships = ({ state }: Backup) => state === 'seeding' || state === 'following';
 
@@ -42,8 +49,10 @@ export const ships = ({ state }: Backup) => state === 'seeding' || state === 'fo
 export const ago = ({ now_ms }: Backup, ms: number) =>
   t('{duration} ago', { duration: formatDuration(Math.max(0, now_ms - ms) / 1000) });
 
+export const when = (backup: Backup, ms: number) => `${formatDateTime(ms)} (${ago(backup, ms)})`;
+
 /** `phrase` is the label for use inside a sentence. */
-export function verdict({ ok, history_damaged }: Verification): {
+export function verdict({ ok, history_damaged, first_fault }: Verification): {
   label: string;
   phrase: string;
   tone: Tone;
@@ -51,6 +60,9 @@ export function verdict({ ok, history_damaged }: Verification): {
   if (!ok) return { label: t('Found damage'), phrase: t('found damage'), tone: 'danger' };
   if (history_damaged > 0)
     return { label: t('Earlier times are damaged'), phrase: t('earlier times are damaged'), tone: 'warning' };
+  // One of two copies was damaged, and was repaired from the other.
+  if (first_fault)
+    return { label: t('Passed after a repair'), phrase: t('passed after a repair'), tone: 'accent' };
   return { label: t('Passed'), phrase: t('passed'), tone: 'accent' };
 }
 

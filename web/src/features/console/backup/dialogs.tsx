@@ -6,7 +6,7 @@ import { rich, t } from '../../../lib/i18n';
 import { routes } from '../../../lib/router';
 import { Checkbox, displayName, Notice, Select, TextField } from '../../../ui';
 import { admin, ChangeDialog, ConfirmChange, Loaded, useAdminQuery } from '../shared';
-import type { Backup } from './backup';
+import { UNCHANGED_LIMITS, type Backup } from './backup';
 
 const DAY = 86_400;
 const MB = 1e6;
@@ -149,13 +149,15 @@ export function LimitsDialog({ backup, onClose }: DialogProps) {
       submitLabel={t('Save')}
       danger={isShorter}
       done={t('Limits saved')}
-      onSubmit={() => admin.PATCH('/v1/backup', { body: limits })}
+      onSubmit={() => admin.PATCH('/v1/backup', { body: { ...UNCHANGED_LIMITS, ...limits } })}
       onClose={onClose}
     >
       {fields}
       {isShorter && (
         <Notice tone="warning">
-          {t('Restore points older than the new retention are deleted permanently.')}
+          {t(
+            'Restore points older than the new retention are deleted permanently, after a wait of up to a day.',
+          )}
         </Notice>
       )}
     </ChangeDialog>

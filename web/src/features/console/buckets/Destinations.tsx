@@ -1,4 +1,5 @@
 import type { AdminSchemas } from '../../../api';
+import { formatNumber } from '../../../lib/format';
 import { t } from '../../../lib/i18n';
 import { Name } from '../../../ui';
 import { admin, ConfirmChange, DialogButton, Loaded, Section, Table, useAdminQuery } from '../shared';
@@ -50,6 +51,7 @@ export function Destinations({ bucket }: { bucket: Bucket }) {
             columns={[
               { title: t('Destination'), cell: (row) => <Name>{row.destination}</Name> },
               { title: t('Existing objects'), cell: existingCopy },
+              { title: t('Skipped'), kind: 'number', cell: (row) => formatNumber(row.skipped ?? 0) },
             ]}
           />
         )}
