@@ -91,5 +91,14 @@ def test_holds_and_deletions_reach_the_copies_of_synced_files(work: Path) -> Non
         source.put_object_legal_hold(Bucket=SPACE, Key="held", VersionId=head["VersionId"], LegalHold={"Status": "ON"})
     until_completed()
     expect([head.get("ObjectLockLegalHoldStatus") for head in of_versions(target, "held")] == ["ON", "ON"], "both copies are held")
+
+    # These have no room for their source's name, and one ETag.
+    for _ in range(2):
+        source.put_object(Bucket=SPACE, Key="held", Body=b"same", Metadata={"long": "x" * 1900}, ObjectLockLegalHoldStatus="ON")
+    until_completed()
+    older = of_versions(source, SPACE)[1]["VersionId"]
+    source.put_object_legal_hold(Bucket=SPACE, Key="held", VersionId=older, LegalHold={"Status": "OFF"})
+    until_completed()
+    expect([head["ObjectLockLegalHoldStatus"] for head in of_versions(target, "held")[:2]] == ["ON", "OFF"], "the older one is released")
     source.delete_object(Bucket=SPACE, Key="plain")
     eventually(lambda: expect(keys(target, "plain") == [], "the deletion arrives"))

@@ -20,7 +20,7 @@ use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_identity::targets::{Remote, is_same_store};
 use holdfast_gateway_pipeline::engine::Engine;
 use holdfast_meta_raft_machine::{
-    ask::{BackupHistoryNow, BackupNow, BackupStateNow, IdentitiesAfter},
+    ask::{BackupNow, BackupStateNow, IdentitiesAfter},
     backup::{BackupState, PACKS_MAX},
     command::{BackupChange, BackupStep, Request},
     records::{Backup, BackupPhase, BackupTarget, Checkpoint, RemoteAccess},
@@ -307,7 +307,7 @@ impl Coordinator {
             return steps.restart().await;
         }
         let newest = generations.last().map_or(0, |last| last.number);
-        if self.meta.ask(BackupHistoryNow {}).await?.0.clearing_run == Some(backup.run) {
+        if steps.is_clearing().await? {
             history::clear(steps).await?;
         }
         history::Listing::read(steps).await?;

@@ -24,7 +24,7 @@ impl Listing {
     pub async fn read(steps: &Steps) -> Result<Self, BackupError> {
         // Read first: a later leader records less before it deletes anything.
         let offered = steps.meta.ask(BackupHistoryNow {}).await?.0.offered;
-        let disk = steps.whole.generations().await?.first().copied();
+        let disk = steps.whole.disk().await?;
         let listing = Self { disk, names: steps.repository.checkpoint_names().await? };
         let Some(offered) = offered else { return Ok(listing) };
         // The root reports an emptied directory for all partitions.
@@ -38,7 +38,7 @@ impl Listing {
         };
         let gone = Vec::from_iter(offered.chains.iter().filter(|chain| !is_listed(**chain)));
         if let Some((generation, _, index)) = gone.last().filter(|_| !is_other_disk)
-            && steps.whole.generations().await?.first().copied() == disk
+            && steps.whole.disk().await? == disk
             && steps.meta.ask(BackupHistoryNow {}).await?.0.offered.as_ref() == Some(&offered)
         {
             let (gone, all, number) = (gone.len(), offered.chains.len(), generation.number);

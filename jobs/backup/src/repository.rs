@@ -264,6 +264,14 @@ impl Repository {
         Ok(names.into_iter().take(LISTED_MAX).filter_map(generation).collect())
     }
 
+    /// The oldest generation, which tells rotated disks apart.
+    ///
+    /// # Errors
+    /// If the target fails.
+    pub async fn disk(&self) -> Result<Option<Generation>, BackupError> {
+        Ok(self.generations().await?.first().copied())
+    }
+
     /// Whether this backup's key sealed the generation's marker.
     ///
     /// # Errors

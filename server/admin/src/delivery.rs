@@ -80,7 +80,7 @@ pub struct DestinationStatus {
     pub existing: String,
     /// Existing objects that were examined. It is updated once a minute.
     pub scanned: u64,
-    /// Objects that could not be copied, since the last `copy-existing` or since the list was cleared.
+    /// Objects that could not be copied, by the last `copy-existing` or since.
     pub failed: u64,
     /// Objects that a rule covers, but that cannot be replicated.
     #[serde(default)]
@@ -208,7 +208,8 @@ impl Admin {
                 waiting: waiting(&meta, CursorOf { bucket: bucket.id, name: to.cursor() }).await?,
                 existing: state.to_owned(),
                 scanned: progress.scanned,
-                failed: counts.failed,
+                // Older releases counted only the copy of existing objects.
+                failed: counts.failed.max(progress.failed),
                 skipped: counts.skipped,
             });
         }

@@ -64,7 +64,7 @@ pub async fn run(server: TargetOptions, json: bool, command: BackupCommand) -> R
             (connect(server)?.send(Method::POST, "/v1/backup/acknowledge", &()).await?, None)
         }
         BackupCommand::ClearHistory { force } => (
-            connect(server)?
+            connect_to_member(server)?
                 .send(Method::POST, "/v1/backup/clear-history", &ClearBackupHistory { force })
                 .await?,
             Some(

@@ -179,7 +179,10 @@ fn with_full_target(free: impl FnOnce(&Server, &Offsite, &str)) {
     let before = backup::now(&server);
     backup::wait(&server);
     server.client().delete("/box/junk");
-    eventually("only the backup has the junk", || server.metric("holdfast_deleted_packs_total") >= 2.0);
+    eventually("only the backup has the junk", || {
+        backup::order(&server, &["verify"])["verification"]["packs"] == 1
+            && server.metric("holdfast_deleted_packs_total") >= 2.0
+    });
     backup::wait(&server);
     server.client().put("/box/wanted", &noise(3, 4_000_000));
     eventually("the target is full", || {
@@ -200,6 +203,33 @@ fn clearing_the_history_frees_a_full_target() {
         assert!(!cleared && said.contains("pass --force"), "{said}");
         backup::order(server, &["clear-history", "--force"]);
     });
+}
+
+#[test]
+fn an_order_to_clear_a_full_disk_does_not_reach_the_next_one() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let [small, good, mount] = ["small", "good", "mount"].map(|name| dir.path().join(name));
+    [&small, &good].iter().for_each(|disk| fs::create_dir(disk).expect("a directory"));
+    let Some(_small) = possible("mounting a file system", Mounted::small(small.clone(), 2)) else { return };
+    let plug = |disk: &Path| {
+        let link = dir.path().join("link");
+        std::os::unix::fs::symlink(disk, &link).and_then(|()| fs::rename(&link, &mount)).expect("a link");
+    };
+    plug(&good);
+    let server = backed_up(dir.path(), &mount.join("target"));
+    let then = backup::now(&server);
+    plug(&small);
+    backup::enable(&server, &mount.join("target"), &["--force"]);
+    server.client().put("/box/large", &noise(2, 3_000_000));
+    eventually("the target is full", || {
+        backup::status(&server)["problem"].to_string().contains("clear-history")
+    });
+    backup::order(&server, &["clear-history", "--force"]);
+    server.kill();
+    plug(&good);
+    let server = Server::start(&dir.path().join("data"), &OPTIONS);
+    backup::wait(&server);
+    Offsite::of(&server, good.join("target")).recover(&dir.path().join("drill"), &["--drill", "--at", &then]);
 }
 
 mod long {

@@ -66,7 +66,7 @@ impl Site {
     fn new(seed: u64) -> Option<Self> {
         let dir = tempfile::tempdir().expect("a temporary directory");
         fs::create_dir(dir.path().join("volume")).expect("a directory");
-        let volume = Mounted::small(dir.path().join("volume"), 48);
+        let volume = Mounted::small(dir.path().join("volume"), 128);
         can("mounting a file system", || volume.is_some());
         let mut site = Self {
             server: None,
@@ -154,14 +154,14 @@ impl Site {
                 self.start(0);
             }
             Event::Compaction => {
-                // The new object shares half of the old one's pack, so the rest of that pack becomes garbage.
+                // The new object shares a part of the old one's pack, so the rest of that pack becomes garbage.
                 let (path, before) =
                     (format!("/box-{}/large", self.buckets - 1), self.server().metric(COMPACTED));
-                self.put(path.clone(), 1_000_000);
+                self.put(path.clone(), 3_500_000);
                 self.confirm();
                 let (seed, _) = self.objects[&path];
-                self.client().put(&path, &noise(seed, 300_000));
-                self.objects.insert(path, (seed, 300_000));
+                self.client().put(&path, &noise(seed, 1_300_000));
+                self.objects.insert(path, (seed, 1_300_000));
                 eventually("a pack is compacted", || self.server().metric(COMPACTED) > before);
             }
             Event::Rotation => {
@@ -195,8 +195,7 @@ impl Site {
     fn damage(&mut self) {
         let mut objects = files(&self.path(&format!("volume/disk-{}", self.disk)));
         objects.retain(|path| {
-            !path.iter().any(|name| name == "packs")
-                && !path.parent().is_some_and(|dir| dir.ends_with(".tmp"))
+            !path.iter().any(|name| name == "packs") && path.iter().all(|name| name != ".tmp")
         });
         objects.sort();
         let object = self.rng.pick(&objects).expect("an object");

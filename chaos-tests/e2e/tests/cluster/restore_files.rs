@@ -16,7 +16,8 @@ fn keep_versions(client: &Client, bucket: &str) {
 }
 
 fn versions(client: &Client, bucket: &str, prefix: &str) -> Vec<(String, String)> {
-    let page = client.request("GET", &format!("/{bucket}"), &[("versions", ""), ("prefix", prefix)], b"");
+    let page = client.request("GET", &format!("/{bucket}"), &[("prefix", prefix), ("versions", "")], b"");
+    assert_eq!(page.status, 200);
     page.elements("Key").into_iter().zip(page.elements("VersionId")).collect()
 }
 
@@ -25,8 +26,15 @@ fn describe(client: &Client, bucket: &str, prefix: &str) -> Vec<String> {
     let show = |(key, id): (String, String)| {
         let mut answer = client.request("GET", &format!("/{bucket}/{key}"), &[("versionId", &id)], b"");
         answer.headers.retain(|name, _| {
-            !["date", "x-amz-request-id", "x-amz-id-2", "x-amz-version-id", "content-length"]
-                .contains(&name.as_str())
+            ![
+                "date",
+                "x-amz-request-id",
+                "x-amz-id-2",
+                "x-amz-version-id",
+                "content-length",
+                "x-amz-holdfast-import",
+            ]
+            .contains(&name.as_str())
         });
         let content = (answer.status == 200).then(|| Sha256::digest(&answer.body));
         format!("{} {content:?} {:?}", &key[prefix.len()..], answer.headers)
@@ -110,6 +118,47 @@ fn a_purged_folder_comes_back_with_its_versions_and_nothing_is_overwritten() {
     let (_, whole) = restore(&["docs"]);
     assert_eq!(describe(&client, whole["to_bucket"].as_str().expect("a name"), "plans/"), original);
 
+    // The same bytes under another key are another file, and so is a later state of a restored one.
+    client.put("/docs/plans/deep/secret", &noise(4, 10));
+    assert_eq!(restore(&["docs/plans/deep", "--overwrite"]).1["versions"], 1);
+    client.put("/docs/plans-other", b"later");
+    client.put("/docs/plans", b"");
+    backup::wait(&server);
+    assert!(
+        !backup::attempt(
+            &server,
+            &["restore", "docs/plans-other", "--to", whole["to_bucket"].as_str().expect("a name")]
+        )
+        .0
+    );
+    assert_eq!(backup::order(&server, &["restore", "docs/plans", "--to", "elsewhere"])["files"], 4);
+
+    // A file and a folder never get one name.
+    assert_eq!(restore(&["docs/plans/a.txt", "--to", "elsewhere/deep"]).1["to_path"], "deep/a.txt");
+    assert_eq!(restore(&["docs/plans/deep", "--to", "elsewhere/a.txt"]).1["files_failed"], 1);
+    client.put("/elsewhere/new/secret/inner", b"");
+    assert_eq!(restore(&["docs/plans/deep", "--to", "elsewhere/new", "--overwrite"]).1["files_failed"], 1);
+
+    let lock =
+        b"<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled><Rule><DefaultRetention>\
+        <Mode>COMPLIANCE</Mode><Days>9</Days></DefaultRetention></Rule></ObjectLockConfiguration>";
+    assert_eq!(client.request("PUT", "/elsewhere", &[("object-lock", "")], lock).status, 200);
+    assert!(restore(&["docs/plans/a.txt", "--to", "elsewhere/locked"]).0);
+    assert_eq!(
+        client.request("HEAD", "/elsewhere/locked", &[], b"").headers["x-amz-object-lock-mode"],
+        "COMPLIANCE"
+    );
+
+    let policy = br#"{"Version": "2012-10-17", "Statement": [
+        {"Effect": "Allow", "Principal": "*", "Action": "s3:GetObject", "NotResource": "arn:aws:s3:::docs/plans/*"}]}"#;
+    let rule = b"<LifecycleConfiguration><Rule><Status>Enabled</Status><Filter/><Expiration><Days>9</Days></Expiration></Rule>\
+        </LifecycleConfiguration>";
+    for (setting, document) in [("policy", &policy[..]), ("lifecycle", rule)] {
+        assert!(client.request("PUT", "/docs", &[(setting, "")], document).status < 300, "{setting}");
+        let (succeeded, said) = operate(&server.data, &["backup", "restore", "docs/plans/"]);
+        assert!(!succeeded && said.contains(setting), "{said}");
+    }
+
     client.create_bucket("plain");
     for (args, cause) in [
         ("docs/plan", "has no file or folder"),
@@ -157,5 +206,6 @@ fn a_restore_outlasts_a_quota_and_a_restart_and_names_a_damaged_file() {
             && job["failures"][0]["path"] == "large",
         "{job:#}"
     );
+    backup::until_reported(&server, "backup_history_lost");
     assert!((0..10).all(|n| server.client().get(&format!("/box/{n}")) == noise(n, SIZE)));
 }

@@ -82,7 +82,9 @@ fn a_strict_store_gets_the_content_and_what_it_lacks_is_a_warning() {
 fn a_replica_follows_a_restore_and_refills_a_new_site() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let [old, far] = ["old", "far"].map(|name| Server::start(&dir.path().join(name), &[]));
-    [&old, &far].into_iter().for_each(|server| keep_versions(&server.client(), "box"));
+    [&old, &far]
+        .into_iter()
+        .for_each(|server| put_with(&server.client(), "/box", ("x-amz-bucket-object-lock-enabled", "true")));
     remember(&old.data, "far", &far, &[]);
     let client = old.client();
     client.put("/box/before-the-rule", b"stays here");
@@ -90,8 +92,18 @@ fn a_replica_follows_a_restore_and_refills_a_new_site() {
     let keys = ["deleted", "kept", "ruined"];
     keys.iter().for_each(|key| client.put(&format!("/box/{key}"), b"good"));
     eventually("the objects are copied", || is_copied(&client, "/box/ruined"));
+    let hold = |status: &str| {
+        let xml = format!("<LegalHold><Status>{status}</Status></LegalHold>");
+        assert_eq!(client.request("PUT", "/box/kept", &[("legal-hold", "")], xml.as_bytes()).status, 200);
+        eventually("the hold is copied", || is_copied(&client, "/box/kept"));
+    };
+    let is_held =
+        || far.client().request("GET", "/box/kept", &[("legal-hold", "")], b"").elements("Status") == ["ON"];
+    hold("ON");
     backup::enable(&old, &dir.path().join("target"), &[]);
     let (offsite, then) = (Offsite::of(&old, dir.path().join("target")), backup::now(&old));
+    hold("OFF");
+    assert!(!is_held());
     client.delete("/box/deleted");
     client.put("/box/ruined", b"scrambled");
     eventually("the damage is copied", || is_copied(&client, "/box/ruined"));
@@ -101,7 +113,7 @@ fn a_replica_follows_a_restore_and_refills_a_new_site() {
     let new = Server::start(&dir.path().join("new"), &[]);
     backup::order(&new, &["resume-jobs"]);
     eventually("the replica has the restored content", || {
-        far.client().list("box", "") == keys && far.client().get("/box/ruined") == b"good"
+        far.client().list("box", "") == keys && far.client().get("/box/ruined") == b"good" && is_held()
     });
 
     keep_versions(&new.client(), "refilled");

@@ -248,3 +248,28 @@ fn a_restore_gives_everything_back_and_replaces_the_old_site() {
     samples.iter().for_each(|sample| sample.check(&restored));
     assert!(restored.client().get("/plain/large") == noise(1, LARGE), "the large object");
 }
+
+#[test]
+fn a_restored_file_does_not_enter_another_folder_of_the_same_name() {
+    let world = World::new();
+    let (alice, server) = (Web::alice(&world), world.server.as_ref().expect("it runs"));
+    let make = |path: &str| ok(alice.json("POST", "/files/folder", json!({ "space": "docs", "path": path })));
+    alice.put("docs", "private/salary", b"secret");
+    make("private/empty");
+    backup::enable(server, &world.dir.path().join("target"), &[]);
+    let then = backup::now(server);
+    ok(alice.json("POST", "/files/delete", json!({ "space": "docs", "paths": ["private"] })));
+    ok(alice.json("POST", "/trash/empty", json!({ "space": "docs" })));
+    make("private");
+
+    for args in [&["docs/private/salary"][..], &["docs/private", "--overwrite"]] {
+        let (succeeded, said) =
+            operate(&server.data, &[&["backup", "restore", "--at", &then], args].concat());
+        assert!(!succeeded && said.contains("is now another folder"), "{said}");
+    }
+    let job = backup::order(server, &["restore", "docs/private", "--at", &then]);
+    let names =
+        |path: &str| each(&ok(alice.get("/files", &[("space", "docs"), ("path", path)]))["entries"], "name");
+    assert_eq!(names(job["to_path"].as_str().expect("a path").trim_end_matches('/')), ["empty", "salary"]);
+    assert!(names("private").is_empty());
+}

@@ -303,6 +303,40 @@ fn read_answer(status: StatusCode, body: &[u8]) -> Result<Value, KeyringError> {
 mod tests {
     use super::*;
 
+    #[tokio::test]
+    async fn a_refused_secret_id_is_not_sent_again() {
+        use std::io::{BufRead, BufReader, Write};
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let address = format!("http://{}", listener.local_addr().unwrap());
+        // It answers once, so a second request finds nobody.
+        let server = std::thread::spawn(move || {
+            let (mut stream, _) = listener.accept().unwrap();
+            BufReader::new(&stream).read_until(b'}', &mut Vec::new()).unwrap();
+            stream
+                .write_all(b"HTTP/1.1 400 Bad Request\r\nconnection: close\r\n\r\n{\"errors\":[\"invalid\"]}")
+                .unwrap();
+        });
+        let login = |secret: &str| Login::AppRole {
+            mount: "approle".into(),
+            role_id: "role".into(),
+            secret_id: Secret::Value(secret.into()),
+        };
+        let config = VaultConfig {
+            address,
+            namespace: None,
+            ca: None,
+            mount: "transit".into(),
+            key: "key".into(),
+            login: login("old"),
+        };
+        let mut vault = Vault::new(config).unwrap();
+        assert!(matches!(vault.log_in().await, Err(KeyringError::Refused(_))));
+        server.join().unwrap();
+        assert!(matches!(vault.log_in().await, Err(KeyringError::Refused(_))));
+        vault.config.login = login("new");
+        assert!(matches!(vault.log_in().await, Err(KeyringError::Unavailable(_))));
+    }
+
     #[test]
     fn only_vaults_own_verdict_is_a_refusal() {
         let denied = r#"{"errors":["1 error occurred:\n\t* permission denied\n\n"]}"#;

@@ -50,7 +50,8 @@ pub const STATUS_HEADER: &str = "x-amz-replication-status";
 /// The version that a copy is of, so that one which was sent twice is known.
 pub const SOURCE_HEADER: &str = "x-holdfast-replica-of";
 
-/// The same for other stores, which keep only user metadata.
+/// The same for other stores, which keep only user metadata. Programs keep that when they edit an object, so the size
+/// follows, and the MD5 of a single upload: `SOURCE SIZE [MD5]`.
 pub const SOURCE_METADATA: &str = "x-amz-meta-holdfast-replica-of";
 
 /// Says of a copy that it comes in the order in which its key's versions were made there: one that has another name since may

@@ -5,7 +5,7 @@ use futures::{StreamExt, TryStreamExt};
 use holdfast_boxed::boxed;
 use holdfast_meta_raft_archive::backup::{CheckpointName, Name, OpenedKeys};
 use holdfast_meta_raft_machine::{
-    ask::{BackupNow, HeaderNow, KeyringNow},
+    ask::{BackupHistoryNow, BackupNow, HeaderNow, KeyringNow},
     cluster_version::BACKUP_HISTORY,
     command::{BackupChange, BackupStep, Finding, Rejection, Request},
     records::{Backup, Checkpoint, Generation},
@@ -61,18 +61,23 @@ impl Steps {
         Ok(fault.inspect(|fault| tracing::warn!(%fault, "repaired the backup's key")))
     }
 
+    /// Whether an operator's order to delete all history holds for this session, and for the disk that is mounted.
+    pub async fn is_clearing(&self) -> Result<bool, BackupError> {
+        let Some((run, disk)) = self.meta.ask(BackupHistoryNow {}).await?.0.clearing else {
+            return Ok(false);
+        };
+        let is_current =
+            self.meta.ask(BackupNow {}).await?.is_some_and(|now| super::is_same_session(&now, &self.backup));
+        Ok(is_current && run == self.backup.run && disk == self.whole.disk().await?)
+    }
+
     /// Checks before each batch that no other site or leader has taken the backup over.
     #[boxed]
     pub async fn delete(&self, names: Vec<Name>) -> Result<(), BackupError> {
         for batch in Vec::from_iter(names.chunks(1000).map(<[Name]>::to_vec)) {
             if self.backup.is_claimed {
                 self.check_generation().await?;
-            } else if self
-                .meta
-                .ask(BackupNow {})
-                .await?
-                .is_some_and(|now| super::is_same_session(&now, &self.backup))
-            {
+            } else if self.is_clearing().await? {
                 self.check_not_superseded(self.repository.generations().await?).await?;
             } else {
                 return Err(Rejection::PreconditionFailed.into());

@@ -6,7 +6,7 @@ use futures::{
     future::{BoxFuture, Shared},
 };
 use holdfast_boxed::boxed;
-use holdfast_core::ids::PartitionId;
+use holdfast_core::ids::{BucketId, NodeId, PartitionId};
 use holdfast_gateway_bucket::buckets::is_hidden;
 use holdfast_kv::Family;
 use holdfast_meta_raft_archive::backup::Point;
@@ -82,7 +82,7 @@ impl Opened {
         if let Some(cause) = shortfall {
             let time = show_time(part.origin.place.time_ms);
             return Err(BackupError::NotOffered(format!(
-                "{cause}. The newest time that works is {time}: pass --point {point}"
+                "{cause}. The nearest earlier time that works is {time}: pass --point {point}"
             )));
         }
         Ok(Self { part, point, _scratch: scratch })
@@ -107,6 +107,10 @@ impl Opened {
         query::bucket(self.state(), name)?
             .filter(|_| !is_hidden(name))
             .ok_or_else(|| self.lacks(&format!("bucket {name:?}")))
+    }
+
+    pub(super) fn folder_node(&self, bucket: BucketId, path: &[u8]) -> Result<Option<NodeId>, BackupError> {
+        Ok(names::names_in(self.state(), bucket, path, &[], 1)?.base)
     }
 
     /// One page of a folder, or of the buckets if `bucket` is empty.

@@ -2,6 +2,7 @@
 
 use super::{
     RestoreJob,
+    plan::live_folder,
     source::{self, Source},
 };
 use crate::BackupError;
@@ -14,14 +15,15 @@ use holdfast_gateway_bucket::{
     lifecycle::VERSION_NAME,
     write::{NewVersion, Writer},
 };
+use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_pipeline::EngineError;
 use holdfast_meta_raft_machine::{
-    ask::{LookedUp, Object},
+    ask::{CurrentVersion, LookedUp, Object, TimeNow},
     command::{Command, Condition, NewContent, NewObject, Rejection, Request},
     query,
     records::{
         AUTHOR, CONTENT, CUSTOM_PROPERTIES, Content, ENCRYPTION, Extra, FILE, IMPORT, IMPORTED, Import,
-        PLAIN_CHUNK, STORAGE_CLASS, Version, VersionName, Versioning,
+        PLAIN_CHUNK, Retention, STORAGE_CLASS, Version, VersionName, Versioning,
     },
 };
 use std::sync::Arc;
@@ -38,6 +40,9 @@ const KEPT_DOCUMENTS: [&str; 9] = [
     VERSION_NAME,
     "redirect",
 ];
+
+pub(super) const CLASH: &str =
+    "a file and a folder would have the same name: rename the present one, or choose another destination";
 
 /// Ends the import ID of a version below which one is missing.
 const AFTER_GAP: char = '!';
@@ -74,6 +79,20 @@ impl Copied {
         ));
         Ok(false)
     }
+}
+
+/// Whether `present` has all that restoring a version would give it. Ransomware can change the key and keep the ETag.
+fn is_intact(present: &Object, version: &Version, extra: &Extra) -> bool {
+    let Object { version: now, extra: now_extra, .. } = present;
+    let until_ms = |extra: &Extra| extra.retention.map(|retention| retention.until_ms);
+    !now_extra.marker
+        && (now.etag, now.bytes, &now.attributes, &now_extra.tags)
+            == (version.etag, version.bytes, &version.attributes, &extra.tags)
+        && [ENCRYPTION, FILE, CUSTOM_PROPERTIES]
+            .iter()
+            .all(|name| now_extra.documents.get(*name) == extra.documents.get(*name))
+        && (now_extra.legal_hold || !extra.legal_hold)
+        && until_ms(now_extra) >= until_ms(extra)
 }
 
 pub(super) fn rejection_of(error: &BackupError) -> Option<&Rejection> {
@@ -115,8 +134,33 @@ impl Copier {
         Ok(object)
     }
 
+    /// Only a restore of the same position continues the history that another has begun.
     fn import_id(&self, version: &Version) -> String {
-        format!("backup-{:x}-{:x}", self.bucket.0, version.id.0)
+        format!(
+            "backup-{:x}-{:x}-{:x}",
+            self.source.opened.part.origin.place.index, self.bucket.0, version.id.0
+        )
+    }
+
+    /// Whether restoring a key would give a file and a folder one name, which devices cannot sync. It may if the backup has both.
+    pub async fn clashes(&self, bucket: BucketId, original: &[u8]) -> Result<bool, BackupError> {
+        let (meta, opened, key) =
+            (self.gateway.meta(), &self.source.opened, self.job.destination_of(original));
+        if live_folder(meta, bucket, &[&key[..], b"/"].concat()).await?.is_some() {
+            return Ok(opened.folder_node(self.bucket, &[original, b"/"].concat())?.is_none());
+        }
+        for end in Vec::from_iter((1..key.len()).rev().filter(|at| key[*at] == b'/')) {
+            if live_folder(meta, bucket, &key[..=end]).await?.is_some() {
+                break;
+            }
+            if meta.ask(CurrentVersion { bucket, key: key[..end].to_vec() }).await?.is_some() {
+                let then = original
+                    .strip_suffix(&key[end..])
+                    .map(|name| query::object(opened.state(), self.bucket, name));
+                return Ok(then.transpose()?.flatten().is_none());
+            }
+        }
+        Ok(false)
     }
 
     #[boxed]
@@ -127,6 +171,12 @@ impl Copier {
             return Ok(copied);
         }
         let (view, present) = self.look(Some(&key)).await?;
+        if present.as_ref().is_none_or(|present| present.extra.marker)
+            && !self.backed_up(file, file.versions[0])?.extra.marker
+            && self.clashes(view.bucket.id, &file.key).await?
+        {
+            return Ok(Copied { failure: Some(CLASH.to_owned()), ..copied });
+        }
         let keeps_versions = view.config.versioning != Versioning::Off;
         let mut wanted = &file.versions[..if keeps_versions { file.versions.len() } else { 1 }];
         let mut after = present.as_ref().and_then(|present| present.extra.documents.get(IMPORTED).cloned());
@@ -137,7 +187,9 @@ impl Copier {
                     self.backed_up(file, *name).is_ok_and(|object| self.import_id(&object.version) == last)
                 })
             };
-            let Some(done_from) = wanted.iter().position(is_last) else {
+            let Some(done_from) =
+                wanted.iter().position(is_last).filter(|at| *at > 0 || last != after.as_deref())
+            else {
                 return self.restore_over(&view, &key, &*self.backed_up(file, wanted[0])?, &present).await;
             };
             wanted = &wanted[..done_from];
@@ -176,9 +228,9 @@ impl Copier {
         present: &Object,
     ) -> Result<Copied, BackupError> {
         let mut copied = Copied::default();
-        let is_same =
-            (present.version.etag, present.version.bytes) == (object.version.etag, object.version.bytes);
-        if object.extra.marker || (is_same && !present.extra.marker) {
+        if object.extra.marker
+            || is_intact(present, &object.version, &self.extra_for(view, object.extra.clone())?)
+        {
             return Ok(copied);
         }
         if view.config.versioning == Versioning::Enabled && (present.extra.marker || self.job.overwrite) {
@@ -190,7 +242,7 @@ impl Copier {
             copied.count(object, self.write(view, key, object, None, condition).await)?;
         } else {
             copied.failure =
-                Some("the destination has another file of this name: see --overwrite and --to".to_owned());
+                Some("the destination has a different file of this name: overwrite it, or choose another destination".to_owned());
         }
         Ok(copied)
     }
@@ -256,6 +308,12 @@ impl Copier {
                 .await;
         }
         self.check_key(object).await?;
+        // The metadata gives an import no default retention.
+        if let Some((mode, for_ms)) = view.config.default_retention {
+            let now_ms = engine.meta().ask(TimeNow {}).await?.range(unix_ms()).latest_ms;
+            let default = Retention { mode, until_ms: now_ms.saturating_add(for_ms) };
+            extra.retention = extra.retention.filter(|own| own.until_ms > now_ms).or(Some(default));
+        }
         extra.documents.extend(import.map(|text| (IMPORT.to_owned(), text)));
         let pool = engine.pool_for(class_of(&extra));
         let new =

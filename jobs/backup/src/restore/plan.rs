@@ -3,7 +3,7 @@
 use super::{Opened, RestoreJob, browser::as_folder, job};
 use crate::{BackupError, show_time};
 use holdfast_boxed::boxed;
-use holdfast_core::ids::BucketId;
+use holdfast_core::ids::{BucketId, NodeId};
 use holdfast_gateway_bucket::{
     GatewayError,
     buckets::is_hidden,
@@ -13,9 +13,9 @@ use holdfast_gateway_bucket::{
 };
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_meta_raft_machine::{
-    ask::{LookAt, VersionListing},
+    ask::{LookAt, NamesIn, VersionListing},
     list::{ListRequest, VersionItem},
-    names, query,
+    query,
     records::{Bucket, BucketConfig, ENCRYPTION, Versioning},
     trash::PURGE_RESERVED,
 };
@@ -25,6 +25,15 @@ use utoipa::ToSchema;
 
 /// The settings that a new bucket takes over. The others grant access, send data elsewhere or delete it.
 const KEPT_SETTINGS: [&str; 4] = [ENCRYPTION, "ownership", SPACING, PURGE_RESERVED];
+
+/// Begins a rule that expires current versions, after `Days` or at a `Date`.
+const EXPIRATION: &str = "<Expiration><Da";
+
+const MAY_EXPIRE: &str =
+    "has a lifecycle rule that expires objects. Restored files keep their dates, so it may delete them again";
+
+/// What file systems allow.
+const NAME_BYTES_MAX: usize = 255;
 
 /// Leaves room for the suffix within 63 characters.
 const BUCKET_STEM_MAX: usize = 38;
@@ -49,8 +58,34 @@ fn refuse<T>(text: impl Into<String>) -> Result<T, BackupError> {
     Err(BackupError::Refused(text.into()))
 }
 
+/// Whether a policy withholds access from some names, so that another name could escape it.
+fn has_exceptions(policy: &str) -> bool {
+    policy.contains("Deny") || policy.contains("NotResource")
+}
+
 fn has_denials(config: &BucketConfig) -> bool {
-    config.documents.get(policy::DOCUMENT).is_some_and(|text| text.contains("Deny"))
+    config.documents.get(policy::DOCUMENT).is_some_and(|text| has_exceptions(text))
+}
+
+/// Whether a record has such a policy that can name the bucket. In doubt it has.
+fn restricts(record: &str, bucket: &str) -> bool {
+    let resources = record.split(":::").skip(1).filter_map(|rest| rest.split(['"', '\\']).next());
+    let mut buckets = resources
+        .filter(|resource| !["*", "*/*"].contains(resource))
+        .filter_map(|resource| resource.split('/').next());
+    has_exceptions(record) && buckets.any(|name| name == bucket || name.contains(['*', '?', '$']))
+}
+
+async fn is_restricted(meta: &Meta, bucket: &str) -> Result<bool, BackupError> {
+    let identities = holdfast_gateway_identity::current(meta).await.map_err(GatewayError::from)?;
+    let has_any =
+        |prefix: &&str| identities.records.below(prefix).any(|(_, record)| restricts(&record, bucket));
+    Ok(["policy/", "user/", "group/", "iam/"].iter().any(has_any))
+}
+
+/// Whether the bucket's lifecycle rules have this XML.
+fn has_rule(config: &BucketConfig, xml: &str) -> bool {
+    config.documents.get("lifecycle").is_some_and(|rules| rules.contains(xml))
 }
 
 /// A name beside `path`, or beside the bucket, with the restored time.
@@ -67,12 +102,39 @@ fn beside(bucket: &str, path: &str, time_ms: u64) -> (String, String) {
     let name_at = path.rfind('/').map_or(0, |at| at + 1);
     let extension_at = path.rfind('.').filter(|at| *at > name_at);
     let (stem, rest) = path.split_at(extension_at.unwrap_or(path.strip_suffix('/').unwrap_or(path).len()));
-    (bucket.to_owned(), format!("{stem} (restored {day} {clock}){rest}"))
+    let suffix = format!(" (restored {day} {clock}){rest}");
+    let room = stem.rfind('/').map_or(0, |at| at + 1) + NAME_BYTES_MAX.saturating_sub(suffix.len());
+    (bucket.to_owned(), format!("{}{suffix}", &stem[..stem.floor_char_boundary(room)]))
 }
 
 async fn live_bucket(meta: &Meta, name: &str) -> Result<Option<(BucketId, BucketConfig)>, BackupError> {
     let look = meta.ask(LookAt { bucket: name.to_owned(), seen: None, key: None }).await?;
     Ok(look.bucket.filter(|_| !is_hidden(name)).map(|bucket| (bucket.id, look.config.unwrap_or_default())))
+}
+
+/// The folder that has a path in the running site. The path is empty or ends in `/`.
+pub(super) async fn live_folder(
+    meta: &Meta,
+    bucket: BucketId,
+    path: &[u8],
+) -> Result<Option<NodeId>, BackupError> {
+    Ok(meta.ask(NamesIn { bucket, base: path.to_vec(), after: Vec::new(), limit: 1 }).await?.base)
+}
+
+/// The first folder on `path` that is not the one of the backup. It may be shared with other people.
+async fn replaced_folder<'a>(
+    meta: &Meta,
+    opened: &Opened,
+    bucket: BucketId,
+    path: &'a str,
+) -> Result<Option<&'a str>, BackupError> {
+    for (end, _) in path.match_indices('/') {
+        let (folder, now) = (&path[..=end], live_folder(meta, bucket, &path.as_bytes()[..=end]).await?);
+        if now.is_some() && now != opened.folder_node(bucket, folder.as_bytes())? {
+            return Ok(Some(folder));
+        }
+    }
+    Ok(None)
 }
 
 /// Whether a file or a folder has the path, also in the trash.
@@ -85,29 +147,43 @@ async fn is_taken(meta: &Meta, bucket: BucketId, path: &str) -> Result<bool, Bac
             return Ok(true);
         }
     }
-    Ok(false)
+    Ok(!path.is_empty() && live_folder(meta, bucket, as_folder(path).as_bytes()).await?.is_some())
 }
 
 async fn default_place(
     meta: &Meta,
+    opened: &Opened,
     job: &RestoreJob,
     source: &Bucket,
-    then: &BucketConfig,
 ) -> Result<(String, String), BackupError> {
     let original = (job.bucket.clone(), job.path.clone());
     let Some((id, now)) = live_bucket(meta, &job.bucket).await? else { return Ok(original) };
-    if id != source.id && now.owner != then.owner {
+    if id != source.id {
         return refuse(format!(
-            "the name {} now belongs to another owner's bucket: choose a destination with --to",
+            "the name {} now belongs to another bucket, which other people may read: choose a destination with --to",
             job.bucket
         ));
     }
-    if job.overwrite || !is_taken(meta, id, &job.path).await? {
+    let stays = job.overwrite || !is_taken(meta, id, &job.path).await?;
+    let entered = if stays { &job.path } else { job.path.trim_end_matches('/') };
+    if !now.owner.is_empty()
+        && let Some(folder) = replaced_folder(meta, opened, id, entered).await?
+    {
+        return refuse(format!(
+            "{folder:?} is now another folder, which other people may read: choose a destination with --to"
+        ));
+    }
+    if has_rule(&now, EXPIRATION) && (stays || !job.path.is_empty()) {
+        return refuse(format!(
+            "the bucket {MAY_EXPIRE}: remove the rule, or choose a destination with --to"
+        ));
+    }
+    if stays {
         return Ok(original);
     }
-    if has_denials(&now) {
+    if has_denials(&now) || is_restricted(meta, &job.bucket).await? {
         return refuse(
-            "the bucket's policy denies some access, and might not cover a new name: choose a destination with --to",
+            "a policy withholds some access to this bucket, and might not cover a new name: choose a destination with --to",
         );
     }
     Ok(beside(&job.bucket, &job.path, job.time_ms))
@@ -131,7 +207,9 @@ async fn create_like(
         default_retention: None,
         ..then.clone()
     };
-    config.documents.retain(|name, _| KEPT_SETTINGS.contains(&name.as_str()));
+    config.documents.retain(|name, _| {
+        KEPT_SETTINGS.contains(&name.as_str()) || (name == "display-name" && job.to_bucket == job.bucket)
+    });
     job.notes.push(format!(
         "Created the bucket {} for {}. It has no policy, shares, links, quota, default retention or rules.",
         job.to_bucket,
@@ -144,12 +222,12 @@ async fn create_like(
 }
 
 /// What the destination does not keep as it was.
-fn warnings(job: &RestoreJob, then: &BucketConfig, now: &BucketConfig) -> Vec<String> {
-    let rules = now.documents.get("lifecycle").map_or("", String::as_str);
+fn warnings(then: &BucketConfig, now: &BucketConfig) -> Vec<String> {
+    let may_expire = format!("The destination {MAY_EXPIRE}.");
     let all = [
         (
-            (&job.bucket, &job.path) != (&job.to_bucket, &job.to_path),
-            "Access follows the new place. Policies, shares and links of the original path do not apply.",
+            true,
+            "Everyone with access to the destination can read the files. Shares and links are not restored.",
         ),
         (
             then.versioning != Versioning::Off && now.versioning == Versioning::Off,
@@ -159,9 +237,10 @@ fn warnings(job: &RestoreJob, then: &BucketConfig, now: &BucketConfig) -> Vec<St
             then.object_lock && !now.object_lock,
             "The destination has no Object Lock, so holds and retention are left out.",
         ),
+        (has_rule(now, EXPIRATION), &may_expire),
         (
-            rules.contains("<Expiration><Da"),
-            "The destination has a lifecycle rule that expires objects. Restored files keep their dates, so it may delete them again.",
+            has_rule(now, "<NoncurrentVersionExpiration>"),
+            "The destination expires older versions by their original dates. To keep them all, restore to a new bucket.",
         ),
     ];
     all.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_owned()).collect()
@@ -175,11 +254,17 @@ fn warnings(job: &RestoreJob, then: &BucketConfig, now: &BucketConfig) -> Vec<St
 pub async fn start(meta: &Meta, opened: &Opened, new: NewRestore) -> Result<RestoreJob, BackupError> {
     let NewRestore { bucket, mut path, to, overwrite, .. } = new;
     let (state, source) = (opened.state(), opened.bucket(&bucket)?);
-    if path.is_empty() || query::object(state, source.id, path.as_bytes())?.is_none() {
-        names::names_in(state, source.id, as_folder(&path).as_bytes(), &[], 1)?
-            .base
-            .ok_or_else(|| opened.lacks(&format!("file or folder {path:?}")))?;
-        path = as_folder(&path);
+    let is_folder = opened.folder_node(source.id, as_folder(&path).as_bytes())?.is_some();
+    let file =
+        if path == as_folder(&path) { None } else { query::object(state, source.id, path.as_bytes())? };
+    let mut notes = Vec::new();
+    match (file.map(|file| file.bytes), is_folder) {
+        (None, false) => return Err(opened.lacks(&format!("file or folder {path:?}"))),
+        // Some programs mark a folder with an empty object of its name.
+        (None | Some(0), true) => path = as_folder(&path),
+        (Some(_), true) => notes
+            .push("This restores a file. For the folder of the same name, end the path with /.".to_owned()),
+        (Some(_), false) => {}
     }
     let (point, time_ms, then) =
         (opened.point.to_string(), opened.time_ms(), query::bucket_config(state, source.id)?);
@@ -190,10 +275,11 @@ pub async fn start(meta: &Meta, opened: &Opened, new: NewRestore) -> Result<Rest
         bucket,
         path,
         overwrite,
+        notes,
         ..RestoreJob::default()
     };
     (job.to_bucket, job.to_path) = match to.as_deref().map(|to| to.split_once('/').unwrap_or((to, ""))) {
-        None => default_place(meta, &job, &source, &then).await?,
+        None => default_place(meta, opened, &job, &source).await?,
         Some((_, path))
             if path != job.path && path.split_terminator('/').any(|name| ["", ".", ".."].contains(&name)) =>
         {
@@ -203,8 +289,14 @@ pub async fn start(meta: &Meta, opened: &Opened, new: NewRestore) -> Result<Rest
         }
         Some((bucket, path)) if !job.is_single_file() => (bucket.to_owned(), as_folder(path)),
         Some((bucket, path)) => {
-            let name = job.path.rsplit('/').next().filter(|_| path == as_folder(path));
-            (bucket.to_owned(), format!("{path}{}", name.unwrap_or_default()))
+            let is_folder = match live_bucket(meta, bucket).await? {
+                Some((id, _)) if path != job.path => {
+                    live_folder(meta, id, as_folder(path).as_bytes()).await?.is_some()
+                }
+                Some(_) | None => false,
+            };
+            let name = job.path.rsplit('/').next().filter(|_| is_folder || path == as_folder(path));
+            (bucket.to_owned(), name.map_or(path.to_owned(), |name| as_folder(path) + name))
         }
     };
     let is_new = live_bucket(meta, &job.to_bucket).await?.is_none();
@@ -220,7 +312,7 @@ pub async fn start(meta: &Meta, opened: &Opened, new: NewRestore) -> Result<Rest
         );
     }
     job.to_bucket_id = format!("{:x}", id.0);
-    job.notes.extend(warnings(&job, &then, &now));
+    job.notes.extend(warnings(&then, &now));
     job::add(meta, job).await
 }
 
@@ -229,12 +321,28 @@ mod tests {
     use super::*;
 
     #[test]
+    fn only_exceptions_that_can_name_the_bucket_restrict_it() {
+        for (word, resource, expected) in [
+            ("Deny", "box/private/*", true),
+            ("NotResource", "b*/private/*", true),
+            ("Deny", "box", true),
+            ("Deny", "*", false),
+            ("Deny", "boxes/*", false),
+            ("Allow", "box/*", false),
+        ] {
+            let record = serde_json::json!({ "policy": serde_json::json!([word, format!("arn:aws:s3:::{resource}")]).to_string() });
+            assert_eq!(restricts(&record.to_string(), "box"), expected, "{record}");
+        }
+    }
+
+    #[test]
     fn a_new_name_keeps_the_folder_and_the_extension() {
         for (path, expected) in
             [("a/b.c/", "a/b.c*/"), ("a.b/c", "a.b/c*"), ("a/b.tar.gz", "a/b.tar*.gz"), (".rc", ".rc*")]
         {
             assert_eq!(beside("box", path, 61_000).1, expected.replace('*', " (restored 1970-01-01 000101)"));
         }
+        assert_eq!(beside("box", &format!("a/{}", "é".repeat(127)), 0).1.len(), 2 + 255);
         assert_eq!(beside("box", "", 61_000).0, "box-restored-19700101-000101");
         assert_eq!(beside(&"a".repeat(63), "", 0).0.len(), 63);
     }

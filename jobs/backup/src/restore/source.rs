@@ -15,7 +15,7 @@ use holdfast_meta_raft_machine::{
 use std::{
     collections::VecDeque,
     sync::{
-        Arc, Mutex, PoisonError,
+        Arc, Mutex, OnceLock, PoisonError,
         atomic::{AtomicU64, Ordering},
     },
 };
@@ -29,6 +29,8 @@ const CHUNKS_AT_ONCE: usize = 2;
 pub(super) struct Source {
     pub opened: Arc<Opened>,
     pub fetched_bytes: AtomicU64,
+    /// The fault of the first pack that was missing or damaged.
+    pub damage: OnceLock<String>,
     /// The one that was used last is at the front.
     cache: Mutex<VecDeque<(PackId, Arc<OnceCell<Bytes>>)>>,
 }
@@ -39,7 +41,7 @@ fn unknown(what: &str) -> BackupError {
 
 impl Source {
     pub fn new(opened: Arc<Opened>) -> Self {
-        Self { opened, fetched_bytes: AtomicU64::new(0), cache: Mutex::default() }
+        Self { opened, fetched_bytes: AtomicU64::new(0), damage: OnceLock::new(), cache: Mutex::default() }
     }
 
     async fn pack(&self, id: PackId) -> Result<Bytes, BackupError> {
@@ -52,7 +54,11 @@ impl Source {
             cell
         };
         let fetch = async {
-            let pack = self.opened.part.origin.repository.packs().get(id).await?;
+            let pack = self.opened.part.origin.repository.packs().get(id).await.inspect_err(|error| {
+                if error.is_damage() {
+                    self.damage.get_or_init(|| error.to_string());
+                }
+            })?;
             self.fetched_bytes.fetch_add(pack.len() as u64, Ordering::Relaxed);
             Ok(pack)
         };

@@ -2,7 +2,7 @@
 
 use super::{
     Browser, Opened, RestoreJob, RestoreState,
-    copy::{Copier, File, rejection_of},
+    copy::{CLASH, Copier, File, rejection_of},
     job,
     source::Source,
 };
@@ -13,7 +13,7 @@ use holdfast_core::ids::BucketId;
 use holdfast_gateway_bucket::Gateway;
 use holdfast_meta_raft_machine::{
     ask::{BackupNow, BackupRestores},
-    command::{Command, Rejection, Request, TreeChange},
+    command::{BackupChange, BackupStep, Command, Finding, Rejection, Request, TreeChange},
     list::{ListRequest, VersionItem, list_versions},
     names,
     records::{AuditClass, AuditEvent, BackupPhase},
@@ -210,6 +210,12 @@ impl Restorer {
         if !job.is_single_file() {
             self.make_empty_folders(copier, &mut job).await?;
         }
+        if let Some((fault, backup)) = copier.source.damage.get().zip(self.meta.glance(&BackupNow {})?) {
+            let step = BackupStep::Found(Finding::Lost(fault.clone()));
+            self.meta
+                .request(Request::idempotent(BackupChange::Step { run: backup.run, step }.into()))
+                .await?;
+        }
         self.finish(job).await
     }
 
@@ -225,6 +231,10 @@ impl Restorer {
             pending.extend(inner.map(|named| ([&folder[..], &named.name, b"/"].concat(), Vec::new())));
             let path = job.destination_of(&folder);
             if page.names.is_empty() && after.is_empty() && !path.is_empty() {
+                if copier.clashes(view.bucket.id, &folder).await? {
+                    job.note_failure(&folder, CLASH.to_owned());
+                    continue;
+                }
                 let changes = vec![TreeChange::MakeDirectory { path }.into()];
                 let make =
                     Command::ChangeTree { bucket: view.bucket.id, owner: view.config.owner.clone(), changes };

@@ -23,6 +23,17 @@ pub fn retained(extra: &Extra) -> Option<(&'static str, String)> {
     extra.retention.filter(lasts).map(|kept| (show_mode(kept.mode), rfc3339(kept.until_ms)))
 }
 
+/// The locks of a version that its copy does not show. After a restore, the abandoned history may have lifted them.
+pub fn weaker_locks(extra: &Extra, there: &HeaderMap) -> Vec<&'static str> {
+    let text = |name: &str| there.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default();
+    let seconds = .."2000-01-01T00:00:00".len();
+    let ends_earlier = |(_, until): (_, String)| {
+        text("x-amz-object-lock-retain-until-date").get(seconds) < until.get(seconds)
+    };
+    let hold = (extra.legal_hold && text("x-amz-object-lock-legal-hold") != "ON").then_some("legal-hold");
+    hold.into_iter().chain(retained(extra).is_some_and(ends_earlier).then_some("retention")).collect()
+}
+
 pub fn version_id(headers: &HeaderMap) -> Option<String> {
     headers.get("x-amz-version-id")?.to_str().ok().map(str::to_owned)
 }

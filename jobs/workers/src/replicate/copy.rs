@@ -80,6 +80,10 @@ fn checksum_header(checksum: &Checksum) -> (String, String) {
     (format!("x-amz-checksum-{}", checksum.algorithm.name().to_ascii_lowercase()), checksum_text(checksum))
 }
 
+fn md5_header(md5: [u8; 16]) -> (String, String) {
+    ("content-md5".to_owned(), BASE64_STANDARD.encode(md5))
+}
+
 /// The element of a completed part that holds a checksum.
 fn checksum_element(checksum: &Checksum) -> String {
     let name = checksum.algorithm.name();
@@ -133,7 +137,7 @@ impl Outgoing<'_> {
     }
 
     /// What is said of the copy.
-    fn described(&self) -> Pairs {
+    fn described(&self, md5: Option<[u8; 16]>) -> Pairs {
         let mut pairs = Pairs::new();
         let mut add = |name: &str, value: &str| pairs.push((name.to_owned(), value.to_owned()));
         let attributes = &self.version.attributes;
@@ -148,7 +152,9 @@ impl Outgoing<'_> {
         for (name, value) in known {
             value.iter().for_each(|value| add(name, value));
         }
-        let mut metadata_bytes = SOURCE_METADATA.len() + self.source.len();
+        let md5 = md5.map(|md5| format!(" {}", Etag::Md5(md5))).unwrap_or_default();
+        let source = format!("{} {}{md5}", self.source, self.version.bytes);
+        let mut metadata_bytes = SOURCE_METADATA.len() + source.len();
         for (name, value) in &attributes.user {
             let (name, value) = (format!("x-amz-meta-{name}"), in_header(value));
             // An object that was migrated back from a replica has the earlier source.
@@ -158,7 +164,7 @@ impl Outgoing<'_> {
             }
         }
         if !self.to_holdfast && metadata_bytes <= METADATA_BYTES_MAX {
-            add(SOURCE_METADATA, &self.source);
+            add(SOURCE_METADATA, &source);
         }
         let encoded = |text: &str| utf8_percent_encode(text, NON_ALPHANUMERIC).to_string();
         let tags = self.tags.iter().map(|(name, value)| format!("{}={}", encoded(name), encoded(value)));
@@ -199,8 +205,8 @@ impl Outgoing<'_> {
         Ok(Body::wrap_stream(content.inspect_err(move |_| unread.store(true, Ordering::Relaxed))))
     }
 
-    /// The `Content-MD5` of a range. Other stores demand it for locked objects, so the bytes are read twice if it is not known.
-    async fn digest(&self, range: Range<u64>) -> Result<Option<(String, String)>, Fault> {
+    /// The MD5 of a range. Other stores demand it for locked objects, so the bytes are read twice if it is not known.
+    async fn digest(&self, range: Range<u64>) -> Result<Option<[u8; 16]>, Fault> {
         let md5: [u8; 16] = match self.version.etag {
             Etag::Md5(md5) if range == (0..self.version.bytes) => md5,
             _ if self.to_holdfast => return Ok(None),
@@ -213,13 +219,14 @@ impl Outgoing<'_> {
                 hashed.await.map_err(|error| Fault::Source(error.to_string()))?.finalize().into()
             }
         };
-        Ok(Some(("content-md5".to_owned(), BASE64_STANDARD.encode(md5))))
+        Ok(Some(md5))
     }
 
     async fn put(&self, target: &RemoteBucket, checksum: Option<&Checksum>) -> Result<HeaderMap, Fault> {
-        let mut pairs = self.described();
+        let md5 = self.digest(0..self.version.bytes).await?;
+        let mut pairs = self.described(md5);
         pairs.extend(checksum.map(checksum_header));
-        pairs.extend(self.digest(0..self.version.bytes).await?);
+        pairs.extend(md5.map(md5_header));
         let body = self.bytes(0..self.version.bytes).await?;
         target
             .send(Method::PUT, self.key, &[], pairs, (body, self.version.bytes))
@@ -232,7 +239,7 @@ impl Outgoing<'_> {
         target: &RemoteBucket,
         checksum: Option<&Checksum>,
     ) -> Result<HeaderMap, Fault> {
-        let mut pairs = self.described();
+        let mut pairs = self.described(None);
         let kind = |checksum: &Checksum| match checksum.composite_parts {
             Some(_) => "COMPOSITE",
             None => "FULL_OBJECT",
@@ -275,7 +282,7 @@ impl Outgoing<'_> {
             start += bytes;
             let number = u32::to_string(&number);
             let query = [("partNumber", number.as_str()), ("uploadId", id)];
-            let pairs = checksum.into_iter().map(checksum_header).chain(digest).collect();
+            let pairs = checksum.into_iter().map(checksum_header).chain(digest.map(md5_header)).collect();
             let answer = target.send(Method::PUT, self.key, &query, pairs, (body, bytes)).await?;
             let tag = answer.headers().get("etag").and_then(|tag| tag.to_str().ok()).unwrap_or_default();
             let checksum = checksum.map(checksum_element).unwrap_or_default();

@@ -18,7 +18,10 @@ use holdfast_gateway_bucket::{
 };
 use holdfast_gateway_common::s3_client::Refusal;
 use holdfast_gateway_identity::targets::BACKUP_BUCKET_REFUSAL;
-use holdfast_meta_raft_machine::records::{Change, Etag};
+use holdfast_meta_raft_machine::{
+    ask::CurrentVersion,
+    records::{Change, Etag},
+};
 use reqwest::{Body, Method, header::HeaderMap};
 use std::sync::Arc;
 
@@ -225,12 +228,26 @@ impl Copier {
         }
     }
 
+    async fn is_latest(&self, task: &Task<'_>) -> Result<bool, Fault> {
+        let latest = self
+            .meta
+            .ask(CurrentVersion { bucket: self.bucket.bucket.id, key: task.record.key.clone() })
+            .await;
+        Ok(latest
+            .map_err(|error| Fault::Source(error.to_string()))?
+            .is_some_and(|latest| latest.id == task.version.id))
+    }
+
     /// Gives the copy of a version the tags and locks that the version has now. Any other object there is left alone.
     async fn amend(&self, task: &Task<'_>, key: &str, target: &RemoteBucket) -> Result<Copied, Fault> {
-        let newest = target
+        let mut newest = target
             .head(key)
             .await?
             .filter(|there| self.is_copy_of(there, task.version.id, &task.version.etag));
+        // Two versions can have one ETag.
+        if newest.as_ref().is_some_and(|there| source_of(there).is_none()) && !self.is_latest(task).await? {
+            newest = None;
+        }
         let needs_lock = self.status_of(task).is_some() && self.to.lacks_lock(task.extra);
         let id = match (&newest, task.extra.documents.get(&self.to.copy_id())) {
             (Some(there), _) => amend::version_id(there),
@@ -239,7 +256,11 @@ impl Copier {
             (None, None) => return Err(Fault::UnknownCopy),
         };
         let copy = amend::Replica { target, key, id: id.as_deref() };
-        copy.amend(task.extra, &self.to.lacks(task.extra), &newest.unwrap_or_default()).await?;
+        let (mut lacks, there) = (self.to.lacks(task.extra), newest.unwrap_or_default());
+        if task.is_existing() {
+            lacks.extend(amend::weaker_locks(task.extra, &there));
+        }
+        copy.amend(task.extra, &lacks, &there).await?;
         Ok(Copied::Done(id))
     }
 

@@ -67,7 +67,18 @@ pub(super) enum Present {
 
 /// The version that the destination's object is a copy of.
 pub(super) fn source_of(there: &HeaderMap) -> Option<&str> {
-    there.get(if is_from_holdfast(there) { SOURCE_HEADER } else { SOURCE_METADATA })?.to_str().ok()
+    let text = |name: &str| there.get(name)?.to_str().ok();
+    if is_from_holdfast(there) {
+        return text(SOURCE_HEADER);
+    }
+    let mut words = text(SOURCE_METADATA)?.split(' ');
+    let (source, bytes, md5) = (words.next(), words.next(), words.next());
+    // SSE-KMS changes the ETag.
+    let etag =
+        text("etag").filter(|_| text("x-amz-server-side-encryption").is_none_or(|method| method == "AES256"));
+    let is_edited = text("content-length").is_some_and(|length| Some(length) != bytes)
+        || md5.zip(etag).is_some_and(|(md5, etag)| !md5.eq_ignore_ascii_case(etag.trim_matches('"')));
+    source.filter(|_| !is_edited)
 }
 
 /// Whether a key that has no object at the destination has a delete marker there.
@@ -202,7 +213,15 @@ mod tests {
             (vec![(SOURCE_HEADER, "here/box/4"), ("last-modified", after)], Present::Older),
             (vec![(SOURCE_HEADER, "here/box/5")], Present::Same),
             (vec![(SOURCE_HEADER, "here/box/6"), ("last-modified", before)], Present::Abandoned),
-            (vec![(SOURCE_METADATA, "here/box/5"), ("etag", "\"1\"")], Present::Same),
+            (
+                vec![(SOURCE_METADATA, "here/box/5 9 1"), ("etag", "\"1\""), ("content-length", "9")],
+                Present::Same,
+            ),
+            (
+                vec![(SOURCE_METADATA, "here/box/5 9 1"), ("etag", "\"2\""), ("content-length", "9")],
+                Present::Newer,
+            ),
+            (vec![(SOURCE_METADATA, "here/box/5 9"), ("content-length", "8")], Present::Newer),
             (vec![(SOURCE_HEADER, "other/box/4"), ("last-modified", after)], Present::Newer),
             (vec![("etag", zeros), ("last-modified", before)], Present::Same),
             (vec![("etag", "\"1\""), ("last-modified", before)], Present::Older),

@@ -79,8 +79,10 @@ pub enum HistoryChange {
         every_ms: u64,
     },
     AcknowledgeLoss,
-    /// Starts a run that first deletes all history from the target.
-    Clear,
+    /// Starts a run that first deletes all history from the target, if that is still the [disk](OfferedHistory::disk).
+    Clear {
+        disk: Option<Generation>,
+    },
 }
 
 /// What the leader has found on the target.

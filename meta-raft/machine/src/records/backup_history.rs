@@ -43,8 +43,8 @@ pub struct BackupHistory {
     /// `None` is the default, and 0 is never.
     pub drill_every_ms: Option<u64>,
     pub hold: Option<RetentionHold>,
-    /// The run that begins by deleting all history from the target.
-    pub clearing_run: Option<u64>,
+    /// The run that begins by deleting all history from the target, and the [disk](OfferedHistory::disk) that is meant.
+    pub clearing: Option<(u64, Option<Generation>)>,
 }
 record!(BackupHistory, "the backup's history");
 

@@ -1,8 +1,9 @@
 //! Changes that shorten the backup's history, and the acknowledgement of a loss.
 
-use super::{BackupStatus, DAY_MS};
+use super::{BackupStatus, DAY_MS, target::unusable};
 use crate::{Admin, AdminError, Code, error::fail, partitions::submit_to_others, submit};
-use holdfast_gateway_backup::store::says_full;
+use holdfast_core::ids::PartitionId;
+use holdfast_gateway_backup::{Repository, store::says_full};
 use holdfast_meta_raft_machine::{
     cluster_version::BACKUP_HISTORY,
     command::{BackupChange, Command, HistoryChange},
@@ -58,7 +59,8 @@ impl Admin {
     /// Without `force`, during a refill, or if the target is not full.
     pub async fn clear_backup_history(&self, force: bool) -> Result<BackupStatus, AdminError> {
         self.require_backup_history().await?;
-        let refusal = if self.shipping_backup().await?.refilling {
+        let backup = self.shipping_backup().await?;
+        let refusal = if backup.refilling {
             "some data is only in the backup: wait until \"holdfast backup status\" shows no refill"
         } else if !self.backup_status().await?.problem.is_some_and(|problem| says_full(&problem.text)) {
             "the target is not reported as full. To delete history, use \"holdfast backup set --retention\""
@@ -66,7 +68,12 @@ impl Admin {
             "this deletes every recovery point on the target for good, and nothing can be restored from it until the backup has \
              caught up. It helps only if the cluster's present data fits there. To go ahead, pass --force"
         } else {
-            let clear = Command::from(BackupChange::History(HistoryChange::Clear));
+            let disk = Repository::of(&backup, PartitionId::ROOT)
+                .map_err(unusable)?
+                .disk()
+                .await
+                .map_err(unusable)?;
+            let clear = Command::from(BackupChange::History(HistoryChange::Clear { disk }));
             submit(&self.metadata(), clear.clone()).await?;
             for outcome in submit_to_others(&self.metadata(), &clear).await? {
                 outcome.accepted()?;

@@ -70,7 +70,8 @@ pub(super) fn has_faults(last: &BackupVerification) -> bool {
 
 /// The times that the retention does not cover.
 pub(super) fn expiring_times(status: &BackupStatus) -> String {
-    let limit_ms = status.now_ms.saturating_sub(status.retention_s * 1000);
+    let deletion_ms = status.now_ms + status.retention_hold.map_or(0, |hold| hold.ends_in_s * 1000);
+    let limit_ms = deletion_ms.saturating_sub(status.retention_s * 1000);
     let range = status
         .earliest_ms
         .filter(|ms| *ms < limit_ms)

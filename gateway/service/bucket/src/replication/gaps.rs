@@ -95,7 +95,7 @@ pub async fn add(meta: &Meta, bucket: &Bucket, to: &Destination, gaps: Vec<Gap>)
     (counts.bucket, counts.destination) = (bucket.name.clone(), to.to_string());
     let mut bytes = json!(list).to_string().len();
     for gap in gaps {
-        if !list.contains(&gap) {
+        if list.iter().all(|known| (&known.key, known.skipped) != (&gap.key, gap.skipped)) {
             *(if gap.skipped { &mut counts.skipped } else { &mut counts.failed }) += 1;
             bytes += json!(gap).to_string().len() + 1;
             list.extend((list.len() < LISTED_MAX && bytes < VALUE_BYTES_MAX).then_some(gap));

@@ -29,7 +29,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
     }
 
     pub(super) fn order_history(&mut self, mut backup: Backup, change: HistoryChange) -> Step<Backup> {
-        if change == HistoryChange::Clear {
+        if matches!(change, HistoryChange::Clear { .. }) {
             require(backup.phase.ships() && !backup.refilling)?;
             backup.is_claimed = false;
             self.begin_run(&mut backup, BackupPhase::Scanning { after: None })?;
@@ -46,7 +46,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
                 history.acknowledged.splice(0..0, history.lost.take());
                 history.acknowledged.truncate(ACKNOWLEDGED_MAX);
             }
-            HistoryChange::Clear => history.clearing_run = Some(backup.run),
+            HistoryChange::Clear { disk } => history.clearing = Some((backup.run, disk)),
         })?;
         Ok(backup)
     }
