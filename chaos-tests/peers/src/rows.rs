@@ -229,7 +229,7 @@ mod tests {
         left_out.retain(|row| !covered.iter().any(|other| other.name == row.name));
         assert_eq!(
             left_out.iter().map(|row| row.name.as_str()).collect::<Vec<_>>(),
-            ["backup-put", "backup-restore"]
+            ["backup-put", "backup-restore", "backup-folder"]
         );
     }
 

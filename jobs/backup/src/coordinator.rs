@@ -20,7 +20,7 @@ use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_identity::targets::{Remote, is_same_store};
 use holdfast_gateway_pipeline::engine::Engine;
 use holdfast_meta_raft_machine::{
-    ask::{BackupNow, BackupStateNow, IdentitiesAfter},
+    ask::{BackupNow, BackupStateNow, IdentitiesAfter, PartitionsNow},
     backup::{BackupState, PACKS_MAX},
     command::{BackupChange, BackupStep, Request},
     records::{Backup, BackupPhase, BackupTarget, Checkpoint, RemoteAccess},
@@ -263,7 +263,11 @@ impl Coordinator {
             && state.totals.queued_packs < NEARLY_SHIPPED;
         let pause = if is_awaited { QUICK_PACE } else { PACE };
         session.queued_from = state.oldest_queued.unwrap_or(state.header.applied_index);
-        if !self.meta.partition().is_root() {
+        // A partition that has not opened refers to nothing, and must not wait for the root's first upload.
+        let id = self.meta.partition();
+        if !id.is_root()
+            && self.meta.root().ask(PartitionsNow {}).await?.get(&id).is_none_or(|own| own.is_ready())
+        {
             let held = session.gate.held_from(self.meta.root(), state.header.applied_index).await?;
             if held.is_some() && is_awaited {
                 root_gate::hurry(self.meta.root(), self.engine.meta()).await?;

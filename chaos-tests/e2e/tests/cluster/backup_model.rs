@@ -150,7 +150,8 @@ impl Site {
                 self.wrong_clocks += 1;
                 let sign = [1, 1, -1][self.rng.below(3)];
                 self.start(sign * self.wrong_clocks * DAY);
-                self.confirm();
+                self.write();
+                backup::wait(self.server());
                 self.start(0);
             }
             Event::Compaction => {

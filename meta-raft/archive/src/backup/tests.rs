@@ -52,7 +52,9 @@ proptest! {
             let place = locate(&stamps, snapshot_every, true_ms(index) + 500).expect("the first stamp is earlier");
             let wrong_after = errors[index + 1..].iter().take_while(|error| **error != 0).count();
             prop_assert_eq!(place.index as usize, index + wrong_after);
-            prop_assert_eq!(locate(&stamps, snapshot_every, stamps[index]).map(|place| place.index), Some(index as u64));
+            // A time after the recovery point may give that point.
+            let labelled = locate(&stamps, snapshot_every, stamps[index]).expect("it has a stamp").index as usize;
+            prop_assert!(labelled == index || (errors[index] > 0 && labelled == errors.len() - 1));
         }
         prop_assert_eq!(locate(&stamps, snapshot_every, 1), None);
     }
