@@ -303,6 +303,23 @@ def test_a_lost_site_is_restored_onto_other_hosts(work: Path) -> None:
     expect_objects(s3, promised)
 
 
+def test_a_small_file_comes_back_without_the_rest_of_its_pack(work: Path) -> None:
+    start_target(work)
+    start_server(work, "site", 9000)
+    holdfast, s3 = holdfast_with(work / "site"), minio.client("http://127.0.0.1:9000", ROOT_KEY)
+    s3.create_bucket(Bucket="box")
+    content = random.randbytes(100_000)
+    put_object(s3, "box/small", content)
+    enable(holdfast)
+    # Another partition does not have the chunk, so it must come from the backup.
+    holdfast("partition", "add")
+    holdfast("partition", "close", "0")
+    catch_up(holdfast)
+    job = shown(holdfast, "backup restore box/small --to other")
+    expect(job["fetched_bytes"] == len(content), f"only the chunk is fetched: {job}")
+    expect_objects(s3, {"other/small": content})
+
+
 def attack() -> None:
     """Does all the harm that the cluster's credentials allow."""
     s3, root = minio.client(minio.URL, KEY), minio.client(minio.URL, minio.KEY)

@@ -79,6 +79,15 @@ impl Packs {
         opened.map(Bytes::from).map_err(|_| BackupError::Damaged(name))
     }
 
+    /// A part of a pack, **not authenticated**. `None` after any failure, whose cause [`Self::get`] tells.
+    pub(crate) async fn get_part(&self, id: PackId, offset: u32, length: u32) -> Option<Bytes> {
+        let (name, start) = (Name::Pack(id).to_string(), format::HEAD_BYTES + u64::from(offset));
+        let [head, part] = [0..format::HEAD_BYTES, start..start + u64::from(length)]
+            .map(|range| self.store.get_range(&name, range));
+        let (head, part) = futures::future::try_join(head, part).await.ok()?;
+        format::decrypt_part(&self.key, Name::Pack(id), &head, offset, &part).map(Bytes::from)
+    }
+
     /// Whether the target has an object of the right size for a pack of `bytes` without parity.
     ///
     /// # Errors

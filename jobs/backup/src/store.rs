@@ -17,7 +17,7 @@ use futures::stream::BoxStream;
 use holdfast_boxed::boxed;
 use holdfast_meta_raft_machine::records::RemoteAccess;
 use s3::S3;
-use std::{path::PathBuf, sync::Arc, time::Duration};
+use std::{ops::Range, path::PathBuf, sync::Arc, time::Duration};
 use thiserror::Error;
 
 /// The object that marks a backup's root. A directory without it counts as not mounted. Buckets have it too, so that
@@ -59,6 +59,9 @@ pub trait Store: Send + Sync {
 
     /// `None` only if the target is there and does not have the object.
     async fn get(&self, name: &str) -> Result<Option<Bytes>, StoreError>;
+
+    /// A part of an object. It fails or has another length if the object lacks the range.
+    async fn get_range(&self, name: &str, range: Range<u64>) -> Result<Bytes, StoreError>;
 
     /// The object's size, with `None` as in [`Store::get`].
     async fn size(&self, name: &str) -> Result<Option<u64>, StoreError>;

@@ -19,7 +19,8 @@ pub use name::{CHECKPOINTS, COPIES, CheckpointName, FLOORS, GENERATIONS, KEYS, M
 pub use plan::{Expiry, is_piece_needed, plan_expiry};
 pub use point::{Chain, Point, Position, chains};
 pub use seal::{
-    Envelope, OVERHEAD, OpenedKeys, open, open_checkpoint, open_piece, seal, seal_checkpoint, seal_piece,
+    Envelope, HEAD_BYTES, OVERHEAD, OpenedKeys, decrypt_part, open, open_checkpoint, open_piece, seal,
+    seal_checkpoint, seal_piece,
 };
 pub use search::{Place, Search};
 pub use tracker::Tracker;

@@ -26,13 +26,26 @@ const CACHED_PACKS: usize = 16;
 
 const CHUNKS_AT_ONCE: usize = 2;
 
+/// Chunks are fetched singly until they have cost this much, and then their whole pack is. A folder's small files can each
+/// be in another pack.
+const SINGLY_BYTES_MAX: u64 = 512 << 10;
+
+/// What fetching a single chunk costs besides its bytes.
+const REQUEST_BYTES: u64 = 32 << 10;
+
+#[derive(Default)]
+struct CachedPack {
+    spent_bytes: AtomicU64,
+    whole: OnceCell<Bytes>,
+}
+
 pub(super) struct Source {
     pub opened: Arc<Opened>,
     pub fetched_bytes: AtomicU64,
     /// The fault of the first pack that was missing or damaged.
     pub damage: OnceLock<String>,
     /// The one that was used last is at the front.
-    cache: Mutex<VecDeque<(PackId, Arc<OnceCell<Bytes>>)>>,
+    cache: Mutex<VecDeque<(PackId, Arc<CachedPack>)>>,
 }
 
 fn unknown(what: &str) -> BackupError {
@@ -44,15 +57,16 @@ impl Source {
         Self { opened, fetched_bytes: AtomicU64::new(0), damage: OnceLock::new(), cache: Mutex::default() }
     }
 
-    async fn pack(&self, id: PackId) -> Result<Bytes, BackupError> {
-        let cell = {
-            let mut cache = self.cache.lock().unwrap_or_else(PoisonError::into_inner);
-            let known = cache.iter().position(|(cached, _)| *cached == id).and_then(|at| cache.remove(at));
-            let cell = known.map(|(_, cell)| cell).unwrap_or_default();
-            cache.push_front((id, cell.clone()));
-            cache.truncate(CACHED_PACKS);
-            cell
-        };
+    fn cached(&self, id: PackId) -> Arc<CachedPack> {
+        let mut cache = self.cache.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = cache.iter().position(|(cached, _)| *cached == id).and_then(|at| cache.remove(at));
+        let cell = known.map(|(_, cell)| cell).unwrap_or_default();
+        cache.push_front((id, cell.clone()));
+        cache.truncate(CACHED_PACKS);
+        cell
+    }
+
+    async fn pack(&self, id: PackId, cell: &OnceCell<Bytes>) -> Result<Bytes, BackupError> {
         let fetch = async {
             let pack = self.opened.part.origin.repository.packs().get(id).await.inspect_err(|error| {
                 if error.is_damage() {
@@ -70,12 +84,21 @@ impl Source {
             .pop()
             .flatten()
             .ok_or_else(|| unknown("chunk"))?;
-        let (pack, start) = (self.pack(place.pack).await?, place.offset as usize);
+        // This checks the bytes against the chunk's hash in the metadata.
+        let open = |stored| open_chunk(chunk.id, place.codec, stored, place.plain as usize).ok();
+        let (cached, packs) = (self.cached(place.pack), self.opened.part.origin.repository.packs());
+        if cached.spent_bytes.fetch_add(u64::from(place.stored) + REQUEST_BYTES, Ordering::Relaxed)
+            < SINGLY_BYTES_MAX
+            && !cached.whole.initialized()
+            && let Some(bytes) = packs.get_part(place.pack, place.offset, place.stored).await.and_then(open)
+        {
+            self.fetched_bytes.fetch_add(place.stored.into(), Ordering::Relaxed);
+            return Ok(bytes);
+        }
+        let (pack, start) = (self.pack(place.pack, &cached.whole).await?, place.offset as usize);
         // A copy, so that the chunk does not keep its whole pack in memory.
         let stored = pack.get(start..start + place.stored as usize).map(Bytes::copy_from_slice);
-        let opened =
-            stored.and_then(|stored| open_chunk(chunk.id, place.codec, stored, place.plain as usize).ok());
-        opened.ok_or(BackupError::Damaged(Name::Pack(place.pack)))
+        stored.and_then(open).ok_or(BackupError::Damaged(Name::Pack(place.pack)))
     }
 
     pub fn read_segment(&self, id: SegmentId) -> Result<(Segment, Vec<ChunkRef>), BackupError> {

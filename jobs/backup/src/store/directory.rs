@@ -10,7 +10,8 @@ use holdfast_meta_raft_archive::backup::COPIES;
 use std::{
     fs::{self, DirBuilder, File, OpenOptions},
     io::{self, ErrorKind, Read, Write},
-    os::unix::fs::{DirBuilderExt, OpenOptionsExt},
+    ops::Range,
+    os::unix::fs::{DirBuilderExt, FileExt, OpenOptionsExt},
     path::{Path, PathBuf},
     sync::{Arc, Mutex, PoisonError, Weak},
     thread,
@@ -128,6 +129,14 @@ impl Store for Directory {
 
     async fn get(&self, name: &str) -> Result<Option<Bytes>, StoreError> {
         self.run(name, Root::read).await
+    }
+
+    async fn get_range(&self, name: &str, range: Range<u64>) -> Result<Bytes, StoreError> {
+        self.run(name, move |root, name| {
+            let mut bytes = vec![0; (range.end - range.start) as usize];
+            File::open(root.path.join(name))?.read_exact_at(&mut bytes, range.start).map(|()| bytes.into())
+        })
+        .await
     }
 
     async fn size(&self, name: &str) -> Result<Option<u64>, StoreError> {

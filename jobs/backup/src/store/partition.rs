@@ -6,7 +6,7 @@ use futures::{StreamExt, TryStreamExt, stream::BoxStream};
 use holdfast_core::ids::PartitionId;
 use holdfast_meta_raft_archive::backup::COPIES;
 use holdfast_meta_raft_machine::records::BackupKey;
-use std::{sync::Arc, time::Duration};
+use std::{ops::Range, sync::Arc, time::Duration};
 
 pub(super) const PARTITIONS: &str = "partitions/";
 
@@ -52,6 +52,10 @@ impl Store for Part {
 
     async fn get(&self, name: &str) -> Result<Option<Bytes>, StoreError> {
         self.store.get(&self.full(name)).await
+    }
+
+    async fn get_range(&self, name: &str, range: Range<u64>) -> Result<Bytes, StoreError> {
+        self.store.get_range(&self.full(name), range).await
     }
 
     async fn size(&self, name: &str) -> Result<Option<u64>, StoreError> {

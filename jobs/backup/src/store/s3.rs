@@ -15,7 +15,7 @@ use holdfast_gateway_md5::Md5;
 use holdfast_meta_raft_machine::records::RemoteAccess;
 use percent_encoding::percent_decode_str;
 use reqwest::{Method, header::HeaderMap};
-use std::time::Duration;
+use std::{ops::Range, time::Duration};
 use xmltree::Element;
 
 /// Hashing this much takes about 0.1 ms. Larger bodies are hashed off the async threads.
@@ -192,6 +192,11 @@ impl Store for S3 {
             Err(failure) if failure.is_no_such_key() => Ok(None),
             Err(failure) => Err(failure.into()),
         }
+    }
+
+    async fn get_range(&self, name: &str, range: Range<u64>) -> Result<Bytes, StoreError> {
+        let bytes = format!("bytes={}-{}", range.start, range.end.saturating_sub(1));
+        Ok(self.client.send(self.request(Method::GET, name).header("range", &bytes)).await?.body)
     }
 
     async fn size(&self, name: &str) -> Result<Option<u64>, StoreError> {

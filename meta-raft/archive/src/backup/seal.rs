@@ -2,7 +2,10 @@
 
 use super::{CheckpointName, Name};
 use crate::{ArchiveKey, Nonce, Piece, RecoveryKey, SealError, key};
-use aws_lc_rs::aead::{Aad, NONCE_LEN};
+use aws_lc_rs::{
+    aead::{Aad, NONCE_LEN},
+    cipher::{AES_256, DecryptingKey, DecryptionContext, UnboundCipherKey},
+};
 use holdfast_core::codec;
 use holdfast_meta_raft_machine::records::{BackupKey, Checkpoint, Keyring, Record};
 use serde::{Deserialize, Serialize};
@@ -12,6 +15,11 @@ const TAG_LEN: usize = 16;
 
 /// A stored object is this much larger than its content.
 pub const OVERHEAD: u64 = (1 + NONCE_LEN + TAG_LEN) as u64;
+
+/// The bytes of a stored object before its ciphertext.
+pub const HEAD_BYTES: u64 = (1 + NONCE_LEN) as u64;
+
+const BLOCK_LEN: u32 = 16;
 
 const OBJECT: &str = "backup object";
 const ENVELOPE: &str = "backup's key";
@@ -42,6 +50,19 @@ pub fn open(key: &BackupKey, name: Name, sealed: &[u8]) -> Result<Vec<u8>, SealE
         Some((&FORMAT, rest)) => key::open(OBJECT, &object_key(key, name), &[FORMAT], rest),
         Some(_) | None => Err(SealError::Malformed(OBJECT)),
     }
+}
+
+/// Decrypts the part of an object's content that begins at `offset`. `head` has the object's first [`HEAD_BYTES`].
+/// **The result is not authenticated**: the caller must check it against a hash that is.
+pub fn decrypt_part(key: &BackupKey, name: Name, head: &[u8], offset: u32, part: &[u8]) -> Option<Vec<u8>> {
+    // GCM encrypts in counter mode, and its first block of content has the counter 2.
+    let counter: [u8; 16] =
+        [head.strip_prefix(&[FORMAT])?, &(offset / BLOCK_LEN + 2).to_be_bytes()].concat().try_into().ok()?;
+    let cipher = DecryptingKey::ctr(UnboundCipherKey::new(&AES_256, &object_key(key, name)).ok()?).ok()?;
+    let skipped = (offset % BLOCK_LEN) as usize;
+    let mut bytes = [&vec![0; skipped], part].concat();
+    cipher.decrypt(&mut bytes, DecryptionContext::Iv128(counter.into())).ok()?;
+    Some(bytes.split_off(skipped))
 }
 
 /// # Errors

@@ -76,6 +76,8 @@ proptest! {
         let key = BackupKey([1; 32]);
         let mut sealed = seal(&key, name, [2; 12], &plain);
         prop_assert_eq!(sealed.len() as u64, plain.len() as u64 + OVERHEAD);
+        let ((head, body), from) = (sealed.split_at(HEAD_BYTES as usize), flip.index(plain.len() + 1));
+        prop_assert_eq!(decrypt_part(&key, name, head, from as u32, &body[from..plain.len()]), Some(plain[from..].to_vec()));
         prop_assert_eq!(open(&key, name, &sealed), Ok(plain));
         prop_assert!(open(&key, other, &sealed).is_err() && open(&key.for_packs(), name, &sealed).is_err());
         let at = flip.index(sealed.len());
