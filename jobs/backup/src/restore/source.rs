@@ -10,7 +10,7 @@ use holdfast_gateway_pipeline::{EngineError, SegmentSource};
 use holdfast_meta_raft_archive::backup::Name;
 use holdfast_meta_raft_machine::{
     query,
-    records::{ChunkRef, Segment},
+    records::{Chunk, ChunkRef, Segment},
 };
 use std::{
     collections::VecDeque,
@@ -26,7 +26,7 @@ const CACHED_PACKS: usize = 16;
 
 const CHUNKS_AT_ONCE: usize = 2;
 
-/// Chunks are fetched singly until they have cost this much, and then their whole pack is. A folder's small files can each
+/// Chunks are fetched singly until this much of their pack is needed, and then all of it is. A folder's small files can each
 /// be in another pack.
 const SINGLY_BYTES_MAX: u64 = 512 << 10;
 
@@ -35,7 +35,7 @@ const REQUEST_BYTES: u64 = 32 << 10;
 
 #[derive(Default)]
 struct CachedPack {
-    spent_bytes: AtomicU64,
+    needed_bytes: AtomicU64,
     whole: OnceCell<Bytes>,
 }
 
@@ -79,17 +79,27 @@ impl Source {
         cell.get_or_try_init(|| fetch).await.cloned()
     }
 
-    pub async fn chunk(&self, domain: DomainId, chunk: ChunkRef) -> Result<Bytes, BackupError> {
+    /// Finds a chunk, and counts it towards the need for its pack.
+    fn locate(&self, domain: DomainId, chunk: ChunkRef) -> Result<(ChunkRef, Chunk), BackupError> {
         let place = query::chunks(self.opened.state(), domain, [chunk.id])?
             .pop()
             .flatten()
             .ok_or_else(|| unknown("chunk"))?;
+        self.cached(place.pack)
+            .needed_bytes
+            .fetch_add(u64::from(place.stored) + REQUEST_BYTES, Ordering::Relaxed);
+        Ok((chunk, place))
+    }
+
+    pub async fn chunk(&self, domain: DomainId, chunk: ChunkRef) -> Result<Bytes, BackupError> {
+        self.read(self.locate(domain, chunk)?).await
+    }
+
+    async fn read(&self, (chunk, place): (ChunkRef, Chunk)) -> Result<Bytes, BackupError> {
         // This checks the bytes against the chunk's hash in the metadata.
         let open = |stored| open_chunk(chunk.id, place.codec, stored, place.plain as usize).ok();
         let (cached, packs) = (self.cached(place.pack), self.opened.part.origin.repository.packs());
-        if cached.spent_bytes.fetch_add(u64::from(place.stored) + REQUEST_BYTES, Ordering::Relaxed)
-            < SINGLY_BYTES_MAX
-            && !cached.whole.initialized()
+        if cached.needed_bytes.load(Ordering::Relaxed) < SINGLY_BYTES_MAX
             && let Some(bytes) = packs.get_part(place.pack, place.offset, place.stored).await.and_then(open)
         {
             self.fetched_bytes.fetch_add(place.stored.into(), Ordering::Relaxed);
@@ -128,7 +138,8 @@ impl SegmentSource for Source {
         domain: DomainId,
         chunks: &'a [ChunkRef],
     ) -> BoxFuture<'a, Result<Vec<Bytes>, EngineError>> {
-        let reads = futures::stream::iter(chunks).map(move |chunk| self.chunk(domain, *chunk));
+        let located = Vec::from_iter(chunks.iter().map(|chunk| self.locate(domain, *chunk)));
+        let reads = futures::stream::iter(located).map(move |found| async move { self.read(found?).await });
         Box::pin(reads.buffered(CHUNKS_AT_ONCE).try_collect().map_err(wrap))
     }
 }
