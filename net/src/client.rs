@@ -291,6 +291,7 @@ impl Remote {
     async fn connect(&self, lookup: &mut Lookup) -> Result<Arc<Connection>, String> {
         let inner = &self.inner;
         let addresses = lookup.resolve(&inner.address, &inner.down).await?;
+        let replaced = inner.tls.until_replaced();
         let (source, sink) = dial::first_to_answer(&inner.tls, inner.target, addresses).await?;
         let (frames, outgoing) = mpsc::channel(QUEUE);
         let connection = Arc::new(Connection {
@@ -330,6 +331,7 @@ impl Remote {
                 // The reader may be about to learn why the write failed.
                 () = write_frames(sink, outgoing) => drop(timeout(BACKOFF_MIN, ended.notified()).await),
                 () = ended.notified() => {}
+                () = replaced => {}
             }
             writing.upgrade().iter().for_each(|connection| connection.fail());
             reader.abort();

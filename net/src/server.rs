@@ -73,13 +73,15 @@ pub fn caller_address() -> Option<std::net::SocketAddr> {
 /// A bound listener.
 pub struct Listener {
     acceptor: Box<dyn Acceptor>,
+    tls: Tls,
 }
 
 impl Listener {
     /// # Errors
     /// Where the address cannot be bound.
     pub async fn bind(address: std::net::SocketAddr, tls: Tls) -> io::Result<Self> {
-        Ok(Self { acceptor: tls.transport.listen(address, &tls).await? })
+        let acceptor = tls.transport.listen(address, &tls).await?;
+        Ok(Self { acceptor, tls })
     }
 
     /// # Errors
@@ -91,7 +93,7 @@ impl Listener {
 
 /// Serves until the future is dropped: what keeps a listener from taking connections passes.
 pub async fn serve(listener: Listener, handler: Arc<dyn Handler>, pool: BufferPool) {
-    let Listener { acceptor } = listener;
+    let Listener { acceptor, tls } = listener;
     let connections = Arc::new(Semaphore::new(CONNECTIONS_MAX));
     let strangers = Arc::new(Semaphore::new(STRANGERS_MAX));
     let shaking = Seats::new(SHAKING_OF_ONE);
@@ -111,6 +113,7 @@ pub async fn serve(listener: Listener, handler: Arc<dyn Handler>, pool: BufferPo
         };
         let Some(seat) = shaking.take(address_of(address)) else { continue };
         let (handler, pool, strangers) = (handler.clone(), pool.clone(), strangers.clone());
+        let replaced = tls.until_replaced();
         tasks.spawn(async move {
             let served = async {
                 let (source, sink, caller) = arrival.await?;
@@ -123,8 +126,12 @@ pub async fn serve(listener: Listener, handler: Arc<dyn Handler>, pool: BufferPo
                 let served = connection((source, sink), caller, handler, pool);
                 timeout(STRANGER_LIFE, served).await.unwrap_or(Ok(()))
             };
-            if let Err(error) = CALLER_ADDRESS.scope(address, served).await {
-                tracing::debug!(%error, "peer connection closed");
+            tokio::select! {
+                biased;
+                () = replaced => {}
+                result = CALLER_ADDRESS.scope(address, served) => if let Err(error) = result {
+                    tracing::debug!(%error, "peer connection closed");
+                }
             }
             drop(permit);
         });
@@ -137,7 +144,7 @@ pub async fn serve(listener: Listener, handler: Arc<dyn Handler>, pool: BufferPo
 /// Where the handshake fails or takes too long.
 pub async fn accept_anybody(stream: TcpStream, tls: &Tls) -> io::Result<Stream> {
     stream.set_nodelay(true)?;
-    let acceptor = tokio_rustls::TlsAcceptor::from(tls.anybody.clone());
+    let acceptor = tokio_rustls::TlsAcceptor::from(tls.configs().anybody.clone());
     timeout(HANDSHAKE, acceptor.accept(stream)).await.map_err(io::Error::other)?
 }
 

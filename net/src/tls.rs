@@ -13,8 +13,8 @@ use holdfast_core::{
 use holdfast_net_crypto::bulk_provider;
 use rustls::{
     ClientConfig, RootCertStore, ServerConfig, SignatureScheme,
-    client::ResolvesClientCert,
-    pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer, ServerName},
+    client::{ResolvesClientCert, danger::ServerCertVerifier},
+    pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer, ServerName, UnixTime},
     server::{ClientHello, ResolvesServerCert, WebPkiClientVerifier},
     sign::CertifiedKey,
     version::TLS13,
@@ -22,6 +22,7 @@ use rustls::{
 use sha2::{Digest, Sha256};
 use std::sync::Arc;
 use thiserror::Error;
+use tokio::sync::watch;
 
 /// A host's identity cannot be used.
 #[derive(Debug, Error)]
@@ -115,16 +116,22 @@ impl ResolvesClientCert for Own {
     }
 }
 
-/// One process's side of mutual TLS.
+/// One process's side of mutual TLS. Clones share the identity.
 #[derive(Clone)]
 pub struct Tls {
-    own: Arc<Own>,
-    pub(crate) server: Arc<ServerConfig>,
-    /// For callers that are no hosts: HTTP.
-    pub(crate) anybody: Arc<ServerConfig>,
-    pub(crate) client: Arc<ClientConfig>,
+    configs: watch::Sender<Arc<Configs>>,
     /// What carries it.
     pub(crate) transport: Arc<dyn Transport>,
+}
+
+/// All that depends on the authority. That includes the caches from which sessions are resumed without a certificate.
+pub(crate) struct Configs {
+    authority: Vec<u8>,
+    own: Arc<Own>,
+    pub server: Arc<ServerConfig>,
+    /// For callers that are no hosts: HTTP.
+    pub anybody: Arc<ServerConfig>,
+    pub client: Arc<ClientConfig>,
 }
 
 fn certified(key: &[u8], certificate: &[u8], authority: &[u8]) -> Result<Arc<CertifiedKey>, TlsError> {
@@ -137,10 +144,8 @@ fn certified(key: &[u8], certificate: &[u8], authority: &[u8]) -> Result<Arc<Cer
     Ok(Arc::new(certified))
 }
 
-impl Tls {
-    /// # Errors
-    /// Where key and certificates do not belong together.
-    pub fn new(key: &[u8], certificate: &[u8], authority: &[u8]) -> Result<Self, TlsError> {
+impl Configs {
+    fn new(key: &[u8], certificate: &[u8], authority: &[u8]) -> Result<Self, TlsError> {
         let own = Arc::new(Own(ArcSwap::new(certified(key, certificate, authority)?)));
         let mut roots = RootCertStore::empty();
         roots.add(CertificateDer::from(authority.to_vec()))?;
@@ -163,7 +168,50 @@ impl Tls {
             .with_custom_certificate_verifier(Arc::new(pinned))
             .with_client_cert_resolver(own.clone());
         let (server, anybody) = (Arc::new(server), Arc::new(anybody));
-        Ok(Self { own, server, anybody, client: Arc::new(client), transport: Arc::new(Tcp) })
+        Ok(Self { authority: authority.to_vec(), own, server, anybody, client: Arc::new(client) })
+    }
+}
+
+impl Tls {
+    /// # Errors
+    /// Where key and certificates do not belong together.
+    pub fn new(key: &[u8], certificate: &[u8], authority: &[u8]) -> Result<Self, TlsError> {
+        Configs::new(key, certificate, authority).map(Self::of)
+    }
+
+    fn of(configs: Configs) -> Self {
+        Self { configs: watch::Sender::new(Arc::new(configs)), transport: Arc::new(Tcp) }
+    }
+
+    pub(crate) fn configs(&self) -> Arc<Configs> {
+        self.configs.borrow().clone()
+    }
+
+    /// The certificate of the trusted authority, DER.
+    pub fn authority(&self) -> Vec<u8> {
+        self.configs().authority.clone()
+    }
+
+    /// Checks that other hosts would accept these as the identity of `host`.
+    ///
+    /// # Errors
+    /// If the certificate is for another key or host, or from another authority.
+    pub fn check(host: HostId, key: &[u8], certificate: &[u8], authority: &[u8]) -> Result<(), TlsError> {
+        let (chain, name) =
+            (&certified(key, certificate, authority)?.cert, Target::Host(host).server_name()?);
+        let verifier = Pinned { authority: None, mismatch: FOREIGN };
+        verifier.verify_server_cert(&chain[0], &chain[1..], &name, &[], UnixTime::now())?;
+        Ok(())
+    }
+
+    /// Completes when the authority is replaced after this call. Call it before the handshake of the connection that it ends.
+    pub(crate) fn until_replaced(&self) -> impl Future<Output = ()> + use<> {
+        let mut configs = self.configs.subscribe();
+        async move {
+            if configs.changed().await.is_err() {
+                std::future::pending::<()>().await;
+            }
+        }
     }
 
     /// The same identity over another transport.
@@ -172,12 +220,17 @@ impl Tls {
         Self { transport, ..self }
     }
 
-    /// Takes another certificate for connections from now on.
+    /// Takes another certificate for connections from now on. Another authority also ends all open connections to hosts.
     ///
     /// # Errors
     /// As [`Tls::new`].
     pub fn renew(&self, key: &[u8], certificate: &[u8], authority: &[u8]) -> Result<(), TlsError> {
-        self.own.0.store(certified(key, certificate, authority)?);
+        let configs = self.configs();
+        if configs.authority == authority {
+            configs.own.0.store(certified(key, certificate, authority)?);
+        } else {
+            self.configs.send_replace(Arc::new(Configs::new(key, certificate, authority)?));
+        }
         Ok(())
     }
 
@@ -185,7 +238,7 @@ impl Tls {
         &self,
         target: Target,
     ) -> Result<(tokio_rustls::TlsConnector, ServerName<'static>), TlsError> {
-        Ok((self.client.clone().into(), target.server_name()?))
+        Ok((self.configs().client.clone().into(), target.server_name()?))
     }
 }
 
@@ -257,7 +310,7 @@ pub fn unauthenticated_client() -> Result<Tls, TlsError> {
 fn client_without_identity(authority: Option<[u8; 32]>) -> Result<Tls, TlsError> {
     // A key pair that is never shown: servers are told nothing about who calls.
     let throwaway = authority::make("nobody")?;
-    let mut tls = Tls::new(&throwaway.key, &throwaway.certificate, &throwaway.certificate)?;
+    let configs = Configs::new(&throwaway.key, &throwaway.certificate, &throwaway.certificate)?;
     let client = ClientConfig::builder_with_provider(bulk_provider())
         .with_protocol_versions(&[&TLS13])?
         .dangerous()
@@ -266,6 +319,5 @@ fn client_without_identity(authority: Option<[u8; 32]>) -> Result<Tls, TlsError>
             mismatch: "the token is for another cluster than this host's",
         }))
         .with_no_client_auth();
-    tls.client = Arc::new(client);
-    Ok(tls)
+    Ok(Tls::of(Configs { client: Arc::new(client), ..configs }))
 }

@@ -80,7 +80,7 @@ fn buffered(stream: TcpStream) -> BufReader<TcpStream> {
 /// in a short packet and wakes the peer. Only a connection that is sending holds this memory.
 const WRITE_BYTES: usize = 256 << 10;
 
-pub(crate) const FOREIGN: &str = "its certificate was not issued by this cluster";
+pub(crate) const FOREIGN: &str = "its certificate was not issued by this cluster, or one side has an identity from before \"holdfast cluster rotate-keys\"";
 
 /// Explains a failed connection or TLS handshake to an operator.
 pub(crate) fn explain(error: &io::Error) -> String {
@@ -156,8 +156,9 @@ impl Acceptor for TcpAcceptor {
     fn accept(&self) -> BoxFuture<'_, io::Result<(SocketAddr, Arrival)>> {
         Box::pin(async move {
             let (stream, address) = self.listener.accept().await?;
-            let acceptor = tokio_rustls::TlsAcceptor::from(self.tls.server.clone());
+            let tls = self.tls.clone();
             let arrival: Arrival = Box::pin(async move {
+                let acceptor = tokio_rustls::TlsAcceptor::from(tls.configs().server.clone());
                 prepare(&stream)?;
                 let shaken = timeout(HANDSHAKE, acceptor.accept(buffered(stream))).await;
                 let mut stream = shaken.map_err(io::Error::other)??;

@@ -67,6 +67,7 @@ impl Handler for Echo {
                 | Method::AddDisk(_)
                 | Method::AcknowledgeReadErrors(_)
                 | Method::Admin(_)
+                | Method::ReplaceIdentity(_)
                 | Method::ReadShard(_)
                 | Method::Submit(_)
                 | Method::Raft(_)
@@ -288,5 +289,37 @@ async fn certificate_dates_lock_no_host_out_and_a_refusal_names_its_cause() {
                 assert!(error.contains("certificate"), "{name}: {error}");
             }
         }
+    }
+}
+
+#[tokio::test]
+async fn a_new_authority_ends_the_connections_and_resumed_sessions_of_the_old_one() {
+    let (old, new) = (authority::make("c").expect("one"), authority::make("c").expect("another"));
+    let (key, request) = authority::request().expect("a request");
+    let certificate =
+        authority::sign(&new, &request, HostId(7), Roles::NONE, authority::HOST_LIFE).expect("a certificate");
+    for (host, signer, fits) in [(7, &new, true), (8, &new, false), (7, &old, false)] {
+        assert_eq!(Tls::check(HostId(host), &key, &certificate, &signer.certificate).is_ok(), fits);
+    }
+    for name in ["tcp", "quic"] {
+        let over = |tls: Tls| tls.over(transport::named(name).expect("a transport"));
+        let server = over(tls(&old, 7, Role::Storage));
+        let listener = Listener::bind(([127, 0, 0, 1], 0).into(), server.clone()).await.expect("a listener");
+        let address = listener.address().expect("an address").to_string();
+        tokio::spawn(serve(listener, Arc::new(Echo::default()), BufferPool::new(4)));
+        let peer = |tls: Tls| remote(over(tls), Target::Host(HostId(7)), &address);
+        let works =
+            async |peer: &Remote| peer.call(Method::Ask(Ask {}), Bytes::new(), PATIENCE).await.is_ok();
+        let stolen = tls(&old, 0, Role::Operator);
+        let connected = peer(stolen.clone());
+        assert!(works(&connected).await, "{name}");
+
+        server.renew(&key, &certificate, &new.certificate).expect("a renewal");
+        assert!(!works(&connected).await && !works(&peer(stolen)).await, "{name}");
+        let forged = authority::sign(&old, &request, HostId(0), Roles::NONE, authority::HOST_LIFE);
+        let trusting =
+            Tls::new(&key, &forged.expect("a certificate"), &new.certificate).expect("an identity");
+        assert!(!works(&peer(trusting)).await, "{name}");
+        assert!(works(&peer(tls(&new, 0, Role::Operator))).await, "{name}");
     }
 }

@@ -17,6 +17,7 @@ mod recovery;
 mod replay;
 mod repository;
 pub mod restore;
+pub mod revocations;
 mod scratch;
 mod shipper;
 mod snapshot;

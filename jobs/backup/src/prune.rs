@@ -105,6 +105,7 @@ async fn delete_old_keys(steps: &Steps) -> Result<(), BackupError> {
     let listed = steps.repository.names(KEYS).await?;
     // Read after the listing, so that the envelope of a newer keyring is never in it.
     let Some(keyring) = steps.meta.ask(KeyringNow {}).await? else { return Ok(()) };
+    steps.check_run()?;
     let (current, old): (Vec<Name>, Vec<Name>) =
         listed.into_iter().partition(|name| *name == Envelope::name(&keyring));
     if current.is_empty() { Ok(()) } else { steps.delete(old).await }

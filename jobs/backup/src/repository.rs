@@ -202,7 +202,8 @@ impl Repository {
     pub(crate) async fn list_copies(&self, prefix: &str) -> Result<[BTreeSet<Name>; 2], BackupError> {
         let mut listed = [BTreeSet::new(), BTreeSet::new()];
         for (names, copy) in listed.iter_mut().zip(self.copies()) {
-            *names = list(&*copy, prefix).map_ok(|(name, _)| name).try_collect().await?;
+            let limit = if prefix == format::GENERATIONS { LISTED_MAX } else { usize::MAX };
+            *names = list(&*copy, prefix).take(limit).map_ok(|(name, _)| name).try_collect().await?;
         }
         Ok(listed)
     }
@@ -270,7 +271,7 @@ impl Repository {
     pub async fn generations(&self) -> Result<Vec<Generation>, BackupError> {
         let names = self.names(format::GENERATIONS).await?;
         let generation = |name| if let Name::Generation(generation) = name { Some(generation) } else { None };
-        Ok(names.into_iter().take(LISTED_MAX).filter_map(generation).collect())
+        Ok(names.into_iter().filter_map(generation).collect())
     }
 
     /// The oldest generation, which tells rotated disks apart.

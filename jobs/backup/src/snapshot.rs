@@ -46,6 +46,7 @@ async fn upload_to(
     let (pacer, mut uploads) = (Pacer::new(bytes_per_s), JoinSet::new());
     let (mut pieces, mut bytes, mut time_ms) = (0, 0, None);
     while let Some(page) = pages.recv().await {
+        steps.check_run()?;
         // The export's view is older than its first page.
         time_ms.get_or_insert_with(unix_ms);
         bytes += page.iter().map(|(key, value)| (key.len() + value.len()) as u64).sum::<u64>();

@@ -234,6 +234,9 @@ impl Archivist {
         }
         let began = unix_ms();
         while self.archive_log(run).await? {}
+        if self.is_key_replaced(run)? {
+            return Ok(());
+        }
         self.meta.archived_until(if run.whole { began } else { 0 });
         for (id, layout) in &topology.layouts {
             // A root leads to this archive, so recovery would find the pool's new groups.
@@ -269,6 +272,11 @@ impl Archivist {
         Ok(())
     }
 
+    /// Call it between reading metadata and writing it: a replaced key must not reveal its successor.
+    fn is_key_replaced(&self, run: &Run) -> Result<bool, EngineError> {
+        Ok(self.meta.glance(&KeyringNow {})?.as_ref() != Some(&run.keyring))
+    }
+
     /// Archives some of the log; whether there may be more.
     async fn archive_log(&self, run: &mut Run) -> Result<bool, EngineError> {
         let entries = self.meta.entries(run.archive.upto, PIECE_BYTES)?;
@@ -283,7 +291,7 @@ impl Archivist {
             LogEntry::from_bytes(data).is_ok_and(|entry| is_worth_archiving(&entry, run.writer.bucket))
         };
         let full = bytes >= PIECE_BYTES || entries.len() >= IDLE_ENTRIES;
-        if !full && !entries.iter().any(|entry| worth(&entry.data)) {
+        if self.is_key_replaced(run)? || !full && !entries.iter().any(|entry| worth(&entry.data)) {
             return Ok(false);
         }
         let logged = |entry: holdfast_meta_raft_server::LoggedEntry| LoggedEntry {
@@ -318,8 +326,13 @@ impl Archivist {
 
     /// Brings the newest root to the devices; whether most have it.
     async fn keep_root(&self, run: &mut Run) -> Result<bool, EngineError> {
+        let authority = self.meta.glance(&AuthorityNow {})?;
+        if self.is_key_replaced(run)? {
+            return Ok(false);
+        }
         if let Some(root) = &run.root
             && root.settled
+            && root.contents.authority == authority
             && root.contents.archive.state == run.archive.state
             && root.contents.archive.logs == run.archive.logs
             && root.looked.elapsed() < ROOT_PACE
@@ -328,7 +341,6 @@ impl Archivist {
         }
         let topology = self.meta.local_topology()?;
         let (pool, origin) = (run.writer.pool.clone(), run.writer.origin);
-        let authority = self.meta.glance(&AuthorityNow {})?;
         // Nobody waits for devices that are gone for good.
         let there = topology.devices.iter().filter(|(_, device)| device.duty != Duty::Removed);
         let devices = there.map(|(id, device)| (*id, device.host)).collect();

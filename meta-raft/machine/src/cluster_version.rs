@@ -275,3 +275,6 @@ pub const BACKUP_HISTORY: u32 = 29;
 
 /// The journal reports changed locks of older versions, so that their replicas get them too.
 pub const AMENDED_OLD_VERSIONS: u32 = 29;
+
+/// The certificate authority and the backup's key can be replaced.
+pub const KEY_ROTATION: u32 = 29;

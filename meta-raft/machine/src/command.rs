@@ -661,4 +661,6 @@ pub enum Command {
     },
     /// Accepts a jump that has lasted for the settling time. The leader sends it only while a majority of clocks agrees.
     SettleTime,
+    /// Records the authority that the hosts have switched to, and ends all join tokens.
+    ReplaceAuthority(Box<Authority>),
 }

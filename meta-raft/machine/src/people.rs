@@ -142,6 +142,12 @@ pub struct PublicLink {
     pub link: Link,
 }
 
+impl PublicLink {
+    pub fn bucket_id(&self) -> BucketId {
+        BucketId(self.position.first_chunk().map_or(0, |bytes| u64::from_be_bytes(*bytes)))
+    }
+}
+
 /// One page of the links of all buckets, after a [`PublicLink::position`], and whether more follow.
 ///
 /// # Errors

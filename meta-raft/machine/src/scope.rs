@@ -145,6 +145,7 @@ impl Scoped for Command {
             | Self::Reweigh { .. }
             | Self::AllowReplacement { .. }
             | Self::SetKeyring { .. }
+            | Self::ReplaceAuthority(_)
             | Self::ChangeDuty { .. }
             | Self::SetSettings { .. }
             | Self::MakeAdminToken { .. }

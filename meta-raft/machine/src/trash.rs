@@ -42,7 +42,7 @@ pub fn is_suspended(path: &[u8]) -> bool {
 }
 
 /// The path that the folder of a suspended share or link had when it was deleted.
-pub(crate) fn former_path(path: &[u8]) -> Option<&[u8]> {
+pub fn former_path(path: &[u8]) -> Option<&[u8]> {
     path.strip_prefix(SUSPENDED)?.splitn(2, |byte| *byte == b'/').nth(1)
 }
 

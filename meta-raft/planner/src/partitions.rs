@@ -129,15 +129,28 @@ fn follow_pool(id: PartitionId, own: &Topology, wanted: &PoolShown<'_>) -> Optio
     Some(Command::ChangePool { id: wanted.id, change })
 }
 
-/// The next change that makes a partition's backup, `own`, follow the root's settings.
-pub fn follow_backup(root: &Backup, own: Option<&Backup>, nonce: u64) -> Option<BackupChange> {
+/// The next change that makes a partition's backup, `own`, follow the root's settings. `is_key_retired` is the partition's.
+pub fn follow_backup(
+    root: &Backup,
+    own: Option<&Backup>,
+    is_key_retired: bool,
+    nonce: u64,
+) -> Option<BackupChange> {
     let Backup { target, access, limits, .. } = root.clone();
+    let has_old_key =
+        own.is_some_and(|own| root.phase.ships() && own.generation.site != root.generation.site);
+    if has_old_key && !is_key_retired
+        || root.phase == BackupPhase::ReadOnly && own.is_some_and(|own| own.phase.ships())
+    {
+        return Some(BackupChange::RetireKey);
+    }
     let Some(own) = own.filter(|own| own.phase != BackupPhase::Off) else {
         let (key, site) = (root.key.for_partition(nonce), root.generation.site);
         return root.phase.ships().then_some(BackupChange::Enable { target, access, limits, key, site });
     };
     let step = |step| BackupChange::Step { run: own.run, step };
-    if root.phase == BackupPhase::Off || own.target != target {
+    let must_resume = root.phase.ships() && own.phase == BackupPhase::ReadOnly && !own.refilling;
+    if root.phase == BackupPhase::Off || own.target != target || has_old_key || must_resume {
         Some(BackupChange::Disable)
     } else if root.phase == BackupPhase::Superseded && own.phase.ships() {
         Some(step(BackupStep::Superseded))

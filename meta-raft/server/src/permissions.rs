@@ -86,6 +86,7 @@ pub(crate) fn permitted(command: &Command, caller: Caller) -> bool {
             | BackupChange::History(_)
             | BackupChange::SetRestore { .. }
             | BackupChange::ResumeJobs => operator || meta,
+            BackupChange::RetireKey => operator,
             BackupChange::Restored { .. } | BackupChange::Step { .. } => false,
         },
         Command::Directory(change) => match **change {
@@ -111,6 +112,7 @@ pub(crate) fn permitted(command: &Command, caller: Caller) -> bool {
         // Only of itself.
         Command::MoveHost { id, address, .. } => caller.host() == Some(*id) && address.len() <= ADDRESS_MAX,
         Command::UpdateHost { id, name, .. } => caller.host() == Some(*id) && name.len() <= NAME_MAX,
+        Command::ReplaceAuthority(_) => operator,
         Command::ReplaceFoundingKey { .. } => meta,
         Command::AddDevice { host, .. } => caller.host() == Some(*host),
         Command::MakeToken { .. }

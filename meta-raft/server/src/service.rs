@@ -281,6 +281,7 @@ impl Handler for MetaService {
             | Method::AddDisk(_)
             | Method::AcknowledgeReadErrors(_)
             | Method::Admin(_)
+            | Method::ReplaceIdentity(_)
             | Method::ReadRoot(_) => {
                 let nothing =
                     Failure::new(Code::Unimplemented, "this request needs a host with the role storage");

@@ -67,6 +67,15 @@ fn endpoint(address: SocketAddr, server: Option<ServerConfig>) -> io::Result<End
     Endpoint::new(config, server, socket(address)?, runtime)
 }
 
+fn server_config(tls: &Tls) -> io::Result<ServerConfig> {
+    let mut crypto = rustls::ServerConfig::clone(&tls.configs().server);
+    crypto.alpn_protocols = vec![PROTOCOL.to_vec()];
+    let crypto = QuicServerConfig::try_from(crypto).map_err(io::Error::other)?;
+    let mut config = ServerConfig::with_crypto(Arc::new(crypto));
+    config.transport_config(transport());
+    Ok(config)
+}
+
 impl Quic {
     fn client(&self, to: SocketAddr) -> io::Result<Endpoint> {
         let (shared, local) = match to {
@@ -90,7 +99,7 @@ impl Transport for Quic {
     ) -> BoxFuture<'a, Result<(Source, Sink), String>> {
         Box::pin(async move {
             let say = |error: io::Error| error.to_string();
-            let mut crypto = rustls::ClientConfig::clone(&tls.client);
+            let mut crypto = rustls::ClientConfig::clone(&tls.configs().client);
             crypto.alpn_protocols = vec![PROTOCOL.to_vec()];
             let crypto = QuicClientConfig::try_from(crypto).map_err(|error| error.to_string())?;
             let mut config = ClientConfig::new(Arc::new(crypto));
@@ -111,19 +120,15 @@ impl Transport for Quic {
         tls: &'a Tls,
     ) -> BoxFuture<'a, io::Result<Box<dyn Acceptor>>> {
         Box::pin(async move {
-            let mut crypto = rustls::ServerConfig::clone(&tls.server);
-            crypto.alpn_protocols = vec![PROTOCOL.to_vec()];
-            let crypto = QuicServerConfig::try_from(crypto).map_err(io::Error::other)?;
-            let mut config = ServerConfig::with_crypto(Arc::new(crypto));
-            config.transport_config(transport());
-            let endpoint = endpoint(address, Some(config))?;
-            Ok(Box::new(QuicAcceptor { endpoint }) as Box<dyn Acceptor>)
+            let endpoint = endpoint(address, Some(server_config(tls)?))?;
+            Ok(Box::new(QuicAcceptor { endpoint, tls: tls.clone() }) as Box<dyn Acceptor>)
         })
     }
 }
 
 struct QuicAcceptor {
     endpoint: Endpoint,
+    tls: Tls,
 }
 
 impl Acceptor for QuicAcceptor {
@@ -131,10 +136,10 @@ impl Acceptor for QuicAcceptor {
         Box::pin(async move {
             let closed = || io::Error::other("the listener is closed");
             let incoming = self.endpoint.accept().await.ok_or_else(closed)?;
-            let address = incoming.remote_address();
+            let (address, tls) = (incoming.remote_address(), self.tls.clone());
             let arrival: Arrival = Box::pin(async move {
                 let shaken = timeout(HANDSHAKE, async {
-                    let connection = incoming.await?;
+                    let connection = incoming.accept_with(Arc::new(server_config(&tls)?))?.await?;
                     let (sink, source) = connection.accept_bi().await?;
                     Ok::<_, io::Error>((connection, source, sink))
                 });

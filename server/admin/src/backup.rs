@@ -11,7 +11,7 @@ use crate::{Admin, AdminError, Cluster, Code, error::fail, submit, submit_all};
 use holdfast_gateway_backup::store::{Location, Protection};
 use holdfast_gateway_common::{REGION, clock::unix_ms};
 use holdfast_meta_raft_machine::{
-    ask::{BackupNow, BackupReportNow, HasKeyring},
+    ask::{BackupHistoryNow, BackupNow, BackupReportNow, HasKeyring},
     cluster_version,
     command::{BackupChange, HistoryChange, Request},
     records::{Backup, BackupKey, BackupLimits, BackupPhase},
@@ -278,7 +278,9 @@ impl Admin {
         }
         let current = known.as_ref().filter(|known| known.phase != BackupPhase::Off);
         let (mut notes, mut protection) = (Vec::new(), None);
-        let is_unchanged = match current {
+        let is_key_retired = meta.has_version(cluster_version::KEY_ROTATION).await?
+            && meta.ask(BackupHistoryNow {}).await?.0.is_key_retired;
+        let is_unchanged = match current.filter(|_| !is_key_retired) {
             Some(current) if current.target == target && current.phase.ships() => {
                 !self.is_new_disk(current, &location, new.force).await?
             }
@@ -289,8 +291,10 @@ impl Admin {
             true => vec![BackupChange::SetLimits(limits)],
             false => {
                 current.map_or(Ok(()), |current| check_may_leave(current, new.force))?;
-                let (name, meaning) =
-                    explain(self.test_backup_target(&target, &location, known.as_ref()).await?, &location);
+                let (name, meaning) = explain(
+                    self.test_backup_target(&target, &location, known.as_ref(), is_key_retired).await?,
+                    &location,
+                );
                 protection = Some(name.to_owned());
                 notes.push(meaning.to_owned());
                 notes.extend(self.shared_remote_warning(&target).await?);
@@ -394,7 +398,7 @@ impl Admin {
                 "another site has replaced this one, so its jobs stay stopped: use that site",
             );
         }
-        if backup.phase == BackupPhase::ReadOnly && !force {
+        if self.backup_status().await?.state == BackupState::ReadOnly && !force {
             return fail(
                 Code::Conflict,
                 "this site is a copy, and would send events and replicas to the original site's targets. Leave its jobs \

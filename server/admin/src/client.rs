@@ -231,7 +231,7 @@ impl InProcess {
             HostIdentity::read(&dir).map_err(internal)?.ok_or_else(|| target::no_identity(&dir))?;
         let tls = identity.tls().map_err(internal)?;
         let meta = RemoteMeta::start(tls.clone(), &identity.members, BufferPool::new(0));
-        let admin = Admin::new(meta, &identity, tls).map_err(internal)?;
+        let admin = Admin::new(meta, &identity, tls);
         Ok(Self { dir, identity, router: local::router(admin.clone()), admin })
     }
 

@@ -104,7 +104,7 @@ impl Admin {
             leader.map(|(_, host)| &host.address).or(self.seeds.first()).cloned().unwrap_or_default();
         Ok(JoinToken {
             address,
-            token: Secret::new(&self.authority, secret).to_string(),
+            token: Secret::new(&self.tls.authority(), secret).to_string(),
             seconds: ttl.as_secs(),
         })
     }

@@ -56,7 +56,7 @@ use holdfast_meta_raft_machine::{
 };
 use holdfast_meta_raft_server::{Meta, MetaHandle, RemoteMeta, Survey};
 use holdfast_net::Tls;
-use holdfast_server_config::host_identity::{HostIdentity, IdentityError};
+use holdfast_server_config::host_identity::HostIdentity;
 use std::{
     path::PathBuf,
     sync::{Arc, OnceLock},
@@ -68,8 +68,6 @@ pub struct Admin {
     meta: RemoteMeta,
     tls: Tls,
     cluster: String,
-    /// The certificate of the cluster's authority, which join tokens name.
-    authority: Arc<[u8]>,
     /// The members' addresses in the identity file.
     seeds: Arc<[String]>,
     /// The metadata member in this process.
@@ -87,15 +85,11 @@ pub struct Admin {
 
 impl Admin {
     /// The service for `identity`, whose connections use `tls`.
-    ///
-    /// # Errors
-    /// If the identity is damaged.
-    pub fn new(meta: RemoteMeta, identity: &HostIdentity, tls: Tls) -> Result<Self, IdentityError> {
-        Ok(Self {
+    pub fn new(meta: RemoteMeta, identity: &HostIdentity, tls: Tls) -> Self {
+        Self {
             meta,
             tls,
             cluster: identity.cluster.clone(),
-            authority: identity.authority()?.into(),
             seeds: identity.members.as_slice().into(),
             member: None,
             data_dir: None,
@@ -103,7 +97,7 @@ impl Admin {
             s3: Arc::default(),
             has_local_access: false,
             caller: None,
-        })
+        }
     }
 
     /// Adds what only a metadata member can do: checking admin tokens, and bucket settings.

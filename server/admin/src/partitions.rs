@@ -204,7 +204,7 @@ impl Admin {
             if others
                 .into_iter()
                 .filter_map(|(_, own)| own)
-                .all(|own| follow_backup(&root, own.as_ref(), 0).is_none())
+                .all(|own| follow_backup(&root, own.as_ref(), false, 0).is_none())
             {
                 break;
             }

@@ -29,7 +29,7 @@ use clap::{Args as ClapArgs, Parser, Subcommand};
 use holdfast_core::{profile::Profile, roles::Role, size, topology::FailureDomain};
 use holdfast_meta_raft_machine::records::Job;
 use holdfast_server_admin::tokens::TOKEN_LIFE_MAX;
-use holdfast_server_config::flags::{DATA, DevArgs, OPERATOR, RecoverArgs, ServerArgs, storage_class};
+use holdfast_server_config::flags::{DATA, DevArgs, Keep, OPERATOR, RecoverArgs, ServerArgs, storage_class};
 use std::{path::PathBuf, time::Duration};
 
 fn token_life(text: &str) -> Result<Duration, String> {
@@ -139,6 +139,18 @@ pub enum FoundCommand {
     /// The metadata archive is rewritten under the new key. Keep the old key until "holdfast status" shows a
     /// new backup.
     RecoveryKey,
+    /// Lock out a stolen host, data directory or operator identity
+    ///
+    /// Replaces the certificate authority, the operator identity, and the root, recovery, backup and session keys. Ends all
+    /// tokens, sessions, access keys and public links. Every host must be running. The backup then needs a new target.
+    RotateKeys {
+        /// Replace the keys; without this, only check the hosts and say what would change
+        #[arg(long)]
+        yes: bool,
+        /// Credentials that stay valid, separated by commas
+        #[arg(long, value_name = "KINDS", value_delimiter = ',')]
+        keep: Vec<Keep>,
+    },
     /// Manage join tokens
     #[command(subcommand)]
     Token(TokenCommand),

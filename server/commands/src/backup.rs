@@ -56,7 +56,7 @@ pub async fn run(server: TargetOptions, json: bool, command: BackupCommand) -> R
             let change = BackupLimitsChange { now, drill_every_s: drill_every, ..change(&limits) };
             let status = connect(server)?.send(Method::PATCH, STATUS, &change).await?;
             if now {
-                eprintln!("{} expire now, and are deleted for good", show::expiring_times(&status));
+                eprintln!("{} expire now, and are deleted permanently", show::expiring_times(&status));
             }
             (status, None)
         }

@@ -36,7 +36,10 @@ Examples:
   holdfast server --config meta-1.toml
 
   # Create a token for a new storage node
-  holdfast cluster token create --role storage --ttl 1h";
+  holdfast cluster token create --role storage --ttl 1h
+
+  # Lock out a stolen data directory or operator identity
+  holdfast cluster rotate-keys --yes";
 
 pub const RECOVER: &str = "\
 Examples:

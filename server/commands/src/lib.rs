@@ -71,6 +71,9 @@ pub fn run() -> u8 {
         Command::Cluster(FoundCommand::RecoveryKey) => with(Ok(()), async |()| {
             Connection::open(target, json)?.audited(&matches).rotate_recovery_key().await
         }),
+        Command::Cluster(FoundCommand::RotateKeys { yes, keep }) => {
+            with(Ok(()), async |()| operator::rotate_keys(target, json, yes, &keep).await)
+        }
         Command::Cluster(FoundCommand::Token(TokenCommand::Create(token))) => with(Ok(()), async |()| {
             Connection::open(target, json)?.audited(&matches).create_join_token(token).await
         }),

@@ -6,12 +6,14 @@ mod health;
 pub mod limits;
 mod purging;
 mod quotas;
+mod rotation;
 mod sharing;
 mod show;
 mod sign_on;
 pub mod users;
 
 pub use health::check;
+pub use rotation::rotate_keys;
 
 use crate::{
     args::{

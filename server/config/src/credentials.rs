@@ -87,10 +87,16 @@ pub const RECOVERY_FILE: &str = "recovery.key";
 /// Where the file cannot be written.
 pub fn make_recovery(path: &Path) -> io::Result<Keyring> {
     set_aside(path)?;
-    let recovery = RecoveryKey::new(rand::random());
-    let archive = ArchiveKey::new(rand::random());
+    let (recovery, keyring) = new_recovery();
     durable::replace(path, format!("{recovery}\n").as_bytes(), 0o600)?;
-    Ok(Keyring { wrapped: archive.wrap(&recovery, rand::random()), archive: *archive.as_bytes() })
+    Ok(keyring)
+}
+
+/// A new recovery key, and the keyring that the cluster keeps of it.
+pub fn new_recovery() -> (RecoveryKey, Keyring) {
+    let (recovery, archive) = (RecoveryKey::new(rand::random()), ArchiveKey::new(rand::random()));
+    let keyring = Keyring { wrapped: archive.wrap(&recovery, rand::random()), archive: *archive.as_bytes() };
+    (recovery, keyring)
 }
 
 #[cfg(test)]

@@ -145,6 +145,15 @@ pub struct RecoverArgs {
     /// Restore what is left of a damaged backup, and list what is lost
     #[arg(long, conflicts_with_all = LOCAL_SOURCES)]
     pub accept_missing: bool,
+    /// After a compromise: replace the keys as "holdfast cluster rotate-keys" does, before the first start
+    #[arg(long, conflicts_with_all = LOCAL_SOURCES, conflicts_with = "drill")]
+    pub rotate_keys: bool,
+    /// With --rotate-keys: credentials that stay valid, separated by commas
+    #[arg(long, value_name = "KINDS", value_delimiter = ',', requires = "rotate_keys")]
+    pub keep: Vec<Keep>,
+    /// Only list what was revoked after the restored time, and let it work again
+    #[arg(long, conflicts_with_all = LOCAL_SOURCES)]
+    pub skip_revocations: bool,
     /// Restore even if the old site seems to be running; it becomes read-only
     #[arg(long, conflicts_with_all = LOCAL_SOURCES)]
     pub force: bool,
@@ -172,6 +181,13 @@ pub struct RecoverArgs {
     /// Address of a running storage node to read from; can be repeated
     #[arg(long, value_name = "HOST:PORT")]
     pub storage: Vec<String>,
+}
+
+/// Credentials that a rotation of the keys can leave alone.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+pub enum Keep {
+    AccessKeys,
+    Links,
 }
 
 /// Arguments of `holdfast server`.

@@ -3,7 +3,7 @@
 use holdfast_core::{ids::HostId, roles::Roles};
 use holdfast_kv::durable;
 use holdfast_meta_raft_machine::ask::Topology;
-use holdfast_net::{Tls, TlsError, transport};
+use holdfast_net::{Secret, Tls, TlsError, transport};
 use serde::{Deserialize, Serialize};
 use std::{io, path::Path};
 use thiserror::Error;
@@ -33,6 +33,9 @@ pub struct HostIdentity {
     authority: String,
     certificate: String,
     key: String,
+    /// The authorities that were replaced. None of them is trusted.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    former_authorities: Vec<String>,
 }
 
 #[derive(Debug, Error)]
@@ -88,6 +91,7 @@ impl HostIdentity {
             authority: hex::encode(parts.authority),
             certificate: hex::encode(parts.certificate),
             key: hex::encode(parts.key),
+            former_authorities: Vec::new(),
         }
     }
 
@@ -163,15 +167,22 @@ impl HostIdentity {
         Ok(self.der()?[2].clone())
     }
 
-    /// Takes another certificate, here and for connections from now on.
+    /// This identity with another certificate.
     ///
     /// # Errors
-    /// Where it does not fit the key.
-    pub fn renew(&mut self, tls: &Tls, key: &[u8], certificate: &[u8]) -> Result<(), IdentityError> {
-        tls.renew(key, certificate, &self.authority()?)?;
-        self.key = hex::encode(key);
-        self.certificate = hex::encode(certificate);
-        self.issued = now();
-        Ok(())
+    /// If other hosts would not accept it.
+    pub fn renewed(&self, key: &[u8], certificate: &[u8], authority: &[u8]) -> Result<Self, IdentityError> {
+        Tls::check(self.host(), key, certificate, authority)?;
+        let [key, certificate, authority] = [key, certificate, authority].map(hex::encode);
+        let mut new = Self { key, certificate, authority, issued: now(), ..self.clone() };
+        new.former_authorities.extend((new.authority != self.authority).then(|| self.authority.clone()));
+        Ok(new)
+    }
+
+    /// Whether a join token is from this cluster, but from before its authority was replaced.
+    pub fn is_former_token(&self, token: &Secret) -> bool {
+        self.former_authorities
+            .iter()
+            .any(|text| hex::decode(text).is_ok_and(|authority| token.is_for(&authority)))
     }
 }

@@ -94,8 +94,19 @@ pub(super) fn check(facts: &Facts, live: &Liveness<'_>) -> Vec<Reason> {
         reasons.extend(upkeep(report));
         reasons.extend(history::check(&report.partitions));
     }
+    let is_stopped = history::is_stopped(&report.partitions);
+    if is_stopped {
+        reasons.push(Reason::new(
+            Code::BackupStopped,
+            format!("nothing is backed up since the keys were replaced at {}", date(report.changed_ms / 1000)),
+            "start a backup in an empty bucket, prefix or directory with `holdfast backup enable`. After a restore, wait for the \
+             refill first",
+        ));
+    }
     // These sites must leave the jobs to the one that writes the backup.
-    if report.jobs_paused && !matches!(report.phase, BackupPhase::ReadOnly | BackupPhase::Superseded) {
+    if report.jobs_paused
+        && (is_stopped || !matches!(report.phase, BackupPhase::ReadOnly | BackupPhase::Superseded))
+    {
         reasons.push(Reason::new(
             Code::BackupJobsPaused,
             "lifecycle rules, events, replication and mail are paused since the restore",

@@ -120,6 +120,7 @@ codes! {
     BackupReseeding "backup_reseeding" Warning,
     BackupDamaged "backup_damaged" Warning,
     BackupUnverified "backup_unverified" Warning,
+    BackupStopped "backup_stopped" Warning,
     BackupHistoryLost "backup_history_lost" Warning,
     BackupDrillFailed "backup_drill_failed" Warning,
     BackupDrillOverdue "backup_drill_overdue" Warning,
@@ -213,6 +214,7 @@ impl Reason {
                 | Code::BackupDamaged
                 | Code::BackupUnverified
                 | Code::BackupHistoryLost
+                | Code::BackupStopped
                 | Code::BackupDrillFailed
                 | Code::BackupDrillOverdue
                 | Code::BackupPacksLost

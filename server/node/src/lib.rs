@@ -4,6 +4,7 @@ pub mod cluster;
 pub mod logging;
 mod monitor;
 pub mod recover;
+pub mod rotation;
 pub mod single;
 pub mod system;
 pub mod traces;

@@ -59,6 +59,7 @@ impl ShardService {
             Method::ReadRoot(_) | Method::ListDevices(_) => from.has(Role::Meta) || from.has(Role::Operator),
             Method::AddDisk(_)
             | Method::Admin(_)
+            | Method::ReplaceIdentity(_)
             | Method::Submit(_)
             | Method::Ask(_)
             | Method::Raft(_)
@@ -169,6 +170,7 @@ impl ShardService {
             }
             Method::AddDisk(_)
             | Method::Admin(_)
+            | Method::ReplaceIdentity(_)
             | Method::Submit(_)
             | Method::Ask(_)
             | Method::Raft(_)

@@ -1,6 +1,7 @@
 //! Servers that are configured by the environment, and clusters that form themselves from a shared secret.
 
 mod rolling;
+mod rotation;
 
 use crate::common::{
     ACCESS_KEY, Client, SECRET_KEY, SOON, free_address, holdfast,

@@ -42,7 +42,7 @@ fn describe(client: &Client, bucket: &str, prefix: &str) -> Vec<String> {
     versions(client, bucket, prefix).into_iter().map(show).collect()
 }
 
-/// Deletes for good, and waits until the cluster has only so many packs.
+/// Deletes permanently, and waits until the cluster has only so many packs.
 fn purge(server: &Server, bucket: &str, prefix: &str, packs: u64) {
     for (key, id) in versions(&server.client(), bucket, prefix) {
         assert_eq!(
@@ -106,7 +106,8 @@ fn a_purged_folder_comes_back_with_its_versions_and_nothing_is_overwritten() {
     client.put("/docs/plans/a.txt", b"edited");
     let (_, beside) = restore(&["docs/plans"]);
     assert_eq!(describe(&client, "docs", beside["to_path"].as_str().expect("a path")), original);
-    assert_eq!(restore(&["docs/plans"]).1["versions"], 0, "a repetition writes nothing");
+    let to = format!("docs/{}", beside["to_path"].as_str().expect("a path"));
+    assert_eq!(restore(&["docs/plans", "--to", &to]).1["versions"], 0, "a repetition writes nothing");
     let (succeeded, job) = restore(&["docs/plans", "--to", "docs/plans"]);
     assert!(!succeeded && job["files_failed"] == 1 && job["failures"][0]["path"] == "plans/a.txt", "{job:#}");
     assert_eq!(client.get("/docs/plans/a.txt"), b"edited");
@@ -117,6 +118,11 @@ fn a_purged_folder_comes_back_with_its_versions_and_nothing_is_overwritten() {
     );
     let (_, whole) = restore(&["docs"]);
     assert_eq!(describe(&client, whole["to_bucket"].as_str().expect("a name"), "plans/"), original);
+
+    for path in ["docs/plans", "docs"] {
+        let (succeeded, said) = operate(&server.data, &["backup", "restore", "--at", &then, path]);
+        assert!(!succeeded && said.contains("exists, and other people"), "{said}");
+    }
 
     // The same bytes under another key are another file, and so is a later state of a restored one.
     client.put("/docs/plans/deep/secret", &noise(4, 10));

@@ -256,9 +256,15 @@ fn a_restored_file_does_not_enter_another_folder_of_the_same_name() {
     let make = |path: &str| ok(alice.json("POST", "/files/folder", json!({ "space": "docs", "path": path })));
     alice.put("docs", "private/salary", b"secret");
     make("private/empty");
+    ok(alice.json("POST", "/links", json!({ "space": "docs", "path": "private/empty", "kind": "download" })));
     backup::enable(server, &world.dir.path().join("target"), &[]);
     let then = backup::now(server);
     ok(alice.json("POST", "/files/delete", json!({ "space": "docs", "paths": ["private"] })));
+    for path in ["docs", "docs/private", "docs/private/salary"] {
+        let (succeeded, said) =
+            operate(&server.data, &["backup", "restore", "--at", &then, path, "--overwrite"]);
+        assert!(!succeeded && said.contains("is in the trash with shares or links"), "{said}");
+    }
     ok(alice.json("POST", "/trash/empty", json!({ "space": "docs" })));
     make("private");
 

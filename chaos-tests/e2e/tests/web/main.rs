@@ -11,6 +11,7 @@ mod backup;
 mod base_path;
 mod client;
 mod comments;
+mod compromise;
 mod console;
 mod content;
 mod credentials;

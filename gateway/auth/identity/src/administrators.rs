@@ -14,7 +14,7 @@ use utoipa::ToSchema;
 const PREFIX: &str = "administrator/";
 
 /// The record with the hashes of the valid setup tokens, oldest first.
-const SETUP_TOKENS: &str = "setup/tokens";
+pub(crate) const SETUP_TOKENS: &str = "setup/tokens";
 
 /// Each start of a gateway makes a token, and the latest ones stay valid.
 const SETUP_TOKENS_MAX: usize = 16;

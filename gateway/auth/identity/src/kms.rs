@@ -315,6 +315,13 @@ pub async fn rotate(meta: &Meta, id: &str, version: KeyVersion) -> Result<KmsKey
     .await
 }
 
+/// Replaces all versions of the session key, which ends all that was sealed with them.
+pub(crate) fn replace_session_key(records: &mut Records, created_ms: u64) -> Result<(), IdentityError> {
+    let version =
+        KeyVersion { created_ms, wrapped: hex::encode(rand::random::<[u8; 32]>()), wrapper: Wrapper::Local };
+    write(records, path(SESSION_KEY), &KmsKey::new(SESSION_KEY, "", version))
+}
+
 /// Disables a key, or enables it again.
 ///
 /// # Errors

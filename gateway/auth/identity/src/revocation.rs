@@ -4,6 +4,9 @@
 //! before. `ID` is an account number, the id of an IAM user, or `key:ACCESS_KEY`.
 //! A presigned URL ends with the key or session that signed it.
 
+pub mod compromise;
+pub mod later;
+
 use crate::{
     Identities, IdentityError, Records, User,
     administrators::{self, AdminRole},

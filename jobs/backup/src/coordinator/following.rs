@@ -150,6 +150,7 @@ impl Following {
             });
             let (stream, number) = self.tracker.next_piece();
             let name = Name::Piece(self.tracker.generation(), stream, number);
+            self.steps.check_run()?;
             self.steps.repository.put_piece(name, Piece::Log(entries.collect())).await?;
             self.tracker.piece_shipped(last, bytes);
         }

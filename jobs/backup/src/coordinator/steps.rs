@@ -42,6 +42,13 @@ impl Steps {
         submit(&self.meta, self.backup.run, step).await
     }
 
+    /// Call it between reading metadata and uploading it. After this run has ended, the metadata can hold the successors of
+    /// a stolen key.
+    pub fn check_run(&self) -> Result<(), BackupError> {
+        let now = self.meta.glance(&BackupNow {})?.filter(|now| now.run == self.backup.run);
+        Ok(now.map(drop).ok_or(Rejection::PreconditionFailed)?)
+    }
+
     pub fn records_findings(&self) -> bool {
         self.meta.cluster_version() >= BACKUP_HISTORY
     }
@@ -56,6 +63,7 @@ impl Steps {
     /// See [`Repository::keep_keys`].
     pub async fn keep_keys(&self) -> Result<Option<BackupError>, BackupError> {
         let Some(keyring) = self.meta.ask(KeyringNow {}).await? else { return Ok(None) };
+        self.check_run()?;
         let keys = OpenedKeys { key: self.backup.key, cluster: self.cluster.clone(), keyring };
         let fault = self.repository.keep_keys(&keys).await?;
         Ok(fault.inspect(|fault| tracing::warn!(%fault, "repaired the backup's key")))

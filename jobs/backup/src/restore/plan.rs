@@ -8,26 +8,24 @@ use holdfast_gateway_bucket::{
     GatewayError,
     buckets::is_hidden,
     create::{NewBucket, Sender, create_bucket},
-    lifecycle::SPACING,
+    lifecycle::{SPACING, lifecycle_of, rules::Rule},
     policy,
 };
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_meta_raft_machine::{
-    ask::{LookAt, NamesIn, VersionListing},
+    ask::{LinksOf, LookAt, NamesIn, SharesOf, UploadLinksOf, VersionListing},
     list::{ListRequest, VersionItem},
     query,
     records::{Bucket, BucketConfig, ENCRYPTION, Versioning},
-    trash::PURGE_RESERVED,
+    trash::{PURGE_RESERVED, former_path},
 };
 use holdfast_meta_raft_server::Meta;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 use utoipa::ToSchema;
 
 /// The settings that a new bucket takes over. The others grant access, send data elsewhere or delete it.
 const KEPT_SETTINGS: [&str; 4] = [ENCRYPTION, "ownership", SPACING, PURGE_RESERVED];
-
-/// Begins a rule that expires current versions, after `Days` or at a `Date`.
-const EXPIRATION: &str = "<Expiration><Da";
 
 const MAY_EXPIRE: &str =
     "has a lifecycle rule that expires objects. Restored files keep their dates, so it may delete them again";
@@ -83,9 +81,8 @@ async fn is_restricted(meta: &Meta, bucket: &str) -> Result<bool, BackupError> {
     Ok(["policy/", "user/", "group/", "iam/"].iter().any(has_any))
 }
 
-/// Whether the bucket's lifecycle rules have this XML.
-fn has_rule(config: &BucketConfig, xml: &str) -> bool {
-    config.documents.get("lifecycle").is_some_and(|rules| rules.contains(xml))
+fn has_rule(config: &BucketConfig, matches: fn(&Rule) -> bool) -> bool {
+    lifecycle_of(config).iter().any(matches)
 }
 
 /// A name beside `path`, or beside the bucket, with the restored time.
@@ -173,7 +170,7 @@ async fn default_place(
             "{folder:?} is now another folder, which other people may read: choose a destination with --to"
         ));
     }
-    if has_rule(&now, EXPIRATION) && (stays || !job.path.is_empty()) {
+    if has_rule(&now, Rule::expires_current) && (stays || !job.path.is_empty()) {
         return refuse(format!(
             "the bucket {MAY_EXPIRE}: remove the rule, or choose a destination with --to"
         ));
@@ -186,7 +183,57 @@ async fn default_place(
             "a policy withholds some access to this bucket, and might not cover a new name: choose a destination with --to",
         );
     }
-    Ok(beside(&job.bucket, &job.path, job.time_ms))
+    let (bucket, path) = beside(&job.bucket, &job.path, job.time_ms);
+    let exists = if path.is_empty() {
+        live_bucket(meta, &bucket).await?.is_some()
+    } else {
+        is_taken(meta, id, &path).await?
+    };
+    if exists {
+        return refuse(format!(
+            "{:?} exists, and other people may read it: name it or another destination with --to",
+            format!("{bucket}/{path}")
+        ));
+    }
+    Ok((bucket, path))
+}
+
+/// Refuses to create a folder in place of one in the trash, whose suspended shares and links would end.
+async fn check_suspended(
+    meta: &Meta,
+    opened: &Opened,
+    job: &RestoreJob,
+    from: BucketId,
+    to: BucketId,
+) -> Result<(), BackupError> {
+    let shares = meta.ask(SharesOf { bucket: Some(to), user: None }).await?;
+    let links =
+        [meta.ask(LinksOf { bucket: to }).await?, meta.ask(UploadLinksOf { bucket: to }).await?].concat();
+    let paths = shares.iter().flat_map(|(_, _, shares)| &shares.0).map(|share| &share.path);
+    let paths = BTreeSet::from_iter(
+        paths.chain(links.iter().map(|(_, link)| &link.path)).filter_map(|path| former_path(path)),
+    );
+    for path in paths {
+        for folder in
+            Vec::from_iter((1..=path.len()).map(|end| &path[..end]).filter(|folder| folder.ends_with(b"/")))
+        {
+            let is_restored = match folder.strip_prefix(job.to_path.as_bytes()) {
+                Some(rest) => {
+                    !job.is_single_file()
+                        && opened.folder_node(from, &[job.path.as_bytes(), rest].concat())?.is_some()
+                }
+                None => job.to_path.as_bytes().starts_with(folder),
+            };
+            if is_restored && live_folder(meta, to, folder).await?.is_none() {
+                return refuse(format!(
+                    "{:?} is in the trash with shares or links, which this would end: restore it from the trash first, or \
+                     choose another destination with --to",
+                    String::from_utf8_lossy(folder)
+                ));
+            }
+        }
+    }
+    Ok(())
 }
 
 async fn create_like(
@@ -237,9 +284,9 @@ fn warnings(then: &BucketConfig, now: &BucketConfig) -> Vec<String> {
             then.object_lock && !now.object_lock,
             "The destination has no Object Lock, so holds and retention are left out.",
         ),
-        (has_rule(now, EXPIRATION), &may_expire),
+        (has_rule(now, Rule::expires_current), &may_expire),
         (
-            has_rule(now, "<NoncurrentVersionExpiration>"),
+            has_rule(now, Rule::expires_noncurrent),
             "The destination expires older versions by their original dates. To keep them all, restore to a new bucket.",
         ),
     ];
@@ -311,6 +358,7 @@ pub async fn start(meta: &Meta, opened: &Opened, new: NewRestore) -> Result<Rest
             "--overwrite would destroy the present content: enable versioning on the bucket, or restore to another place",
         );
     }
+    check_suspended(meta, opened, &job, source.id, id).await?;
     job.to_bucket_id = format!("{:x}", id.0);
     job.notes.extend(warnings(&then, &now));
     job::add(meta, job).await

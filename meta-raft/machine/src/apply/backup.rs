@@ -144,8 +144,11 @@ impl<V: View + ?Sized> Tx<'_, V> {
         let backup = match change {
             BackupChange::Enable { target, access, limits, key, site } => {
                 let first = || blank(target.clone(), key, Generation { number: 0, site });
-                let before = known.clone().unwrap_or_else(first);
+                let mut before = known.clone().unwrap_or_else(first);
                 require(!before.phase.ships())?;
+                if self.is_key_retired()? {
+                    (before.key, before.generation) = (key, Generation { number: 0, site });
+                }
                 self.forget_target()?;
                 let mut backup =
                     Backup { target, access, limits, is_claimed: false, refilling: false, ..before };
@@ -157,6 +160,8 @@ impl<V: View + ?Sized> Tx<'_, V> {
                 self.begin_run(&mut backup, BackupPhase::Off)?;
                 backup
             }
+            BackupChange::RetireKey if known.is_none() => return Ok(Outcome::Done),
+            BackupChange::RetireKey => self.retire_key(existing()?)?,
             BackupChange::History(change) => self.order_history(existing()?, change)?,
             BackupChange::SetRestore { id, was, now } => {
                 let key = backup::restore_key(id);

@@ -34,6 +34,19 @@ impl<V: View + ?Sized> Tx<'_, V> {
         Ok(Outcome::Host(HostId::LOCAL))
     }
 
+    pub(super) fn replace_authority(&mut self, authority: &Authority) -> Step<Outcome> {
+        let known = self.read::<Authority>(&keys::authority())?;
+        known.filter(|known| known.cluster == authority.cluster).ok_or(Rejection::PreconditionFailed)?;
+        self.write(keys::authority(), authority);
+        // A used token would get a new certificate for the old key of its host.
+        for table in [Table::Token, Table::UsedToken] {
+            for (key, _) in scan_prefix(&self.kv, &keys::table(table), usize::MAX)? {
+                self.kv.delete(key);
+            }
+        }
+        Ok(Outcome::Done)
+    }
+
     pub(super) fn set_maintenance(&mut self, host: HostId, for_ms: u64, reason: String) -> Step<Outcome> {
         self.read::<Host>(&keys::host(host))?.ok_or(Rejection::NoSuchHost)?;
         if for_ms > Maintenance::MAX_MS || reason.len() > Maintenance::REASON_MAX {

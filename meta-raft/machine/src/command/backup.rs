@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum BackupChange {
-    /// Rejected while the backup ships. `key` and `site` are used only the first time.
+    /// Rejected while the backup ships. `key` and `site` are used only the first time, and after [`Self::RetireKey`].
     Enable {
         target: BackupTarget,
         access: Option<RemoteAccess>,
@@ -55,13 +55,18 @@ pub enum BackupChange {
         was: Option<String>,
         now: Option<String>,
     },
+    /// Nothing is written under the current key any more. The target stays readable.
+    RetireKey,
 }
 
 impl BackupChange {
     pub(super) fn since_version(&self) -> u32 {
         let is_new = matches!(
             self,
-            Self::History(_) | Self::SetRestore { .. } | Self::Step { step: BackupStep::Found(_), .. }
+            Self::History(_)
+                | Self::RetireKey
+                | Self::SetRestore { .. }
+                | Self::Step { step: BackupStep::Found(_), .. }
         );
         if is_new { cluster_version::BACKUP_HISTORY } else { cluster_version::BACKUP }
     }

@@ -59,7 +59,7 @@ impl fmt::Debug for BackupKey {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Generation {
     pub number: u32,
-    /// Random. Only a restore from the backup changes it.
+    /// Random. Only a restore from the backup or a new key changes it.
     pub site: u64,
 }
 
@@ -76,7 +76,7 @@ pub enum BackupPhase {
     Following {
         since: u64,
     },
-    /// A restored copy reads from the backup, and never writes to it.
+    /// A restored copy, or a site that has retired the key, reads from the backup and never writes to it.
     ReadOnly,
     /// Another site has taken the backup over. This one refuses changes of objects.
     Superseded,

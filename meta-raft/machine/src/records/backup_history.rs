@@ -45,6 +45,10 @@ pub struct BackupHistory {
     pub hold: Option<RetentionHold>,
     /// The run that begins by deleting all history from the target, and the [disk](OfferedHistory::disk) that is meant.
     pub clearing: Option<(u64, Option<Generation>)>,
+    /// The backup's key may be known to others, so the next backup gets a new one.
+    pub is_key_retired: bool,
+    /// Retiring the key has stopped a backup that was being written.
+    pub is_stopped: bool,
 }
 record!(BackupHistory, "the backup's history");
 

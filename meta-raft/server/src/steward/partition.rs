@@ -5,7 +5,7 @@ use crate::{MemberId, MetaError, RemoteMeta};
 use holdfast_boxed::boxed;
 use holdfast_core::ids::HostId;
 use holdfast_meta_raft_machine::{
-    ask::{BackupNow, MirrorNow, PartitionsNow, Topology},
+    ask::{BackupHistoryNow, BackupNow, MirrorNow, PartitionsNow, Topology},
     command::{Command, DirectoryChange, PartitionChange, Request},
     records::Partition,
 };
@@ -94,9 +94,10 @@ impl PartitionSteward {
         if meta.cluster_version() < root.cluster_version() {
             steward.command(Command::RaiseClusterVersion { version: root.cluster_version() }).await?;
         }
-        let own = meta.glance(&BackupNow {})?;
-        if let Some(change) =
-            root.glance(&BackupNow {})?.and_then(|root| follow_backup(&root, own.as_ref(), record.nonce))
+        let (own, (history, _)) = (meta.glance(&BackupNow {})?, meta.glance(&BackupHistoryNow {})?);
+        if let Some(change) = root
+            .glance(&BackupNow {})?
+            .and_then(|root| follow_backup(&root, own.as_ref(), history.is_key_retired, record.nonce))
         {
             steward.command(change.into()).await?;
         }

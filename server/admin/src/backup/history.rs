@@ -65,7 +65,7 @@ impl Admin {
         } else if !self.backup_status().await?.problem.is_some_and(|problem| says_full(&problem.text)) {
             "the target is not reported as full. To delete history, use \"holdfast backup set --retention\""
         } else if !force {
-            "this deletes every recovery point on the target for good, and nothing can be restored from it until the backup has \
+            "this permanently deletes every recovery point on the target, and nothing can be restored from it until the backup has \
              caught up. It helps only if the cluster's present data fits there. To go ahead, pass --force"
         } else {
             let disk = Repository::of(&backup, PartitionId::ROOT)

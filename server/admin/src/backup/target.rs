@@ -61,10 +61,19 @@ async fn check_owner(
     target: &BackupTarget,
     location: &Location,
     known: Option<&Backup>,
+    is_key_retired: bool,
 ) -> Result<(), AdminError> {
     // Listing the generations needs no key.
     let repository = Repository::new(store.clone(), known.map_or(BackupKey([0; 32]), |known| known.key));
     let listed = repository.generations().await.map_err(unusable)?;
+    if is_key_retired
+        && (!listed.is_empty() || store.list(KEYS).try_next().await.map_err(unusable)?.is_some())
+    {
+        let message = format!(
+            "{location} holds a backup under another key than the new one: choose an empty bucket, --prefix or directory"
+        );
+        return fail(Code::Conflict, message);
+    }
     let own =
         listed.iter().copied().rfind(|own| known.is_some_and(|known| known.generation.site == own.site));
     let is_free = match own {
@@ -115,6 +124,7 @@ impl Admin {
         target: &BackupTarget,
         location: &Location,
         known: Option<&Backup>,
+        is_key_retired: bool,
     ) -> Result<Protection, AdminError> {
         let test = async {
             match location {
@@ -128,7 +138,7 @@ impl Admin {
             if let Location::S3 { bucket, prefix, .. } = location {
                 self.check_not_this_cluster(&*store, bucket, prefix).await?;
             }
-            check_owner(store, target, location, known).await?;
+            check_owner(store, target, location, known, is_key_retired).await?;
             Ok::<_, AdminError>(protection)
         };
         tokio::time::timeout(TEST_TIMEOUT, test).await.unwrap_or_else(|_| {

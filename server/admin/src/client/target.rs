@@ -79,6 +79,21 @@ impl Target {
         }
         Err(no_identity(&operator))
     }
+
+    /// The directory of the operator identity, for a command that calls the hosts itself.
+    ///
+    /// # Errors
+    /// If the target has none.
+    pub fn into_operator(self) -> Result<PathBuf, AdminError> {
+        match self {
+            Self::Operator(dir) if HostIdentity::exists(&dir) => Ok(dir),
+            Self::Operator(dir) => Err(no_identity(&dir)),
+            Self::Socket(data) if has_operator(&data) => Ok(identity_dir(&data)),
+            Self::Socket(_) | Self::Https { .. } => Err(AdminError::invalid(
+                "this command needs the operator identity: name its directory with --operator",
+            )),
+        }
+    }
 }
 
 /// Whether a token comes from the environment. Such a token is set for all commands, so it suggests no other server.

@@ -71,8 +71,7 @@ impl Service {
         let identity = identity();
         let tls = identity.tls().expect("a valid identity");
         let meta = RemoteMeta::start(tls.clone(), &[], BufferPool::new(0)).with_member(Some(member.handle()));
-        let admin =
-            Admin::new(meta, &identity, tls).expect("a service").on_member(member.handle(), Arc::default());
+        let admin = Admin::new(meta, &identity, tls).on_member(member.handle(), Arc::default());
         Self { admin, _member: member, _dir: dir }
     }
 

@@ -12,6 +12,9 @@ fn state(state: BackupState) -> &'static str {
         BackupState::Following => "following",
         BackupState::ReadOnly => "read-only copy",
         BackupState::Superseded => "superseded",
+        BackupState::Stopped => {
+            "stopped, because the keys were replaced: run \"holdfast backup enable\" with an empty target"
+        }
     }
 }
 
@@ -33,7 +36,9 @@ pub(super) fn recovery_point(status: &BackupStatus) -> String {
 pub fn line(status: &BackupStatus) -> String {
     match status.state {
         BackupState::Off => NO_BACKUP.to_owned(),
-        BackupState::ReadOnly | BackupState::Superseded => state(status.state).to_owned(),
+        BackupState::ReadOnly | BackupState::Superseded | BackupState::Stopped => {
+            state(status.state).to_owned()
+        }
         BackupState::Seeding | BackupState::Following => {
             let verified = match &status.verification {
                 Some(last) if last.ok => format!("verified {}", time(last.ended_ms)),
@@ -142,7 +147,7 @@ pub(super) fn status(status: &BackupStatus) -> String {
         .map(|refill| format!("{} of {} placement groups left", refill.groups_left, refill.groups));
     let paused = match status.state {
         BackupState::ReadOnly | BackupState::Superseded => "lifecycle rules, events, replication and mail",
-        BackupState::Off | BackupState::Seeding | BackupState::Following => {
+        BackupState::Off | BackupState::Seeding | BackupState::Following | BackupState::Stopped => {
             "lifecycle rules, events, replication and mail: run \"holdfast backup resume-jobs\""
         }
     };

@@ -98,6 +98,10 @@ pub(super) fn drill_interval_ms(partitions: &[PartitionReport]) -> u64 {
     partitions.first().map_or(0, |root| root.history.drill_interval_ms())
 }
 
+pub(super) fn is_stopped(partitions: &[PartitionReport]) -> bool {
+    partitions.first().is_some_and(|root| root.history.is_stopped)
+}
+
 pub(super) fn hold(report: &BackupReport) -> Option<BackupHold> {
     let root = report.partitions.first()?;
     let hold =

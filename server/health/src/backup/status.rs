@@ -23,10 +23,13 @@ pub enum BackupState {
     ReadOnly,
     /// Another site has taken the backup over, and this one refuses changes of objects.
     Superseded,
+    /// The keys were replaced. The target is only read, and a new backup needs an empty one.
+    Stopped,
 }
 
 impl BackupState {
-    pub const ALL: [Self; 5] = [Self::Off, Self::Seeding, Self::Following, Self::ReadOnly, Self::Superseded];
+    pub const ALL: [Self; 6] =
+        [Self::Off, Self::Seeding, Self::Following, Self::ReadOnly, Self::Superseded, Self::Stopped];
 
     pub fn name(self) -> &'static str {
         match self {
@@ -35,6 +38,7 @@ impl BackupState {
             Self::Following => "following",
             Self::ReadOnly => "read_only",
             Self::Superseded => "superseded",
+            Self::Stopped => "stopped",
         }
     }
 
@@ -182,7 +186,11 @@ impl BackupStatus {
         }
         let point = report.recovery_point_ms();
         Self {
-            state: report.phase.into(),
+            state: if history::is_stopped(&report.partitions) {
+                BackupState::Stopped
+            } else {
+                report.phase.into()
+            },
             recovery_point_ms: point,
             recovery_point_age_s: point.map(|point| now_ms.saturating_sub(point) / 1000),
             recovery_point_index: progress.checkpoint.as_ref().map(|checkpoint| checkpoint.mark.index),

@@ -23,6 +23,7 @@ use holdfast_core::{
     roles::{Role, Roles},
     text::in_one_line,
 };
+use holdfast_gateway_identity::revocation::compromise::register_cluster_secret;
 use holdfast_gateway_server::{listen, serve_metrics};
 use holdfast_kv::durable;
 use holdfast_meta_raft_machine::ask::AuthorityNow;
@@ -281,6 +282,17 @@ pub async fn complete(
         match member.glance(&AuthorityNow {}) {
             Ok(Some(authority)) => found::issue_operator(&authority, &config, &operator)?,
             Ok(None) | Err(_) => sleep(RETRY).await,
+        }
+    }
+    // A rotation of the keys revokes the secrets that are registered.
+    while let Some(formation) = &config.formation {
+        match register_cluster_secret(&Meta::Remote(remote.clone()), &formation.key).await {
+            Ok(true) => {
+                tracing::warn!("{}", admission::REVOKED_SECRET);
+                break;
+            }
+            Ok(false) => break,
+            Err(_) => sleep(RETRY).await,
         }
     }
     let mut logged = String::new();

@@ -44,22 +44,32 @@ pub fn make_authority(cluster: &str) -> Result<Authority, SystemError> {
     Ok(Authority { cluster: cluster.to_owned(), certificate, key })
 }
 
-fn issue(
+/// A new key, and its certificate from `signer`.
+pub(crate) fn certify(
     signer: &Authority,
-    config: &HostConfig,
     host: HostId,
     roles: Roles,
-) -> Result<HostIdentity, SystemError> {
+) -> Result<authority::Signed, SystemError> {
     let life = if host == OPERATOR { OPERATOR_LIFE } else { authority::HOST_LIFE };
     let signed = authority::Signed { certificate: signer.certificate.clone(), key: signer.key.clone() };
     let (key, request) = authority::request()?;
-    let certificate = authority::sign(&signed, &request, host, roles, life)?;
+    Ok(authority::Signed { certificate: authority::sign(&signed, &request, host, roles, life)?, key })
+}
+
+fn issue(
+    signer: &Authority,
+    host: HostId,
+    roles: Roles,
+    transport: &str,
+    members: Vec<String>,
+) -> Result<HostIdentity, SystemError> {
+    let authority::Signed { certificate, key } = certify(signer, host, roles)?;
     Ok(HostIdentity::new(Parts {
         cluster: signer.cluster.clone(),
         host,
         roles,
-        transport: config.transport.clone(),
-        members: vec![config.advertise.clone()],
+        transport: transport.to_owned(),
+        members,
         authority: signer.certificate.clone(),
         certificate,
         key,
@@ -68,14 +78,27 @@ fn issue(
 
 /// A new identity for the host of `config`.
 pub fn issue_host(signer: &Authority, config: &HostConfig, id: HostId) -> Result<HostIdentity, SystemError> {
-    issue(signer, config, id, config.roles)
+    issue(signer, id, config.roles, &config.transport, vec![config.advertise.clone()])
+}
+
+pub(crate) fn new_operator(
+    signer: &Authority,
+    transport: &str,
+    members: Vec<String>,
+) -> Result<HostIdentity, SystemError> {
+    issue(signer, OPERATOR, Roles::NONE.with(Role::Operator), transport, members)
+}
+
+pub(crate) fn save_operator(identity: &HostIdentity, dir: &Path) -> Result<(), SystemError> {
+    let pem = authority::to_pem(&identity.authority()?);
+    durable::create_dir(dir).map_err(io_at(dir))?;
+    durable::replace(&dir.join(AUTHORITY_FILE), pem.as_bytes(), 0o644).map_err(io_at(dir))?;
+    Ok(identity.write(dir)?)
 }
 
 /// Writes a new operator identity into `dir`. It reaches the cluster through the host of `config`.
 pub fn issue_operator(signer: &Authority, config: &HostConfig, dir: &Path) -> Result<(), SystemError> {
-    issue(signer, config, OPERATOR, Roles::NONE.with(Role::Operator))?.write(dir)?;
-    let pem = authority::to_pem(&signer.certificate);
-    durable::replace(&dir.join(AUTHORITY_FILE), pem.as_bytes(), 0o644).map_err(io_at(dir))
+    save_operator(&new_operator(signer, &config.transport, vec![config.advertise.clone()])?, dir)
 }
 
 /// Tells the operator identity in the data directory, if there is one, where this host listens now.
@@ -225,10 +248,11 @@ pub async fn join(config: &HostConfig, seed: &str, token: &str) -> Result<(), Sy
     };
     let secret = token.parse::<Secret>().ok();
     let authority = known.authority()?;
-    if secret.as_ref().is_some_and(|secret| !secret.is_for(&authority)) {
+    // After a rotation, the token of the first start names the former authority.
+    if secret.as_ref().is_some_and(|secret| !secret.is_for(&authority) && !known.is_former_token(secret)) {
         return refuse(format!(
             "the token is for another cluster than the one that {} belongs to. Join with an empty data directory and \
-             empty devices",
+             empty devices. If this host missed \"holdfast cluster rotate-keys\", empty only the data directory",
             config.data.display()
         ));
     }

@@ -1,58 +1,128 @@
 //! Keeping a host's identity file current.
 
-use super::storage::Seen;
-use crate::system::SystemError;
+use super::{found::issue_operator, storage::Seen};
+use crate::system::{SystemError, refuse};
 use bytes::Bytes;
-use holdfast_meta_raft_server::RemoteMeta;
+use holdfast_meta_raft_machine::ask::AuthorityNow;
+use holdfast_meta_raft_server::{MetaHandle, RemoteMeta};
 use holdfast_net::{Tls, authority};
 use holdfast_net_timers::Ticker;
-use holdfast_proto as proto;
-use holdfast_proto::{call::Method, reply};
+use holdfast_proto::{Renew, ReplaceIdentity, call::Method, reply};
 use holdfast_server_config::{
     host::HostConfig,
     host_identity::{HostIdentity, members_of, now},
+    identity::OPERATOR_DIR,
 };
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::Duration,
+};
 
 /// How often a host looks at the age of its certificate, and at the members.
 const RENEW_PACE: Duration = Duration::from_secs(2);
 
-/// Renews the certificate in time, and keeps the addresses of members.
-pub async fn renew_for_ever(
+/// The identity of a running host. A change is saved before connections use it.
+#[derive(Clone)]
+pub struct OwnIdentity {
     config: Arc<HostConfig>,
-    mut identity: HostIdentity,
     tls: Tls,
-    remote: RemoteMeta,
-    seen: Seen,
-) -> Result<(), SystemError> {
-    let mut ticks = Ticker::new(RENEW_PACE);
-    loop {
-        ticks.tick().await;
-        let members = members_of(&seen.load());
-        if !members.is_empty() && identity.members != members {
-            identity.members = members;
-            if let Err(error) = identity.write(&config.data) {
+    saved: Arc<Mutex<HostIdentity>>,
+}
+
+impl OwnIdentity {
+    pub fn new(config: Arc<HostConfig>, identity: HostIdentity, tls: Tls) -> Self {
+        Self { config, tls, saved: Arc::new(Mutex::new(identity)) }
+    }
+
+    fn saved(&self) -> MutexGuard<'_, HostIdentity> {
+        self.saved.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Carries out an operator's request, which was authenticated under the authority `trusted`.
+    pub fn replace(&self, trusted: &[u8], new: &ReplaceIdentity) -> Result<(), SystemError> {
+        let mut saved = self.saved();
+        if saved.authority()? != trusted {
+            return refuse("the certificate authority was replaced meanwhile");
+        }
+        if new.key.is_empty() {
+            return Ok(saved.write(&self.config.data)?);
+        }
+        let renewed = saved.renewed(&new.key, &new.certificate, &new.authority)?;
+        renewed.write(&self.config.data)?;
+        *saved = renewed;
+        self.tls.renew(&new.key, &new.certificate, &new.authority)?;
+        tracing::info!(new_authority = new.authority != trusted, "host certificate renewed");
+        Ok(())
+    }
+
+    pub fn authority(&self) -> Vec<u8> {
+        self.tls.authority()
+    }
+
+    /// Renews the certificate in time, and keeps the addresses of members.
+    pub async fn keep_current(
+        self,
+        remote: RemoteMeta,
+        seen: Seen,
+        member: Option<MetaHandle>,
+    ) -> Result<(), SystemError> {
+        let (mut ticks, mut operator_authority) = (Ticker::new(RENEW_PACE), Vec::new());
+        loop {
+            ticks.tick().await;
+            self.save_members(members_of(&seen.load()));
+            if let Some(member) = &member
+                && let Err(error) = self.renew_operator(member, &mut operator_authority)
+            {
+                tracing::warn!(%error, "cannot renew the operator identity in the data directory: correct that and restart");
+            }
+            // A certificate from the future was issued with a wrong clock.
+            let is_due = now().abs_diff(self.saved().issued) >= authority::RENEWED_AFTER.as_secs();
+            if is_due && let Err(error) = self.renew(&remote).await {
+                tracing::warn!(%error, "cannot renew the host certificate; will retry");
+            }
+        }
+    }
+
+    fn save_members(&self, members: Vec<String>) {
+        let mut saved = self.saved();
+        if !members.is_empty() && saved.members != members {
+            saved.members = members;
+            if let Err(error) = saved.write(&self.config.data) {
                 tracing::warn!(%error, "cannot save the metadata members' addresses; will retry");
             }
         }
-        // A certificate from the future was issued with a wrong clock.
-        if now().abs_diff(identity.issued) < authority::RENEWED_AFTER.as_secs() {
-            continue;
+    }
+
+    async fn renew(&self, remote: &RemoteMeta) -> Result<(), SystemError> {
+        let ((key, request), authority) = (authority::request()?, self.authority());
+        let reply::Result::Renewed(renewed) =
+            remote.call(Method::Renew(Renew { request }), Bytes::new()).await?
+        else {
+            return refuse("unexpected response");
+        };
+        self.replace(
+            &authority.clone(),
+            &ReplaceIdentity { key, certificate: renewed.certificate, authority },
+        )
+    }
+
+    /// Replaces the operator identity in the data directory, once for each authority after the `checked` one.
+    fn renew_operator(&self, member: &MetaHandle, checked: &mut Vec<u8>) -> Result<(), SystemError> {
+        let trusted = self.authority();
+        if *checked == trusted {
+            return Ok(());
         }
-        let (key, request) = authority::request()?;
-        match remote.call(Method::Renew(proto::Renew { request }), Bytes::new()).await {
-            Ok(reply::Result::Renewed(renewed)) => {
-                identity.renew(&tls, &key, &renewed.certificate)?;
-                match identity.write(&config.data) {
-                    Ok(()) => tracing::info!("host certificate renewed"),
-                    // Made again in a moment; connections use the new one already.
-                    Err(error) => {
-                        tracing::warn!(%error, "cannot save the renewed host certificate; will retry")
-                    }
-                }
+        let Some(signer) = member.glance(&AuthorityNow {})?.filter(|signer| signer.certificate == trusted)
+        else {
+            return Ok(());
+        };
+        *checked = trusted;
+        let dir = self.config.data.join(OPERATOR_DIR);
+        match HostIdentity::read(&dir)? {
+            Some(old) if old.cluster == signer.cluster && old.authority()? != *checked => {
+                issue_operator(&signer, &self.config, &dir)
             }
-            Ok(_) => tracing::warn!("cannot renew the host certificate: unexpected response; will retry"),
-            Err(error) => tracing::warn!(%error, "cannot renew the host certificate; will retry"),
+            Some(_) | None => Ok(()),
         }
     }
 }

@@ -16,7 +16,7 @@ use super::{
     found,
     opener::Opener,
     ports::{Ports, listening},
-    renewal::renew_for_ever,
+    renewal::OwnIdentity,
     storage::{Seen, Shelf},
     watch::Watch,
 };
@@ -267,6 +267,7 @@ async fn start(
     let (admission, admin, local_s3) =
         (Arc::new(OnceLock::new()), Arc::new(OnceLock::new()), Arc::new(OnceLock::new()));
     let handler = Arc::new(Services {
+        identity: OnceLock::new(),
         meta: meta_service.clone(),
         shards,
         callers: callers.clone(),
@@ -274,7 +275,7 @@ async fn start(
         admission: admission.clone(),
         admin: admin.clone(),
     });
-    let served = holdfast_net::serve(listener, handler, BufferPool::for_shards(IDLE_BUFFERS));
+    let served = holdfast_net::serve(listener, handler.clone(), BufferPool::for_shards(IDLE_BUFFERS));
     duties.spawn(async move {
         served.await;
         Ok(())
@@ -283,18 +284,8 @@ async fn start(
     let mut identity = identity;
     if let Some(service) = meta_service.clone() {
         let known = Arc::new(NetPeers::new(tls.clone(), pool.clone()));
-        let member = member::start(
-            &config,
-            &budgets,
-            &identity,
-            known.clone(),
-            service.clone(),
-            &registry,
-            &mut duties,
-        )?;
-        if let Some(formation) = &config.formation {
-            admission.get_or_init(|| Admission { key: formation.key, member: member.handle(), service });
-        }
+        let member =
+            member::start(&config, &budgets, &identity, known.clone(), service, &registry, &mut duties)?;
         member::prepare(&member, &config.data, &mut identity, any_port).await?;
         node = Some(member);
         peers = Some(known);
@@ -307,6 +298,14 @@ async fn start(
     let remote = RemoteMeta::start(tls.clone(), &members, pool.clone())
         .with_member(node.as_ref().map(MetaNode::handle));
     holdfast_gateway_identity::cache_in(&Meta::Remote(remote.clone()), &config.data);
+    if let (Some(formation), Some(node), Some(service)) = (&config.formation, &node, meta_service.clone()) {
+        admission.get_or_init(|| Admission {
+            key: formation.key,
+            member: node.handle(),
+            remote: remote.clone(),
+            service,
+        });
+    }
     if let Some(settings) = &config.vault {
         let vault =
             holdfast_gateway_identity::vault::Vault::new(settings.connection.clone()).or_else(refuse)?;
@@ -317,7 +316,7 @@ async fn start(
     let backup_browser = Browser::new(config.data.join(SCRATCH_DIR));
     let mut socket_api = None;
     if let Some(node) = &node {
-        let service = Admin::new(remote.clone(), &identity, tls.clone())?
+        let service = Admin::new(remote.clone(), &identity, tls.clone())
             .on_member(node.handle(), local_s3.clone())
             .with_data_dir(config.data.clone(), backup_browser.clone());
         admin.get_or_init(|| admin::router(service.clone(), monitor.health_source()));
@@ -361,7 +360,8 @@ async fn start(
         stopped,
         started,
     };
-    start_monitoring(&host, identity, members, &mut duties);
+    let identity = OwnIdentity::new(host.config.clone(), identity, host.watch.tls.clone());
+    start_monitoring(&host, handler.identity.get_or_init(|| identity).clone(), members, &mut duties);
     Ok(Running { duties, node, socket_api, _lock: lock, host })
 }
 
@@ -384,7 +384,7 @@ fn apply_budgets(config: &HostConfig) -> Budgets {
 }
 
 /// Starts the health monitor and the renewal of the host's certificate.
-fn start_monitoring(host: &Host, identity: HostIdentity, members: Vec<String>, duties: &mut Duties) {
+fn start_monitoring(host: &Host, identity: OwnIdentity, members: Vec<String>, duties: &mut Duties) {
     let Watch { monitor, tls, seen, member, .. } = &*host.watch;
     let remote = host.remote.clone();
     let asked = remote.clone();
@@ -397,7 +397,7 @@ fn start_monitoring(host: &Host, identity: HostIdentity, members: Vec<String>, d
         duties.spawn(monitor.clone().watch_metadata_disk(member.clone(), host.config.data.join("meta")));
     }
     duties.spawn(monitor.clone().watch_certificates(host.config.clone()));
-    duties.spawn(renew_for_ever(host.config.clone(), identity, tls.clone(), remote, seen.clone()));
+    duties.spawn(identity.keep_current(remote, seen.clone(), member.clone()));
 }
 
 /// What needs a pool.

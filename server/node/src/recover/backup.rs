@@ -2,6 +2,7 @@
 //!
 //! Nothing is written to the backup before the replay has succeeded and the packs have been found.
 
+mod access;
 mod destination;
 mod drill;
 mod old_site;
@@ -11,10 +12,11 @@ mod take_over;
 
 use super::{Recovering, SKIPPED_HOSTS, recovery_key, restore_root_key, start};
 use crate::system::{SystemError, refuse, told_to_stop};
+use access::Access;
 use destination::Destination;
-use holdfast_core::ids::HostId;
+use holdfast_core::ids::{HostId, PartitionId};
 use holdfast_gateway_backup::{
-    Origin, PackCheck, Part, Recovery, Repository, Wanted, show_time, store::Location,
+    Origin, PackCheck, Part, Recovery, Repository, SCRATCH_DIR, Wanted, show_time, store::Location,
 };
 use holdfast_meta_raft_archive::{RecoveryKey, backup::OpenedKeys};
 use holdfast_meta_raft_machine::{
@@ -22,8 +24,8 @@ use holdfast_meta_raft_machine::{
     records::{Backup, Generation},
     restore::{self, NewSite},
 };
-use holdfast_meta_raft_server::{MemberId, MetaConfig, MetaError};
-use holdfast_server_config::flags::RecoverArgs;
+use holdfast_meta_raft_server::{MemberId, Meta, MetaConfig, MetaError};
+use holdfast_server_config::{credentials::RECOVERY_FILE, flags::RecoverArgs};
 use std::{fmt::Display, path::Path};
 use summary::Summary;
 use take_over::TakeOver;
@@ -186,6 +188,10 @@ async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs)
             way_out(&recovery, &summary)
         ));
     }
+    if args.rotate_keys {
+        destination.check_new_secret(recovery.root.state.state())?;
+    }
+    let mut access = Access::plan(&recovery, &destination.data().join(SCRATCH_DIR), args).await?;
     let Recovery { root: Part { origin, mut state }, others, lost } = recovery;
     let hosts = query::hosts(state.state()).map_err(MetaError::from)?;
     let Some(authority) = query::authority(state.state()).map_err(MetaError::from)? else {
@@ -218,12 +224,15 @@ async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs)
     TakeOver { id, host: destination.record()?, location, keys, generation, time_ms, read_only: args.copy }
         .run(&node)
         .await?;
-    parts::take_over(parts, &lost, &node, &recovering.meta).await?;
+    parts::take_over(parts, &lost, &node, &recovering.meta, &mut access).await?;
+    access.restrict(PartitionId::ROOT, &Meta::Local(node.handle())).await?;
+    let (authority, key) =
+        access.keys(&Meta::Local(node.handle()), (authority, source.recovery.clone())).await?;
     if destination.is_single() {
         restore_root_key(destination.data(), &node)?;
     }
     drop(node);
-    destination.write_identities(id, &authority, &source.recovery, &pools)?;
+    destination.write_identities(id, &authority, &key, &pools)?;
     recovering.finish()?;
 
     losses.iter().for_each(|loss| println!("Lost: {loss}."));
@@ -252,12 +261,16 @@ async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs)
     } else {
         steps.extend(
             [
-                "Disable again any user, key, device or link that was revoked after that time.",
+                "Repeat any revocation that the restore did not apply, such as one made after the backup ends.",
                 "Point the old DNS names at this site. Paired devices then continue by themselves.",
                 "Resume lifecycle rules, events, replication and mail with \"holdfast backup resume-jobs\".",
             ]
             .map(str::to_owned),
         );
+    }
+    if let Some(ended) = &access.ended {
+        steps.push("Get the root key with \"holdfast key rotate-root\".".to_owned());
+        steps.extend(ended.next_steps(&destination.key_dir().join(RECOVERY_FILE)));
     }
     for (number, step) in (1..).zip(steps) {
         println!("  {number}. {step}");

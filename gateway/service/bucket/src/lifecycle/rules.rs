@@ -149,6 +149,14 @@ fn noncurrent_transitions(rule: &LifecycleRule) -> Vec<(u64, usize, String)> {
 }
 
 impl Rule {
+    pub fn expires_current(&self) -> bool {
+        self.expire.is_some()
+    }
+
+    pub fn expires_noncurrent(&self) -> bool {
+        self.expire_noncurrent.is_some()
+    }
+
     fn read(rule: &LifecycleRule) -> Self {
         let pair = |tag: &Tag| (tag.key.clone().unwrap_or_default(), tag.value.clone().unwrap_or_default());
         let size = |bytes: Option<i64>| bytes.and_then(|bytes| u64::try_from(bytes).ok());

@@ -24,8 +24,25 @@ impl<V: View + ?Sized> Tx<'_, V> {
 
     pub(super) fn forget_target(&mut self) -> Step<()> {
         self.change_history(|history| {
-            (history.offered, history.drill, history.drill_clock_ms) = (None, None, None)
+            (history.offered, history.drill, history.drill_clock_ms) = (None, None, None);
+            (history.is_key_retired, history.is_stopped) = (false, false);
         })
+    }
+
+    pub(super) fn is_key_retired(&self) -> Step<bool> {
+        Ok(self.read::<BackupHistory>(&backup::history_key())?.is_some_and(|history| history.is_key_retired))
+    }
+
+    pub(super) fn retire_key(&mut self, mut backup: Backup) -> Step<Backup> {
+        let ships = backup.phase.ships();
+        if ships {
+            self.begin_run(&mut backup, BackupPhase::ReadOnly)?;
+        }
+        self.change_history(|history| {
+            history.is_key_retired = true;
+            history.is_stopped |= ships;
+        })?;
+        Ok(backup)
     }
 
     pub(super) fn order_history(&mut self, mut backup: Backup, change: HistoryChange) -> Step<Backup> {

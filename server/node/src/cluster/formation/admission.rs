@@ -4,16 +4,20 @@ use super::proof;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use holdfast_core::roles::{Role, Roles};
+use holdfast_gateway_identity::revocation::compromise::register_cluster_secret;
 use holdfast_meta_raft_machine::{
     ask::{IsToken, TopologyNow},
     command::{Command, Request},
     records::AuditClass,
 };
-use holdfast_meta_raft_server::{Meta, MetaError, MetaHandle, MetaService, audit_log::Action};
+use holdfast_meta_raft_server::{Meta, MetaError, MetaHandle, MetaService, RemoteMeta, audit_log::Action};
 use holdfast_net::{Answer, Caller, Handler, at_once};
 use holdfast_proto::{Done, Failure, Join, call::Method, failure::Code, reply};
 
 const TOKEN_TTL_MS: u64 = 24 * 60 * 60 * 1000;
+
+pub const REVOKED_SECRET: &str = "the cluster secret was revoked when the keys were replaced, so no host can join with it: set a \
+                                  new one on every host, and restart the metadata members one at a time";
 
 fn denied(text: impl Into<String>) -> Failure {
     Failure::new(Code::Denied, text.into())
@@ -65,6 +69,7 @@ impl Handler for NewHost {
 pub struct Admission {
     pub key: [u8; 32],
     pub member: MetaHandle,
+    pub remote: RemoteMeta,
     pub service: MetaService,
 }
 
@@ -92,6 +97,10 @@ impl Admission {
 
     async fn make_token(&self, request: &Join, hash: [u8; 32]) -> Result<(), Failure> {
         let failed = |error: MetaError| Failure::new(Code::Internal, error.to_string());
+        let is_revoked = register_cluster_secret(&Meta::Remote(self.remote.clone()), &self.key).await;
+        if is_revoked.map_err(|error| Failure::new(Code::Internal, error.to_string()))? {
+            return Err(denied(REVOKED_SECRET));
+        }
         let meta = Meta::Local(self.member.clone());
         if meta.ask(IsToken { hash }).await.map_err(failed)? {
             return Ok(());

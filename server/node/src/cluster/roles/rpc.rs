@@ -1,8 +1,12 @@
 //! Passes calls from other hosts to the role that serves them.
 
-use crate::cluster::{
-    formation::Admission,
-    storage::{Seen, Shelf},
+use crate::{
+    cluster::{
+        formation::Admission,
+        renewal::OwnIdentity,
+        storage::{Seen, Shelf},
+    },
+    system::flatten,
 };
 use bytes::Bytes;
 use futures::future::BoxFuture;
@@ -22,6 +26,8 @@ pub(super) struct Services {
     /// The topology against which callers of the storage role are checked.
     pub callers: Seen,
     pub shelf: Arc<Shelf>,
+    /// Set at the end of the start.
+    pub identity: OnceLock<OwnIdentity>,
     /// Set once a metadata member with a cluster secret runs.
     pub admission: Arc<OnceLock<Admission>>,
     /// Set once a metadata member runs.
@@ -40,6 +46,9 @@ impl Handler for Services {
                 Ok(from) => Box::pin(console::answer(self.admin.get().cloned(), from, request, payload)),
                 Err(refused) => at_once(Err(refused)),
             };
+        }
+        if let Method::ReplaceIdentity(new) = method {
+            return self.replace_identity(from, new).unwrap_or_else(|refused| at_once(Err(refused)));
         }
         let for_shards = matches!(
             method,
@@ -73,6 +82,33 @@ impl Handler for Services {
                 at_once(Err(other))
             }
         }
+    }
+}
+
+impl Services {
+    fn replace_identity(
+        &self,
+        from: Caller,
+        new: proto::ReplaceIdentity,
+    ) -> Result<BoxFuture<'static, Answer>, Failure> {
+        let from = self
+            .meta
+            .as_ref()
+            .map_or_else(|| check_caller(&self.callers.load(), from), |meta| meta.check(from))?;
+        if !from.has(Role::Operator) {
+            return Err(Failure::new(Code::Denied, "only an operator may replace a host's identity"));
+        }
+        let own = self
+            .identity
+            .get()
+            .cloned()
+            .ok_or_else(|| Failure::new(Code::Stopping, "the host is starting"))?;
+        let trusted = own.authority();
+        let replaced = tokio::task::spawn_blocking(move || own.replace(&trusted, &new));
+        Ok(Box::pin(async move {
+            flatten(replaced.await).map_err(|error| Failure::new(Code::Internal, error.to_string()))?;
+            Ok((reply::Result::Done(proto::Done {}), Bytes::new()))
+        }))
     }
 }
 
@@ -145,6 +181,7 @@ dir = "{0}/disk"
             callers,
             shelf,
             admission: Arc::default(),
+            identity: OnceLock::new(),
             admin: Arc::new(OnceLock::from(axum::Router::new())),
         };
         (node, services)
@@ -185,6 +222,9 @@ dir = "{0}/disk"
             }
         }
         assert!(is_denied(&services, 1003, &roles, &admin).await);
+        let replace = Method::ReplaceIdentity(proto::ReplaceIdentity::default());
+        assert!(is_denied(&services, 1004, &roles, &replace).await);
+        assert!(is_denied(&services, 2, &[Role::Operator], &replace).await);
         let list = Method::ListDevices(proto::ListDevices {});
         assert!(!is_denied(&services, 0, &[Role::Operator], &list).await);
     }

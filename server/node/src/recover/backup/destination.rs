@@ -7,9 +7,16 @@ use crate::{
     system::{SystemError, io_at, lock, refuse},
 };
 use holdfast_core::{ids::HostId, roles::Role, topology::FailureDomain};
-use holdfast_kv::durable::{self, DirLock};
+use holdfast_gateway_identity::revocation::compromise::cluster_secret_record;
+use holdfast_kv::{
+    Family,
+    durable::{self, DirLock},
+};
 use holdfast_meta_raft_archive::RecoveryKey;
-use holdfast_meta_raft_machine::records::{Authority, Host};
+use holdfast_meta_raft_machine::{
+    query,
+    records::{Authority, Host},
+};
 use holdfast_server_config::{
     check::Source,
     credentials,
@@ -78,6 +85,28 @@ impl Destination {
 
     pub fn is_single(&self) -> bool {
         self.cluster.is_none()
+    }
+
+    /// The directory of the recovery key.
+    pub fn key_dir(&self) -> &Path {
+        self.cluster.as_ref().map_or(&self.data, |host| &host.operator)
+    }
+
+    /// Refuses a cluster secret with which a host of the old site could join.
+    pub fn check_new_secret(&self, restored: &Family) -> Result<(), SystemError> {
+        let Some(formation) = self.cluster.as_ref().and_then(|host| host.config.formation.as_ref()) else {
+            return Ok(());
+        };
+        let record = cluster_secret_record(&formation.key);
+        if query::identities(restored).map_err(failed)?.iter().any(|(name, _)| *name == record) {
+            return refuse(
+                "the old site had the same cluster secret: set a new one on every host. Nothing was restored",
+            );
+        }
+        println!(
+            "Check that the old site never had this cluster secret. The backup may not record all of them."
+        );
+        Ok(())
     }
 
     pub fn record(&self) -> Result<Host, SystemError> {

@@ -1,7 +1,9 @@
 //! A restore drill: replays the metadata into a temporary directory, checks it, and reads packs. The backup is only read.
 
 use super::{
-    Source, VAULT_NEEDED, failed, losses,
+    Source, VAULT_NEEDED,
+    access::Access,
+    failed, losses,
     summary::{self, Summary, show_duration},
     way_out,
 };
@@ -25,7 +27,8 @@ const PACKS_AT_ONCE: usize = 8;
 /// # Errors
 /// With every fault that was found.
 pub async fn run(source: &Source, args: &RecoverArgs) -> Result<(), SystemError> {
-    let scratch = Scratch::below(&args.data.clone().unwrap_or_else(std::env::temp_dir)).map_err(failed)?;
+    let parent = args.data.clone().unwrap_or_else(std::env::temp_dir);
+    let scratch = Scratch::below(&parent).map_err(failed)?;
     let began = Instant::now();
     let (recovery, summary) = source.replay(&scratch.config()).await?;
     println!(
@@ -33,6 +36,7 @@ pub async fn run(source: &Source, args: &RecoverArgs) -> Result<(), SystemError>
         show_duration(began.elapsed().as_millis() as u64)
     );
     print_hardware(recovery.root.state.state(), &summary)?;
+    Access::plan(&recovery, &parent, args).await?;
 
     let mut faults = losses(&recovery, &summary);
     faults.extend((!faults.is_empty()).then(|| way_out(&recovery, &summary)));

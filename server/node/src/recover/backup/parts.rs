@@ -1,6 +1,6 @@
 //! Brings the restored partitions other than the root into service.
 
-use super::{claim, newest_generation, take_over::clear_old_site};
+use super::{access::Access, claim, newest_generation, take_over::clear_old_site};
 use crate::{
     recover::{
         partitions::{Recovered, config_of},
@@ -45,6 +45,7 @@ pub async fn take_over(
     lost: &[LostPart],
     root: &MetaNode,
     config: &MetaConfig,
+    restrictions: &mut Access,
 ) -> Result<(), SystemError> {
     let Some(settings) = root.handle().glance(&BackupNow {})? else {
         return refuse("the restored metadata has no backup");
@@ -63,6 +64,7 @@ pub async fn take_over(
         submit(&meta, BackupChange::Restored { target, access, key, generation, read_only }.into()).await?;
 
         clear_old_site(&meta).await?;
+        restrictions.restrict(origin.id, &meta).await?;
     }
     recovered.finish().await
 }

@@ -36,7 +36,7 @@ function NoBackup({ backup, onEnabled }: { backup: Backup; onEnabled: (answer: E
   );
   return (
     <EmptyState icon={DatabaseBackup} tone="warning" title={t('No backup')} actions={turnOn}>
-      {STATES.off.meaning}{' '}
+      {STATES[backup.state].meaning}{' '}
       {t('A backup keeps an encrypted copy in an S3 store or a directory at another site.')}
     </EmptyState>
   );
@@ -247,7 +247,7 @@ export function BackupPage() {
             )}
             {backup.refill && <Refill refill={backup.refill} />}
             {canRestore && <Restores />}
-            {backup.state === 'off' ? (
+            {backup.state === 'off' || backup.state === 'stopped' ? (
               <NoBackup backup={backup} onEnabled={setEnabled} />
             ) : (
               <>

@@ -26,6 +26,13 @@ export const STATES: Record<Backup['state'], { label: string; tone: Tone; meanin
     tone: 'warning',
     meaning: t('This cluster is a restored copy that only reads the backup. Its changes are not backed up.'),
   },
+  stopped: {
+    label: t('Stopped'),
+    tone: 'danger',
+    meaning: t(
+      'The keys were replaced, so nothing is backed up to this target any more. Turn the backup on with an empty target.',
+    ),
+  },
   superseded: {
     label: t('Superseded'),
     tone: 'danger',

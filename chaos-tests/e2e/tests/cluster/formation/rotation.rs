@@ -1,0 +1,78 @@
+//! The keys of a cluster of several hosts are replaced while it runs.
+
+use super::{Node, start_all};
+use crate::common::{
+    Client, eventually,
+    hosts::{ALL_ROLES, Host, Operator, operate},
+    noise,
+};
+use std::{fs, process::Command};
+
+const ROTATE: [&str; 3] = ["cluster", "rotate-keys", "--yes"];
+
+#[test]
+fn a_stolen_host_stays_out_until_it_has_a_new_cluster_secret() {
+    let root = tempfile::tempdir().unwrap();
+    let mut nodes = Node::cluster(root.path(), 4, 3);
+    start_all(&mut nodes);
+    nodes[0].client().create_bucket("bucket");
+    nodes[0].client().put("/bucket/key", &noise(1, 100_000));
+    nodes[3].kill();
+    let operator = nodes[0].operator();
+    assert!(operator.refused(&ROTATE).contains("h3: "));
+    eventually("the host is revoked", || operate(&operator.dir, &["node", "rejoin", "h3"]).0);
+    let operator = Operator::new(operator.dir.clone(), &operator.order(&ROTATE));
+    nodes[1].until(|node| {
+        node.read("data/operator/ca.pem") == fs::read_to_string(operator.dir.join("operator/ca.pem")).unwrap()
+    });
+
+    nodes[3].start();
+    nodes[3].until_logged("rotate-keys");
+    nodes[3].kill();
+    fs::remove_dir_all(nodes[3].dir.join("data")).unwrap();
+    nodes[3].start();
+    nodes[3].until_logged("the cluster secret was revoked");
+    for node in &mut nodes {
+        node.variables.insert("CLUSTER_SECRET", "f".repeat(32));
+    }
+    start_all(&mut nodes);
+    nodes[1].operator().until_healthy();
+    let client = Client::with_keys(&nodes[3].variables["S3"], &operator.access_key, &operator.secret_key);
+    assert!(client.get("/bucket/key") == noise(1, 100_000));
+    assert_eq!(nodes[3].client().request("GET", "/", &[], b"").status, 403);
+}
+
+#[test]
+fn an_interrupted_rotation_continues_and_hosts_restart_with_their_old_tokens() {
+    let root = tempfile::tempdir().unwrap();
+    let (operator, mut hosts) = Operator::of_three_hosts(root.path(), "");
+    let token = operator.order(&["cluster", "token", "create", "--role", ALL_ROLES]);
+    let (seed, identity) = (hosts[0].listen.clone(), hosts[0].data().join("identity.toml"));
+    let mut command = Command::new(crate::common::holdfast());
+    let mut rotation = command.arg("--operator").arg(&operator.dir).args(ROTATE).spawn().unwrap();
+    while !fs::read_to_string(&identity).unwrap().contains("former_authorities") {
+        assert!(rotation.try_wait().unwrap().is_none());
+    }
+    rotation.kill().unwrap();
+    rotation.wait().unwrap();
+    hosts[2].stop();
+    let said = operator.refused(&ROTATE);
+    assert!(said.contains("h3: ") && said.contains("unfinished"), "{said}");
+
+    hosts[2].spawn(&["--join", &seed, "--token", token.trim()]);
+    let operator = Operator::new(operator.dir.clone(), &operator.order(&ROTATE));
+    hosts[1].stop();
+    hosts[1].start(&["--join", &seed, "--token", token.trim()]);
+    operator.until_healthy();
+    operator.client(&hosts[1]).create_bucket("bucket");
+    operator.client(&hosts[1]).put("/bucket/key", &noise(1, 100_000));
+
+    // The hash of the new authority is public.
+    let fresh = operator.order(&["cluster", "token", "create", "--role", ALL_ROLES]);
+    let forged =
+        format!("{}.{}", fresh.rsplit_once('.').unwrap().0, token.trim().rsplit_once('.').unwrap().1);
+    let mut late = Host::new(root.path(), "h4", "");
+    late.spawn(&["--join", &seed, "--token", &forged]);
+    eventually("the old token is refused", || late.log().contains("cannot join the cluster"));
+    late.start(&["--join", &seed, "--token", fresh.trim()]);
+}

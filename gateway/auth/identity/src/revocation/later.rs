@@ -1,0 +1,301 @@
+//! Carries later revocations over to the identities of a restored time.
+//!
+//! The later changes may be an intruder's, so they only ever take access away. A change that could also grant some is
+//! reported for review.
+
+use crate::{
+    change::Pair,
+    link_policy::{self, LinkPolicy},
+    root_key::{self, RootKey},
+    sign_on,
+};
+use holdfast_gateway_common::clock::unix_ms;
+use serde_json::{Value, json};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// All identity records of one time, by name.
+pub type Snapshot = BTreeMap<String, String>;
+
+/// Sentences for the operator. They contain no secret.
+#[derive(Debug, Default)]
+pub struct Report {
+    pub revoked: BTreeSet<String>,
+    pub to_review: BTreeSet<String>,
+}
+
+fn parse(text: Option<&String>) -> Value {
+    text.and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default()
+}
+
+fn statements(policy: Option<&str>) -> Option<Vec<Value>> {
+    let Some(text) = policy else { return Some(Vec::new()) };
+    let statement = serde_json::from_str::<Value>(text).ok()?.get("Statement")?.clone();
+    Some(statement.as_array().cloned().unwrap_or_else(|| vec![statement]))
+}
+
+/// Whether a change of a policy document only drops `Allow` statements or adds `Deny` statements.
+pub fn only_restricts(before: Option<&str>, after: Option<&str>) -> bool {
+    let Some((before, after)) = statements(before).zip(statements(after)) else { return false };
+    before.iter().all(|old| old["Effect"] == "Allow" || after.contains(old))
+        && after.iter().all(|new| new["Effect"] == "Deny" || before.contains(new))
+}
+
+/// The link rules that allow only what both allow; `None` if those are the `restored` ones.
+pub fn stricter_link_rules(restored: Option<&String>, later: Option<&String>) -> Option<String> {
+    let restored = LinkPolicy::parse(restored);
+    Some(restored.and(LinkPolicy::parse(later)))
+        .filter(|both| *both != restored)
+        .map(|both| json!(both).to_string())
+}
+
+/// Applies to `restored` what was revoked between `before` and `after`.
+pub fn carry_over(restored: &mut Snapshot, before: &Snapshot, after: &Snapshot, report: &mut Report) {
+    for name in before.keys().chain(after.keys().filter(|name| !before.contains_key(*name))) {
+        let (before, after) = (before.get(name), after.get(name));
+        if before != after && restored.get(name) != after {
+            Change { name, before, after, old: parse(before), new: parse(after), restored, report }.apply();
+        }
+    }
+}
+
+/// A later change of one record, as text and as JSON.
+struct Change<'a> {
+    name: &'a str,
+    before: Option<&'a String>,
+    after: Option<&'a String>,
+    old: Value,
+    new: Value,
+    restored: &'a mut Snapshot,
+    report: &'a mut Report,
+}
+
+impl Change<'_> {
+    fn own(&self) -> Value {
+        parse(self.restored.get(self.name))
+    }
+
+    fn has_changed(&self, field: &str) -> bool {
+        self.old[field] != self.new[field]
+    }
+
+    fn is_disabled(&self) -> bool {
+        self.has_changed("disabled") && self.new["disabled"] == true
+    }
+
+    /// Replaces or removes the restored record. An empty sentence is not reported.
+    fn set(&mut self, text: Option<String>, sentence: &str) {
+        let previous = match text.clone() {
+            Some(text) => self.restored.insert(self.name.to_owned(), text),
+            None => self.restored.remove(self.name),
+        };
+        self.report.revoked.extend((previous != text && !sentence.is_empty()).then(|| sentence.to_owned()));
+    }
+
+    fn set_field(&mut self, field: &str, value: Value, sentence: &str) {
+        let mut own = self.own();
+        if own.is_object() && own[field] != value {
+            own[field] = value;
+            self.set(Some(own.to_string()), sentence);
+        }
+    }
+
+    fn review(&mut self, sentence: String) {
+        self.report.to_review.insert(sentence);
+    }
+
+    fn apply(mut self) {
+        let (is_removed, later) = (self.after.is_none(), self.after.cloned());
+        let has_user = |user: &str| self.restored.contains_key(&format!("user/{user}"));
+        match Vec::from_iter(self.name.splitn(4, '/'))[..] {
+            ["revoked", ..] if !is_removed => self.set(later, ""),
+            ["cutoff", ..] if self.new.as_u64() > self.own().as_u64() => self.set(later, ""),
+            ["totp", user] if has_user(user) && self.new["enabled"] == true => {
+                // With the same secret, only codes were used up.
+                let is_new = self.has_changed("secret") || self.has_changed("enabled");
+                let sentence = is_new.then(|| format!("user {user} set up two-step verification"));
+                self.set(later, &sentence.unwrap_or_default());
+            }
+            ["signon", "user", user] if has_user(user) && !self.new["removed"].is_null() => {
+                self.set(later, &format!("user {user} was removed at the provider"));
+            }
+            [link_policy::RECORD] => {
+                if let Some(rules) = stricter_link_rules(self.restored.get(self.name), self.after) {
+                    self.set(Some(rules), "the link rules were tightened");
+                }
+            }
+            _ if self.name == root_key::RECORD => self.root_keys(),
+            _ if self.name == sign_on::RECORD => self.review("the sign-on settings were changed".to_owned()),
+            _ if self.before.is_none() || !self.restored.contains_key(self.name) => {}
+            ["user", user] => self.user(user),
+            ["key", access] => self.access_key(access),
+            ["device", user, _] if is_removed => {
+                self.set(None, &format!("device {} of {user} was removed", self.old["name"]))
+            }
+            ["login", user, _] if is_removed && self.old["kind"] != "browser" => {
+                self.set(None, &format!("app password {} of {user} was removed", self.old["name"]));
+            }
+            ["login", user, _] if is_removed => self.set(None, &format!("a browser session of {user} ended")),
+            ["administrator", user] if self.after.is_none_or(|role| !role.is_empty()) => {
+                self.set(later, &format!("the role of {user} was lowered"));
+            }
+            ["member", user, group] if is_removed => {
+                self.set(None, &format!("user {user} left the group {group}"))
+            }
+            ["code" | "invitation" | "setup", ..] => self.set(None, ""),
+            ["download-key", ..] | ["scim", "member" | "in", ..] if is_removed => self.set(None, ""),
+            ["scim", "token", token] => self.set(None, &format!("SCIM token {token} was revoked")),
+            ["scim", "user", _] if self.new["fields"]["active"] != true => {
+                if let Value::Object(mut fields) = self.own()["fields"].clone() {
+                    fields.insert("active".to_owned(), json!(false));
+                    self.set_field("fields", fields.into(), "");
+                }
+            }
+            ["kms", ..] if self.is_disabled() => {
+                self.set_field(
+                    "disabled",
+                    json!(true),
+                    &format!("encryption key {} was disabled", self.old["id"]),
+                );
+            }
+            ["policy", name]
+                if !is_removed
+                    && only_restricts(self.restored.get(self.name).map(String::as_str), later.as_deref()) =>
+            {
+                self.set(later, &format!("policy {name} was tightened"));
+            }
+            [kind @ ("policy" | "remote" | "webhook"), name] => {
+                self.review(format!("{kind} {name} was changed or deleted"))
+            }
+            ["iam", account, kind, name] => {
+                self.iam(kind, &format!("IAM {kind} {name} of account {account}"))
+            }
+            _ => {}
+        }
+    }
+
+    fn root_keys(&mut self) {
+        let Pair { access, secret } = Pair::random();
+        let keys = json!([RootKey { access, secret, created_ms: unix_ms(), expires_ms: None }]);
+        let current = |keys: &Value| keys.as_array().and_then(|keys| keys.last().cloned());
+        match current(&self.new).filter(|key| current(&self.own()).as_ref() == Some(key)) {
+            Some(kept) => self.set(Some(json!([kept]).to_string()), "a replaced root key was deleted"),
+            None => self.set(
+                Some(keys.to_string()),
+                "the root key was replaced: get a new one with \"holdfast key rotate-root\"",
+            ),
+        }
+    }
+
+    fn access_key(&mut self, access: &str) {
+        let key = format!("access key {access} of {}", self.old["user"].as_str().unwrap_or_default());
+        if self.has_changed("secret") {
+            self.set(None, &format!("{key} was deleted or replaced"));
+        } else if self.is_disabled() {
+            self.set_field("disabled", json!(true), &format!("{key} was disabled"));
+        }
+    }
+
+    fn user(&mut self, user: &str) {
+        if self.after.is_none() {
+            return self.set_field(
+                "disabled",
+                json!(true),
+                &format!("user {user} was deleted, and returns disabled"),
+            );
+        }
+        if self.is_disabled() {
+            self.set_field("disabled", json!(true), &format!("user {user} was disabled"));
+        }
+        // Either the old or the new value may be a thief's. An address can reset the password.
+        for (field, what) in [("password", "password"), ("email", "email address")] {
+            if self.has_changed(field) && self.old["external"].is_null() {
+                self.set_field(
+                    field,
+                    Value::Null,
+                    &format!("the {what} of {user} was changed, and must be set again"),
+                );
+            }
+        }
+        // A user without policies may do everything in the account, so even a removal can grant access.
+        if self.has_changed("policies") || self.has_changed("attached") {
+            self.review(format!("the policies of user {user} were changed"));
+        }
+    }
+
+    fn iam(&mut self, kind: &str, what: &str) {
+        if self.after.is_none() && ["role", "oidc-provider"].contains(&kind) {
+            return self.set(None, &format!("{what} was deleted"));
+        }
+        if self.is_disabled() {
+            self.set_field("disabled", json!(true), &format!("{what} was disabled"));
+        }
+        let fields = self.old.as_object().into_iter().chain(self.new.as_object()).flat_map(|all| all.keys());
+        if fields
+            .filter(|field| !["disabled", "description"].contains(&field.as_str()))
+            .any(|field| self.has_changed(field))
+        {
+            self.review(format!("{what} was changed or deleted"));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The record after the change, and the numbers of revocations and of changes to review.
+    fn carried(name: &str, before: &Value, after: &Value) -> (Value, usize, usize) {
+        let snapshot = |value: &Value| {
+            let record = (!value.is_null()).then(|| (name.to_owned(), value.to_string()));
+            Snapshot::from_iter([("user/bob".to_owned(), "{}".to_owned())].into_iter().chain(record))
+        };
+        let (mut restored, mut report) = (snapshot(before), Report::default());
+        carry_over(&mut restored, &snapshot(before), &snapshot(after), &mut report);
+        (parse(restored.get(name)), report.revoked.len(), report.to_review.len())
+    }
+
+    #[test]
+    fn a_revocation_is_carried_over_and_its_reverse_is_not() {
+        let (on, off) = (json!({"secret": "s", "disabled": false}), json!({"secret": "s", "disabled": true}));
+        let (allow, deny) = (json!({"Effect": "Allow"}), json!({"Effect": "Deny"}));
+        let mut table = vec![
+            ("policy/p", json!({"Statement": allow}), json!({"Statement": [allow, deny]})),
+            ("totp/bob", Value::Null, json!({"enabled": true})),
+            ("signon/user/bob", json!({}), json!({"removed": "gone"})),
+        ];
+        table.extend(
+            ["user/a", "key/K", "kms/aws/s3", "iam/1/user/u"].map(|name| (name, on.clone(), off.clone())),
+        );
+        let removed = [
+            "key/K",
+            "device/a/D",
+            "login/a/L",
+            "member/a/g",
+            "administrator/a",
+            "scim/token/t",
+            "iam/1/oidc-provider/a/b",
+        ];
+        table.extend(removed.map(|name| (name, on.clone(), Value::Null)));
+        for (name, wide, narrow) in table {
+            assert_eq!(carried(name, &wide, &narrow), (narrow.clone(), 1, 0), "{name}");
+            assert_eq!(carried(name, &narrow, &wide).0, narrow, "{name}");
+        }
+    }
+
+    #[test]
+    fn neither_the_old_nor_the_new_secret_works() {
+        for (name, field) in [("user/a", "password"), ("user/a", "email"), ("key/K", "secret")] {
+            assert_eq!(carried(name, &json!({field: "old"}), &json!({field: "new"})).0[field], Value::Null);
+        }
+        let keys = carried(root_key::RECORD, &Value::Null, &json!([{"access": "new"}])).0;
+        assert!(keys[0]["access"].is_string() && keys[0]["access"] != "new" && keys[1].is_null());
+    }
+
+    #[test]
+    fn a_change_that_may_grant_access_is_only_reported() {
+        for name in ["user/a", "iam/1/group/g", "signon/settings", "remote/r"] {
+            let before = json!({"attached": ["p"]});
+            assert_eq!(carried(name, &before, &json!({"attached": []})), (before, 0, 1), "{name}");
+        }
+    }
+}
