@@ -316,7 +316,7 @@ fn client_without_identity(authority: Option<[u8; 32]>) -> Result<Tls, TlsError>
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(Pinned {
             authority,
-            mismatch: "the token is for another cluster than this host's",
+            mismatch: "the token is for another cluster than this host's, or from before its keys were replaced",
         }))
         .with_no_client_auth();
     Ok(Tls::of(Configs { client: Arc::new(client), ..configs }))

@@ -5,12 +5,19 @@ mod grants;
 use crate::{BackupError, Origin, Part, Recovery, Scratch, show_time};
 use grants::Grants;
 use holdfast_boxed::boxed;
-use holdfast_core::ids::PartitionId;
-use holdfast_gateway_identity::{IdentityError, change::change, revocation::later::Report};
+use holdfast_core::{ids::PartitionId, kv::View};
+use holdfast_gateway_identity::{
+    IdentityError,
+    change::change,
+    revocation::{compromise::CLUSTER_SECRETS, later::Report},
+};
 use holdfast_meta_raft_archive::backup::Chain;
-use holdfast_meta_raft_machine::command::{Command, Rejection, Request};
+use holdfast_meta_raft_machine::{
+    ask::{IdentitiesAfter, IsRotatingKeys, Question},
+    command::{Command, Rejection, Request},
+};
 use holdfast_meta_raft_server::Meta;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// A batch of identity records ends after this size, well below the limit of one change.
 const BATCH_BYTES: usize = 32 << 10;
@@ -21,6 +28,10 @@ const COMMANDS_AT_ONCE: usize = 100;
 #[derive(Default)]
 pub struct Revocations {
     pub report: Report,
+    /// The site began to replace its keys, so those in the backup may be stolen.
+    pub are_keys_retired: bool,
+    /// The records of the cluster secrets that were used up to the end of the backup.
+    pub cluster_secrets: BTreeSet<String>,
     identities: Vec<(String, Option<String>)>,
     commands: BTreeMap<PartitionId, Vec<Command>>,
 }
@@ -59,6 +70,15 @@ impl Revocations {
                 _ => self.read(origin, &chains[0], chains[0].first_index, scratch).await?,
             };
             let Some(before) = first else { continue };
+            if number > 0 {
+                // A revocation before that site's first snapshot looks the same.
+                let mut unsure = Report::default();
+                restored.clone().carry_over(&restored, &before, &mut unsure);
+                let unsure = unsure.revoked.difference(&self.report.revoked);
+                self.report
+                    .to_review
+                    .extend(unsure.map(|text| format!("by an earlier restore or just after it: {text}")));
+            }
             for chain in chains.iter().rev() {
                 if let Some(after) = self.read(origin, chain, chain.end().index, scratch).await? {
                     commands.extend(restored.carry_over(&before, &after, &mut self.report));
@@ -92,8 +112,21 @@ impl Revocations {
         if let Some(damage) = &replay.damage {
             self.note_unreadable(origin, &damage.to_string());
         }
+        self.note_keys(replay.state.state())?;
         let is_later = chain.position(replay.state.applied()) > origin.position();
         Ok(is_later.then(|| Grants::read(replay.state.state())).transpose()?)
+    }
+
+    /// Adds what a state says about the site's keys.
+    ///
+    /// # Errors
+    /// If the state cannot be read.
+    pub fn note_keys(&mut self, state: &dyn View) -> Result<(), BackupError> {
+        self.are_keys_retired |= IsRotatingKeys {}.answer(state)?;
+        let secrets =
+            IdentitiesAfter { prefix: CLUSTER_SECRETS.to_owned(), after: String::new() }.answer(state)?;
+        self.cluster_secrets.extend(secrets.records.into_iter().map(|(name, _)| name));
+        Ok(())
     }
 
     fn note_unreadable(&mut self, origin: &Origin, cause: &str) {

@@ -328,6 +328,10 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
                 self.write(keys::token(&hash), &Token { roles, expires_ms });
                 Ok(Outcome::Done)
             }
+            Command::BeginKeyRotation => {
+                self.kv.put(keys::key_rotation(), vec![1]);
+                Ok(Outcome::Done)
+            }
             Command::ReplaceAuthority(authority) => self.replace_authority(&authority),
             Command::AdmitHost { token, host } => self.admit_host(&token, &host),
             Command::MoveHost { id, address, place } => self.move_host(id, address, place),

@@ -620,6 +620,7 @@ questions! {
     /// See [`backup::history`].
     false BackupHistoryNow {} => (crate::records::BackupHistory, u64): |_question, view| backup::history(view);
     false BackupRestores {} => Vec<String>: |_question, view| backup::restores(view);
+    false IsRotatingKeys {} => bool: |_question, view| Ok(view.get(&crate::keys::key_rotation())?.is_some());
 }
 
 #[cfg(test)]

@@ -661,6 +661,8 @@ pub enum Command {
     },
     /// Accepts a jump that has lasted for the settling time. The leader sends it only while a majority of clocks agrees.
     SettleTime,
+    /// Records that the keys are no longer trusted, until [`Command::ReplaceAuthority`].
+    BeginKeyRotation,
     /// Records the authority that the hosts have switched to, and ends all join tokens.
     ReplaceAuthority(Box<Authority>),
 }

@@ -428,6 +428,11 @@ pub fn authority() -> Vec<u8> {
     table(Table::Authority)
 }
 
+/// Exists while a rotation of the keys is unfinished.
+pub fn key_rotation() -> Vec<u8> {
+    key(Table::Authority, &[b"rotation"])
+}
+
 pub fn keyring() -> Vec<u8> {
     table(Table::Keyring)
 }

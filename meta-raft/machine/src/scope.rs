@@ -62,7 +62,7 @@ scopes! {
     AuthorityNow, TokenOf, HostOf, AccessKeys, IsToken, KeyringNow, SettingsNow, AdminTokens, AdminTokenOf,
     IdentitiesNow, MaintenanceNow, ExpiringValue, IdentitiesAfter, IdentityChanges, FileLogStateNow,
     FileLogEntries, HasKeyring, AuditStateNow, PartitionsNow, RouteOf, PresenceOf, UnsettledOwners,
-    AuditImported, AuditEntries
+    AuditImported, AuditEntries, IsRotatingKeys
         => |_query| Scope::ROOT;
     CurrentVersion, InlineBytes, UploadOf, UploadsAfter, Listing, VersionListing, UsageOf, OwnedUploadsAfter,
     UploadWith, JournalFrom, CursorOf, VersionsOf, DocumentsOf, NamesAfter, NamesChanged, SharesFor, LinkOf,
@@ -145,6 +145,7 @@ impl Scoped for Command {
             | Self::Reweigh { .. }
             | Self::AllowReplacement { .. }
             | Self::SetKeyring { .. }
+            | Self::BeginKeyRotation
             | Self::ReplaceAuthority(_)
             | Self::ChangeDuty { .. }
             | Self::SetSettings { .. }

@@ -112,7 +112,7 @@ pub(crate) fn permitted(command: &Command, caller: Caller) -> bool {
         // Only of itself.
         Command::MoveHost { id, address, .. } => caller.host() == Some(*id) && address.len() <= ADDRESS_MAX,
         Command::UpdateHost { id, name, .. } => caller.host() == Some(*id) && name.len() <= NAME_MAX,
-        Command::ReplaceAuthority(_) => operator,
+        Command::BeginKeyRotation | Command::ReplaceAuthority(_) => operator,
         Command::ReplaceFoundingKey { .. } => meta,
         Command::AddDevice { host, .. } => caller.host() == Some(*host),
         Command::MakeToken { .. }
@@ -277,6 +277,7 @@ pub(crate) fn may_know(ask: &Ask, caller: Caller) -> bool {
         | Ask::FileLogStateNow(_)
         | Ask::MatchingVersions(_)
         | Ask::TimeNow(_)
+        | Ask::IsRotatingKeys(_)
         | Ask::VersionsOf(_) => true,
     }
 }

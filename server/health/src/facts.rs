@@ -12,8 +12,8 @@ use holdfast_gateway_acme::{Report, read_reports};
 use holdfast_gateway_bucket::replication::gaps::{self, GapCounts};
 use holdfast_meta_raft_machine::{
     ask::{
-        DegradedPacks, HeaderNow, MaintenanceNow, PackDamageNow, PackOf, PoolShown, SettingsNow, TimeNow,
-        Topology,
+        DegradedPacks, HeaderNow, IsRotatingKeys, MaintenanceNow, PackDamageNow, PackOf, PoolShown,
+        SettingsNow, TimeNow, Topology,
     },
     backup_report::BackupReport,
     health::PackDamage,
@@ -80,6 +80,7 @@ pub struct Facts {
     /// They remain for a while after the archive has been written again.
     pub lost_archive_pieces: u64,
     pub delivery: DeliveryReport,
+    pub is_rotating_keys: bool,
     pub replication_gaps: Vec<GapCounts>,
     /// From the gateways that use ACME.
     pub acme: Vec<(HostId, Report)>,
@@ -129,6 +130,7 @@ impl Facts {
         let replication_gaps = unless_refused(
             gaps::reported(meta, &|bucket| !partitions.silent.contains(&bucket.partition())).await,
         )?;
+        let is_rotating_keys = unless_refused(meta.ask(IsRotatingKeys {}).await)?;
         let acme = unless_refused(read_reports(meta).await)?;
         let mut maintenance = unless_refused(maintenance)?;
         maintenance.retain(|(id, window)| {
@@ -151,6 +153,7 @@ impl Facts {
             packs,
             lost_archive_pieces,
             delivery,
+            is_rotating_keys,
             replication_gaps,
             acme,
             backup,

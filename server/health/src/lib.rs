@@ -120,6 +120,7 @@ codes! {
     BackupReseeding "backup_reseeding" Warning,
     BackupDamaged "backup_damaged" Warning,
     BackupUnverified "backup_unverified" Warning,
+    KeyRotationUnfinished "key_rotation_unfinished" Warning,
     BackupStopped "backup_stopped" Warning,
     BackupHistoryLost "backup_history_lost" Warning,
     BackupDrillFailed "backup_drill_failed" Warning,
@@ -215,6 +216,7 @@ impl Reason {
                 | Code::BackupUnverified
                 | Code::BackupHistoryLost
                 | Code::BackupStopped
+                | Code::KeyRotationUnfinished
                 | Code::BackupDrillFailed
                 | Code::BackupDrillOverdue
                 | Code::BackupPacksLost
@@ -289,6 +291,13 @@ pub fn assess(facts: &Facts) -> Health {
     reasons.extend(limits::check(facts, &live));
     reasons.extend(partitions::check(facts, &live));
     reasons.extend(key_service::check(facts, &live));
+    reasons.extend(facts.is_rotating_keys.then(|| {
+        Reason::new(
+            Code::KeyRotationUnfinished,
+            "the keys are not fully replaced: old ones may still work, and running hosts may show as down",
+            "run `holdfast cluster rotate-keys --yes` again, with the same operator directory",
+        )
+    }));
     reasons.extend(delivery::check(facts));
     reasons.extend(delivery::gaps(facts));
     reasons.extend(mail::check(facts, &live));

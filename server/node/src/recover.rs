@@ -165,7 +165,7 @@ impl Recovering {
     }
 }
 
-fn recovery_key(path: &Path) -> Result<RecoveryKey, SystemError> {
+pub(crate) fn recovery_key(path: &Path) -> Result<RecoveryKey, SystemError> {
     let text = text::decode(&std::fs::read(path).map_err(io_at(path))?);
     let key = text.and_then(|text| text.parse::<RecoveryKey>().map_err(|error| error.to_string()));
     key.map_err(|error| SystemError::Cluster(format!("{}: {error}", path.display())))
@@ -176,7 +176,7 @@ fn warn_of_stale_key(kept: &Path, valid: &RecoveryKey) {
     if recovery_key(kept).is_ok_and(|kept| kept != *valid) {
         println!(
             "Warning: {} is not the recovery key of the recovered metadata. Keep both keys, and run \"holdfast cluster \
-             recovery-key\" after the start.",
+             recovery-key\" after the start. If it is from \"holdfast cluster rotate-keys\", run that again instead.",
             kept.display()
         );
     }

@@ -24,9 +24,9 @@ use holdfast_core::{
 use holdfast_gateway_identity::root_key::RootKey;
 use holdfast_kv::durable::{self, DirLock};
 use holdfast_meta_raft_machine::{
-    ask::{BackupNow, HeaderNow, PartitionsNow, Topology},
+    ask::{BackupNow, BackupReportNow, HeaderNow, PartitionsNow, Topology},
     cluster_version::KEY_ROTATION,
-    command::Command,
+    command::{BackupChange, Command},
     records::{Authority, Host, Partition},
 };
 use holdfast_meta_raft_server::{Meta, RemoteMeta};
@@ -39,12 +39,12 @@ use holdfast_server_admin::{
 use holdfast_server_config::{flags::Keep, host_identity::HostIdentity};
 use serde::{Deserialize, Serialize};
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
     time::{Duration, Instant},
 };
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
 /// Holds the [`Plan`] in the operator directory until the rotation has ended.
 const PLAN_FILE: &str = "rotation.json";
@@ -52,7 +52,7 @@ const PLAN_FILE: &str = "rotation.json";
 const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 const RETRY: Duration = Duration::from_millis(200);
 
-/// How long a partition may take to stop its backup.
+/// How long a partition may take to stop its backup, and the metadata archive to get the new keys.
 const FOLLOW_TIMEOUT: Duration = Duration::from_secs(60);
 
 const REMOVE_HOST: &str = "Start each of them. For a host that stays down, run \"holdfast node rejoin NAME\", which revokes its \
@@ -78,6 +78,8 @@ pub struct Rotated {
     pub recovery_key: PathBuf,
     pub root_key: RootKey,
     pub ended: Ended,
+    /// Otherwise a recovery of the metadata from the disks would undo the rotation.
+    pub is_archived: bool,
 }
 
 /// An operator that joined with a token has a host's record, but no process.
@@ -106,6 +108,31 @@ async fn call(tls: &Tls, (id, host): &(HostId, Host), new: ReplaceIdentity) -> R
 /// Succeeds if the host has the authority of `tls`, and can save its identity.
 async fn probe(tls: &Tls, host: &(HostId, Host)) -> Result<(), String> {
     call(tls, host, ReplaceIdentity::default()).await
+}
+
+/// Waits until the backup has all changes so far, and with them the beginning of the rotation.
+async fn last_checkpoint(meta: &Meta) -> Result<(), SystemError> {
+    if meta.ask(BackupNow {}).await?.is_some_and(|backup| backup.phase.ships()) {
+        submit(meta, BackupChange::RequestCheckpoint.into()).await?;
+        while meta
+            .ask(BackupReportNow {})
+            .await?
+            .is_some_and(|report| report.progress.checkpoint_request.is_some())
+        {
+            sleep(RETRY).await;
+        }
+    }
+    Ok(())
+}
+
+/// Waits until the metadata archive has all changes so far. The third round that is seen began after this call.
+async fn until_archived(remote: &RemoteMeta) -> Result<(), SystemError> {
+    let (has_archive, mut rounds) = (remote.refresh().await?.pool.is_some(), BTreeSet::new());
+    while has_archive && rounds.len() < 3 {
+        rounds.extend(Some(remote.health().await?.archived_until_ms).filter(|began_ms| *began_ms > 0));
+        sleep(RETRY).await;
+    }
+    Ok(())
 }
 
 impl Plan {
@@ -221,6 +248,13 @@ impl Rotation {
     /// If a step fails. A new [`Self::prepare`] then continues.
     #[boxed(?Send)]
     pub async fn run(self, keep: &[Keep]) -> Result<Rotated, SystemError> {
+        if !self.is_resumed {
+            let (meta, action) = (
+                Meta::Remote(connect(&self.plan.old_operator)?),
+                operator_origin().action("cluster.rotate-keys"),
+            );
+            meta.audited(action, submit(&meta, Command::BeginKeyRotation), ToString::to_string).await??;
+        }
         let file = self.dir.join(PLAN_FILE);
         durable::replace(&file, serde_json::json!(self.plan).to_string().as_bytes(), 0o600)
             .map_err(io_at(&file))?;
@@ -233,18 +267,23 @@ impl Rotation {
     }
 
     /// Moves the hosts and the operator identity to the new authority.
-    async fn switch_hosts(&self) -> Result<Meta, SystemError> {
+    async fn switch_hosts(&self) -> Result<RemoteMeta, SystemError> {
         let Plan { old_operator, authority, hosts } = &self.plan;
         let members =
             hosts.iter().filter(|(_, host)| host.roles.has(Role::Meta)).map(|(_, host)| host.address.clone());
         let operator = new_operator(authority, &old_operator.transport, members.collect())?;
         let (old, new) = (old_operator.tls()?, operator.tls()?);
+        let (first, others) = hosts.split_at(usize::from(!self.is_resumed).min(hosts.len()));
+        let mut switched = BTreeMap::new();
         // Of two rotations at once, only the one that gets the first host goes on.
-        if let Some(first) = hosts.first().filter(|_| !self.is_resumed) {
-            self.plan.switch(&old, &new, first).await.or_else(refuse)?;
+        for host in first {
+            self.plan.switch(&old, &new, host).await.or_else(refuse)?;
+            switched.insert(host.0, Ok(()));
         }
-        let switches = hosts.iter().map(async |host| (host.0, self.plan.switch(&old, &new, host).await));
-        let mut switched = BTreeMap::from_iter(join_all(switches).await);
+        switched.extend(
+            join_all(others.iter().map(async |host| (host.0, self.plan.switch(&old, &new, host).await)))
+                .await,
+        );
         let remote = connect(&operator)?;
         let topology = remote.refresh().await;
         if topology.is_ok() {
@@ -266,19 +305,24 @@ impl Rotation {
                 faults.join("\n  ")
             ));
         }
-        let meta = Meta::Remote(remote);
+        let meta = Meta::Remote(remote.clone());
         for (id, _) in topology?.hosts.iter().filter(|(_, host)| !host.revoked && !is_server(host)) {
             submit(&meta, Command::RevokeHost { id: *id }).await?;
         }
-        Ok(meta)
+        Ok(remote)
     }
 
-    async fn replace_secrets(&self, meta: &Meta, keep: &[Keep]) -> Result<Rotated, SystemError> {
-        let (mut ended, action) = (Ended::keeping(keep), operator_origin().action("cluster.rotate-keys"));
-        meta.audited(action, ended.stop_backup(meta), ToString::to_string).await??;
+    async fn replace_secrets(&self, remote: &RemoteMeta, keep: &[Keep]) -> Result<Rotated, SystemError> {
+        let (meta, mut ended) = (&Meta::Remote(remote.clone()), Ended::keeping(keep));
+        // A dead target must not delay the lock-out for long.
+        if !matches!(timeout(CALL_TIMEOUT, last_checkpoint(meta)).await, Ok(Ok(()))) {
+            tracing::warn!(
+                "the old backup does not record that its keys are replaced: restore it only with --rotate-keys"
+            );
+        }
+        ended.stop_backup(meta).await?;
         let recovery_key =
             AdminClient::new(client::Target::Operator(self.dir.clone()))?.rotate_recovery_key().await?;
-        let root_key = ended.replace(meta, &self.plan.authority).await?;
         for id in partitions(meta) {
             ended.remove_links(meta, id).await?;
             let began = Instant::now();
@@ -289,6 +333,8 @@ impl Rotation {
                 sleep(RETRY).await;
             }
         }
-        Ok(Rotated { recovery_key, root_key, ended })
+        let root_key = ended.replace(meta, &self.plan.authority).await?;
+        let is_archived = matches!(timeout(FOLLOW_TIMEOUT, until_archived(remote)).await, Ok(Ok(())));
+        Ok(Rotated { recovery_key, root_key, ended, is_archived })
     }
 }

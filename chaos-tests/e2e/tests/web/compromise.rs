@@ -1,6 +1,9 @@
 //! What a thief knows, or what was revoked, stays useless after a rotation of the keys and after a restore.
 
-use crate::client::{Web, each, ok};
+use crate::{
+    client::{Web, each, ok},
+    revocation::s3_key::Key,
+};
 use holdfast_e2e::{
     Client, Server,
     backup::{self, Offsite},
@@ -151,6 +154,7 @@ fn the_manual_locks_out_a_copied_data_directory_and_so_does_a_restore() {
     run(next());
     assert_new_backup_is_closed(server, &stolen, &second);
 
+    stolen.refused(&root.join("restored"), &["--force"], "add --rotate-keys");
     stolen.recover(&root.join("restored"), &["--force", "--rotate-keys", "--keep", "access-keys"]);
     let untouched = contents(&first);
     let restored = Server::start(&root.join("restored"), &DISKS);
@@ -218,6 +222,7 @@ fn a_restore_to_an_earlier_time_repeats_the_later_revocations() {
     let (restored, said) = restore("restored", &["--force", "--at", &then]);
     assert_eq!(held.working(&restored), "", "{said}");
     assert!(said.contains("user bob was disabled"), "{said}");
+    assert!(said.contains("by an earlier restore or just after it: user eve was deleted"), "{said}");
     assert_eq!(Web { address: web(&restored).to_owned(), ..bob }.get("/spaces", &[]).status, 401);
     Web::sign_in(web(&restored), "eve");
     let shares = ok(Web::sign_in(web(&restored), "alice").get("/shares", &[("space", "docs")]));
@@ -229,4 +234,47 @@ fn a_restore_to_an_earlier_time_repeats_the_later_revocations() {
     );
     shares.sort();
     assert_eq!(shares, ["lowered viewer", "moved editor", "trashed editor"]);
+}
+
+#[test]
+fn a_key_that_keeps_creating_keys_leaves_none_behind() {
+    let world = World::new();
+    let server = world.server.as_ref().expect("it runs");
+    let pair = order(server, "key create --user alice");
+    let key = Key {
+        access: text(&pair["access_key"]).into(),
+        secret: text(&pair["secret_key"]).into(),
+        token: None,
+    };
+    let s3 = &server.s3;
+    let create = |thread: u32| {
+        let mut last = None;
+        for number in 0.. {
+            let call =
+                |action: &str| key.call(s3, "iam", &format!("Action={action}&UserName=u{thread}-{number}"));
+            call("CreateUser");
+            match call("CreateAccessKey") {
+                answer if answer.status == 403 => break,
+                answer => {
+                    last = answer
+                        .elements("AccessKeyId")
+                        .pop()
+                        .zip(answer.elements("SecretAccessKey").pop())
+                        .or(last)
+                }
+            }
+        }
+        last.expect("a key was created")
+    };
+    let created = std::thread::scope(|scope| {
+        let threads = [0, 1, 2, 3].map(|thread| scope.spawn(move || create(thread)));
+        server.order(&["cluster", "rotate-keys", "--yes"]);
+        threads.map(|thread| thread.join().expect("it ends"))
+    });
+    for (access, secret) in created {
+        assert_eq!(
+            Client::with_keys(s3, &access, &secret).request("GET", "/", &[], b"").elements("Code"),
+            ["InvalidAccessKeyId"]
+        );
+    }
 }

@@ -7,7 +7,7 @@ mod device;
 mod events;
 mod person;
 mod provider;
-mod s3_key;
+pub mod s3_key;
 mod site;
 mod transfers;
 

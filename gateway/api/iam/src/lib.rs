@@ -13,6 +13,7 @@ pub use rest::Verified;
 use actions::{Call, Params, Records};
 use answer::Xml;
 use bytes::Bytes;
+use futures::FutureExt;
 use holdfast_boxed::boxed;
 use holdfast_core::seats::{Seat, Seats, address_of};
 use holdfast_gateway_common::{Peer, SMALL_BODY, clock::unix_ms};
@@ -234,7 +235,7 @@ impl Iam {
                 if borrowed {
                     return Err(Refusal::denied("Credentials from GetSessionToken cannot call IAM"));
                 }
-                self.iam(action, params, Global { who, peer: Some(peer), now_ms }, holder).await
+                self.iam(signed, action, params, Global { who, peer: Some(peer), now_ms }, holder).await
             }
             None | Some("sts") => {
                 let (keyring, directory) = (&self.identities.keyring, &self.identities.directory);
@@ -290,8 +291,19 @@ impl Iam {
         Ok((who, holder))
     }
 
+    /// Whether a request's credential still works, by the identities that were read last.
+    fn is_still_valid(&self, signed: &Signed<'_>) -> bool {
+        let check = async {
+            let secret = self.identities.secret_of(signed.access_key).await.ok()??;
+            self.identities.identify(signed.access_key, &secret, signed.token).await.ok()
+        };
+        // Only a credential that is not known needs the metadata.
+        check.now_or_never().flatten().is_some()
+    }
+
     async fn iam(
         &self,
+        signed: Option<&Signed<'_>>,
         action: &str,
         params: &Params,
         global: Global<'_>,
@@ -340,6 +352,8 @@ impl Iam {
         }
         // Judged and carried out on the same records.
         let done = change(meta, |records| {
+            // A key that was revoked while the request waited must not leave a successor.
+            signed.filter(|signed| self.is_still_valid(signed)).ok_or_else(unknown_token)?;
             may(records)?;
             let bytes_before = records.iam_bytes(account);
             let answer = actions::run(&call, records)?;

@@ -38,6 +38,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         let known = self.read::<Authority>(&keys::authority())?;
         known.filter(|known| known.cluster == authority.cluster).ok_or(Rejection::PreconditionFailed)?;
         self.write(keys::authority(), authority);
+        self.remove(keys::key_rotation())?;
         // A used token would get a new certificate for the old key of its host.
         for table in [Table::Token, Table::UsedToken] {
             for (key, _) in scan_prefix(&self.kv, &keys::table(table), usize::MAX)? {

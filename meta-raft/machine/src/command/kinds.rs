@@ -179,7 +179,7 @@ impl Command {
             Self::Backup(change) => change.since_version(),
             Self::Directory(_) | Self::Partition(_) => cluster_version::PARTITIONS,
             Self::ConfirmTime { .. } | Self::SettleTime => cluster_version::TRUSTED_TIME,
-            Self::ReplaceAuthority(_) => cluster_version::KEY_ROTATION,
+            Self::BeginKeyRotation | Self::ReplaceAuthority(_) => cluster_version::KEY_ROTATION,
             Self::BackfillNodes(_) => cluster_version::NODE_INDEX,
             Self::SetCaps { .. } => cluster_version::BUCKET_QUOTAS,
             Self::ConfigureBucket { change: ConfigChange::Document(name, Some(_)), .. } if name == QUOTA => {

@@ -378,6 +378,7 @@ fn a_removal_takes_only_what_it_demands() {
         | other @ Command::ImportMarker { .. }
         | other @ Command::BackfillNodes(_)
         | other @ Command::ConfirmTime { .. }
+        | other @ Command::BeginKeyRotation
         | other @ Command::ReplaceAuthority(_)
         | other @ Command::SettleTime
         | other @ Command::Backup(_)

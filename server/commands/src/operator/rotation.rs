@@ -36,8 +36,12 @@ pub async fn rotate_keys(
             if rotation.is_resumed() { "an earlier rotation is unfinished" } else { "nothing was changed" };
         return Err(SystemError::Cluster(format!("{state}. If you trust each of these hosts, add --yes")));
     }
-    let Rotated { recovery_key, root_key, ended } = rotation.run(keep).await?;
+    let Rotated { recovery_key, root_key, ended, is_archived } = rotation.run(keep).await?;
     let steps = ended.next_steps(&recovery_key);
+    let result = is_archived.then_some(()).ok_or_else(|| SystemError::Cluster(
+        "the new keys are in use, but not in the metadata archive yet. Until \"holdfast status\" shows it as current, a \
+         recovery from the disks needs the old recovery key, and brings the old keys back".to_owned()
+    ));
     if json {
         say(json!({
             "hosts": Vec::from_iter(hosts.iter().map(|host| &host.name)),
@@ -49,7 +53,7 @@ pub async fn rotate_keys(
             "ended_links": ended.links,
             "next_steps": steps,
         }));
-        return Ok(());
+        return result;
     }
     say(format!("The keys are replaced. The new operator identity is in {}.", dir.display()));
     say(format!(
@@ -57,5 +61,5 @@ pub async fn rotate_keys(
         root_key.access, root_key.secret
     ));
     (1..).zip(steps).for_each(|(number, step)| say(format!("  {number}. {step}")));
-    Ok(())
+    result
 }

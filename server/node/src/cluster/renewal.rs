@@ -1,14 +1,19 @@
 //! Keeping a host's identity file current.
 
 use super::{found::issue_operator, storage::Seen};
-use crate::system::{SystemError, refuse};
+use crate::{
+    recover::recovery_key,
+    system::{SystemError, io_at, refuse},
+};
 use bytes::Bytes;
-use holdfast_meta_raft_machine::ask::AuthorityNow;
+use holdfast_meta_raft_archive::ArchiveKey;
+use holdfast_meta_raft_machine::ask::{AuthorityNow, KeyringNow};
 use holdfast_meta_raft_server::{MetaHandle, RemoteMeta};
 use holdfast_net::{Tls, authority};
 use holdfast_net_timers::Ticker;
 use holdfast_proto::{Renew, ReplaceIdentity, call::Method, reply};
 use holdfast_server_config::{
+    credentials,
     host::HostConfig,
     host_identity::{HostIdentity, members_of, now},
     identity::OPERATOR_DIR,
@@ -118,6 +123,15 @@ impl OwnIdentity {
         };
         *checked = trusted;
         let dir = self.config.data.join(OPERATOR_DIR);
+        // The new recovery key is only where the rotation was run. An old one must not pass for it.
+        let was_rotated = self.saved().was_rotated();
+        if let Some(keyring) = member.glance(&KeyringNow {})?.filter(|_| was_rotated) {
+            for path in [&dir, &self.config.data].map(|dir| dir.join(credentials::RECOVERY_FILE)) {
+                if recovery_key(&path).is_ok_and(|key| ArchiveKey::unwrap(&key, &keyring.wrapped).is_err()) {
+                    credentials::set_aside(&path).map_err(io_at(&path))?;
+                }
+            }
+        }
         match HostIdentity::read(&dir)? {
             Some(old) if old.cluster == signer.cluster && old.authority()? != *checked => {
                 issue_operator(&signer, &self.config, &dir)

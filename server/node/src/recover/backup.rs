@@ -188,10 +188,9 @@ async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs)
             way_out(&recovery, &summary)
         ));
     }
-    if args.rotate_keys {
-        destination.check_new_secret(recovery.root.state.state())?;
-    }
     let mut access = Access::plan(&recovery, &destination.data().join(SCRATCH_DIR), args).await?;
+    let secret_warning =
+        if args.rotate_keys { destination.check_new_secret(&access.cluster_secrets)? } else { None };
     let Recovery { root: Part { origin, mut state }, others, lost } = recovery;
     let hosts = query::hosts(state.state()).map_err(MetaError::from)?;
     let Some(authority) = query::authority(state.state()).map_err(MetaError::from)? else {
@@ -238,6 +237,7 @@ async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs)
     losses.iter().for_each(|loss| println!("Lost: {loss}."));
     println!("\nRestored to {}. Next steps:", show_time(summary.time_ms));
     let mut steps = destination.first_steps(&pools);
+    steps.splice(0..0, secret_warning);
     if summary.needs_vault {
         let dev = if args.data.is_some() {
             " \"holdfast dev\" has no such settings: to read those objects, restore with --config FILE."

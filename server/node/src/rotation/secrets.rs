@@ -50,7 +50,7 @@ impl Ended {
         }
         self.cluster_secret = compromise::end_cluster_secrets(meta).await?;
         compromise::end_sessions(meta).await?;
-        let root_key = root_key::rotate(meta, 0).await?;
+        let root_key = compromise::until_committed(|| root_key::rotate(meta, 0)).await?;
         if !self.keep.contains(&Keep::AccessKeys) {
             self.access_keys = compromise::end_access_keys(meta).await?;
         }
@@ -79,7 +79,7 @@ impl Ended {
             (true, format!("Copy the new recovery key {} off site. Keep the old one for earlier backups.", recovery_key.display())),
             (
                 self.backup,
-                "Nothing is backed up now. Run \"holdfast backup enable\" with new credentials and an empty bucket, prefix or directory."
+                "Nothing is backed up now. After any refill, run \"holdfast backup enable\" with new credentials and an empty bucket, prefix or directory."
                     .to_owned(),
             ),
             (self.cluster_secret, "Set a new cluster secret on every host. No host can join with the old one.".to_owned()),

@@ -2,7 +2,7 @@
 
 use super::{Node, start_all};
 use crate::common::{
-    Client, eventually,
+    Client, Server, eventually,
     hosts::{ALL_ROLES, Host, Operator, operate},
     noise,
 };
@@ -18,13 +18,15 @@ fn a_stolen_host_stays_out_until_it_has_a_new_cluster_secret() {
     nodes[0].client().create_bucket("bucket");
     nodes[0].client().put("/bucket/key", &noise(1, 100_000));
     nodes[3].kill();
-    let operator = nodes[0].operator();
+    nodes[2].until(Node::has_operator);
+    let operator = nodes[2].operator();
     assert!(operator.refused(&ROTATE).contains("h3: "));
     eventually("the host is revoked", || operate(&operator.dir, &["node", "rejoin", "h3"]).0);
     let operator = Operator::new(operator.dir.clone(), &operator.order(&ROTATE));
     nodes[1].until(|node| {
         node.read("data/operator/ca.pem") == fs::read_to_string(operator.dir.join("operator/ca.pem")).unwrap()
     });
+    nodes[0].until(|node| !node.dir.join("data/operator/recovery.key").exists());
 
     nodes[3].start();
     nodes[3].until_logged("rotate-keys");
@@ -58,6 +60,7 @@ fn an_interrupted_rotation_continues_and_hosts_restart_with_their_old_tokens() {
     hosts[2].stop();
     let said = operator.refused(&ROTATE);
     assert!(said.contains("h3: ") && said.contains("unfinished"), "{said}");
+    assert!(operate(&operator.dir, &["status", "--json"]).1.contains("key_rotation_unfinished"));
 
     hosts[2].spawn(&["--join", &seed, "--token", token.trim()]);
     let operator = Operator::new(operator.dir.clone(), &operator.order(&ROTATE));
@@ -75,4 +78,51 @@ fn an_interrupted_rotation_continues_and_hosts_restart_with_their_old_tokens() {
     late.spawn(&["--join", &seed, "--token", &forged]);
     eventually("the old token is refused", || late.log().contains("cannot join the cluster"));
     late.start(&["--join", &seed, "--token", fresh.trim()]);
+}
+
+#[test]
+fn a_finished_rotation_outlasts_the_loss_of_the_metadata() {
+    let root = tempfile::tempdir().unwrap();
+    let (data, options) = (root.path().join("data"), ["--ec", "2+1", "--devices", "3"]);
+    let server = Server::start(&data, &options);
+    server.order(&ROTATE);
+    server.kill();
+    fs::remove_dir_all(data.join("meta")).unwrap();
+    let (succeeded, said) =
+        operate(&data, &["recover", "--from-devices", "--data", &data.display().to_string()]);
+    assert!(succeeded, "{said}");
+    assert_eq!(Server::start(&data, &options).client().request("GET", "/", &[], b"").status, 403);
+}
+
+#[test]
+fn a_restore_with_new_keys_refuses_a_secret_from_after_its_time() {
+    let root = tempfile::tempdir().unwrap();
+    let (mut old, target) =
+        (Node::cluster(&root.path().join("old"), 3, 3), root.path().join("target").display().to_string());
+    start_all(&mut old);
+    let (operator, data) = (old[0].operator(), old[0].variables["DATA"].clone());
+    operator.order(&["backup", "enable", "--dir", &target, "--data", &data]);
+    operator.order(&["backup", "wait"]);
+    let then = humantime::format_rfc3339_millis(std::time::SystemTime::now()).to_string();
+    let mut new = Node::cluster(&root.path().join("new"), 3, 3);
+    for node in [&mut old[1], &mut new[0]] {
+        node.variables.insert("CLUSTER_SECRET", "f".repeat(32));
+    }
+    start_all(&mut old[1..2]);
+    operator.order(&["backup", "wait"]);
+    let key = format!("{data}/operator/recovery.key");
+    let restore = [
+        "recover",
+        "--from-backup",
+        &target,
+        "--key",
+        &key,
+        "--env",
+        "--force",
+        "--rotate-keys",
+        "--at",
+        &then,
+    ];
+    let output = new[0].command(&restore).output().unwrap();
+    assert!(String::from_utf8_lossy(&output.stderr).contains("the same cluster secret"), "{output:?}");
 }

@@ -14,7 +14,7 @@ use holdfast_gateway_common::clock::unix_ms;
 use holdfast_meta_raft_server::Meta;
 
 /// `cluster-secret/HASH` is empty for a secret that a member has used, and [`REVOKED`] after a rotation.
-const CLUSTER_SECRETS: &str = "cluster-secret/";
+pub const CLUSTER_SECRETS: &str = "cluster-secret/";
 const REVOKED: &str = "revoked";
 
 /// The name of the record of a cluster secret, from the key that is derived from it.
@@ -37,6 +37,20 @@ pub async fn register_cluster_secret(meta: &Meta, key: &[u8; 32]) -> Result<bool
     .await
 }
 
+/// Repeats a change for as long as others come first. A thief could otherwise stop a rotation by keeping identities busy.
+pub async fn until_committed<T, F: Future<Output = Result<T, IdentityError>>>(
+    attempt: impl Fn() -> F,
+) -> Result<T, IdentityError> {
+    loop {
+        match attempt().await {
+            Err(IdentityError::Busy(_)) => {
+                tracing::warn!("users and keys keep changing: if this lasts, close the S3 and web ports")
+            }
+            result => return result,
+        }
+    }
+}
+
 /// Gets the rest of a record's name, and its text.
 type Edit<'a> = &'a (dyn Fn(&mut Records, &str, &str) + Sync);
 
@@ -44,10 +58,12 @@ type Edit<'a> = &'a (dyn Fn(&mut Records, &str, &str) + Sync);
 async fn edit_all(meta: &Meta, prefix: &str, edit: Edit<'_>) -> Result<usize, IdentityError> {
     let (mut after, mut count) = (None::<String>, 0);
     loop {
-        let mut page = change(meta, |records| {
-            let page = Vec::from_iter(records.page(prefix, after.as_deref()).take(REMOVED_AT_ONCE));
-            page.iter().for_each(|(rest, text)| edit(records, rest, text));
-            Ok::<_, IdentityError>(page)
+        let mut page = until_committed(|| {
+            change(meta, |records| {
+                let page = Vec::from_iter(records.page(prefix, after.as_deref()).take(REMOVED_AT_ONCE));
+                page.iter().for_each(|(rest, text)| edit(records, rest, text));
+                Ok::<_, IdentityError>(page)
+            })
         })
         .await?;
         count += page.len();
@@ -59,7 +75,7 @@ async fn edit_all(meta: &Meta, prefix: &str, edit: Edit<'_>) -> Result<usize, Id
 /// Ends all browser and STS sessions, pending codes and password links, and the tokens of SCIM and the setup.
 #[boxed]
 pub async fn end_sessions(meta: &Meta) -> Result<(), IdentityError> {
-    change(meta, |records| kms::replace_session_key(records, unix_ms())).await?;
+    until_committed(|| change(meta, |records| kms::replace_session_key(records, unix_ms()))).await?;
     // The mail queue holds reset links, which end with their user's cut-off.
     edit_all(meta, "user/", &|records, _, text| {
         if let Ok(User { account, password: Some(_), email: Some(_), .. }) = serde_json::from_str(text) {

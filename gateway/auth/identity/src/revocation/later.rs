@@ -4,7 +4,8 @@
 //! reported for review.
 
 use crate::{
-    change::Pair,
+    change::{ID_LETTERS, Pair, random_text},
+    iam,
     link_policy::{self, LinkPolicy},
     root_key::{self, RootKey},
     sign_on,
@@ -25,6 +26,10 @@ pub struct Report {
 
 fn parse(text: Option<&String>) -> Value {
     text.and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default()
+}
+
+fn items(list: &Value) -> &[Value] {
+    list.as_array().map_or(&[], Vec::as_slice)
 }
 
 fn statements(policy: Option<&str>) -> Option<Vec<Value>> {
@@ -109,12 +114,7 @@ impl Change<'_> {
         match Vec::from_iter(self.name.splitn(4, '/'))[..] {
             ["revoked", ..] if !is_removed => self.set(later, ""),
             ["cutoff", ..] if self.new.as_u64() > self.own().as_u64() => self.set(later, ""),
-            ["totp", user] if has_user(user) && self.new["enabled"] == true => {
-                // With the same secret, only codes were used up.
-                let is_new = self.has_changed("secret") || self.has_changed("enabled");
-                let sentence = is_new.then(|| format!("user {user} set up two-step verification"));
-                self.set(later, &sentence.unwrap_or_default());
-            }
+            ["totp", user] if has_user(user) && self.new["enabled"] == true => self.one_time_codes(user),
             ["signon", "user", user] if has_user(user) && !self.new["removed"].is_null() => {
                 self.set(later, &format!("user {user} was removed at the provider"));
             }
@@ -173,6 +173,47 @@ impl Change<'_> {
         }
     }
 
+    fn one_time_codes(&mut self, user: &str) {
+        let own = self.own();
+        if own["enabled"] != true {
+            return self.set(self.after.cloned(), &format!("user {user} set up two-step verification"));
+        }
+        self.drop_removed("recovery_hashes", |_, _| true, "");
+        if own["secret"] != self.new["secret"] {
+            let sentence =
+                format!("the one-time codes of {user} were replaced: run \"holdfast user reset-totp\"");
+            self.set_field("secret", json!(random_text(ID_LETTERS, 32)), &sentence);
+        }
+    }
+
+    /// Takes the items that were removed later out of a list, where `may_go` allows. Returns whether that is the whole change.
+    fn drop_removed(&mut self, field: &str, may_go: impl Fn(&Self, &Value) -> bool, sentence: &str) -> bool {
+        let [mut own, old, new] =
+            [&self.own(), &self.old, &self.new].map(|record| items(&record[field]).to_vec());
+        let count = own.len();
+        own.retain(|item| new.contains(item) || !old.contains(item) || !may_go(self, item));
+        if own.len() < count {
+            self.set_field(field, json!(own), sentence);
+        }
+        own == new
+    }
+
+    /// Whether a managed policy has only `Allow` statements.
+    fn only_allows(&self, arn: &Value) -> bool {
+        let (arn, account) =
+            (arn.as_str().unwrap_or_default(), self.name.split('/').nth(1).unwrap_or_default());
+        if let Some((_, document)) = iam::built_in().find(|(known, _)| known == arn) {
+            return only_restricts(Some(document), None);
+        }
+        let record = self.restored.get(&iam::record_key(
+            account,
+            "policy",
+            arn.rsplit('/').next().unwrap_or_default(),
+        ));
+        serde_json::from_value::<iam::Managed>(parse(record))
+            .is_ok_and(|policy| only_restricts(Some(policy.document()), None))
+    }
+
     fn root_keys(&mut self) {
         let Pair { access, secret } = Pair::random();
         let keys = json!([RootKey { access, secret, created_ms: unix_ms(), expires_ms: None }]);
@@ -229,11 +270,20 @@ impl Change<'_> {
         if self.is_disabled() {
             self.set_field("disabled", json!(true), &format!("{what} was disabled"));
         }
+        let (own, mut carried) = (self.own(), vec!["disabled", "description"]);
+        let mut inline = own["policies"].as_object().into_iter().flat_map(|all| all.values());
+        let only_allows = inline.all(|policy| only_restricts(policy.as_str(), None))
+            && items(&own["attached"]).iter().all(|arn| self.only_allows(arn));
+        carried.extend(
+            self.drop_removed("members", |_, _| only_allows, &format!("{what} lost members"))
+                .then_some("members"),
+        );
+        carried.extend(
+            self.drop_removed("attached", Self::only_allows, &format!("{what} lost policies"))
+                .then_some("attached"),
+        );
         let fields = self.old.as_object().into_iter().chain(self.new.as_object()).flat_map(|all| all.keys());
-        if fields
-            .filter(|field| !["disabled", "description"].contains(&field.as_str()))
-            .any(|field| self.has_changed(field))
-        {
+        if fields.filter(|field| !carried.contains(&field.as_str())).any(|field| self.has_changed(field)) {
             self.review(format!("{what} was changed or deleted"));
         }
     }
@@ -259,6 +309,12 @@ mod tests {
         let (on, off) = (json!({"secret": "s", "disabled": false}), json!({"secret": "s", "disabled": true}));
         let (allow, deny) = (json!({"Effect": "Allow"}), json!({"Effect": "Deny"}));
         let mut table = vec![
+            ("iam/1/group/g", json!({"members": ["u"]}), json!({"members": []})),
+            (
+                "iam/1/user/u",
+                json!({"attached": ["arn:aws:iam::aws:policy/AmazonS3FullAccess"]}),
+                json!({"attached": []}),
+            ),
             ("policy/p", json!({"Statement": allow}), json!({"Statement": [allow, deny]})),
             ("totp/bob", Value::Null, json!({"enabled": true})),
             ("signon/user/bob", json!({}), json!({"removed": "gone"})),
@@ -287,6 +343,11 @@ mod tests {
         for (name, field) in [("user/a", "password"), ("user/a", "email"), ("key/K", "secret")] {
             assert_eq!(carried(name, &json!({field: "old"}), &json!({field: "new"})).0[field], Value::Null);
         }
+        let [old, new] = ["old", "new"]
+            .map(|secret| json!({"enabled": true, "secret": secret, "recovery_hashes": [secret]}));
+        let codes = carried("totp/bob", &old, &new).0;
+        assert!(codes["enabled"] == true && codes["secret"] != "old" && codes["secret"] != "new");
+        assert_eq!(codes["recovery_hashes"], json!([]));
         let keys = carried(root_key::RECORD, &Value::Null, &json!([{"access": "new"}])).0;
         assert!(keys[0]["access"].is_string() && keys[0]["access"] != "new" && keys[1].is_null());
     }

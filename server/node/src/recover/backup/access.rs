@@ -1,7 +1,11 @@
 //! Who has access after a restore: the later revocations, and new keys after a compromise.
 
 use super::failed;
-use crate::{cluster::found::make_authority, rotation::Ended, system::SystemError};
+use crate::{
+    cluster::found::make_authority,
+    rotation::Ended,
+    system::{SystemError, refuse},
+};
 use holdfast_core::{ids::PartitionId, text::in_one_line};
 use holdfast_gateway_backup::{Recovery, Scratch, revocations::Revocations};
 use holdfast_meta_raft_archive::RecoveryKey;
@@ -12,13 +16,15 @@ use holdfast_meta_raft_machine::{
 use holdfast_meta_raft_server::{Meta, audit_log::Action};
 use holdfast_server_admin::submit;
 use holdfast_server_config::{credentials, flags::RecoverArgs};
-use std::path::Path;
+use std::{collections::BTreeSet, path::Path};
 
 pub struct Access {
     /// Empty with `--skip-revocations`.
     revocations: Revocations,
     /// Present with `--rotate-keys`.
     pub ended: Option<Ended>,
+    /// The records of the old site's cluster secrets.
+    pub cluster_secrets: BTreeSet<String>,
 }
 
 fn action(name: &str) -> Action {
@@ -29,7 +35,7 @@ impl Access {
     /// Finds the later revocations in a temporary directory below `parent`, and lists them.
     pub async fn plan(recovery: &Recovery, parent: &Path, args: &RecoverArgs) -> Result<Self, SystemError> {
         let found = async { Revocations::find(recovery, &Scratch::below(parent)?).await };
-        let found = match found.await {
+        let mut found = match found.await {
             Err(error) if args.skip_revocations => {
                 println!("Cannot list the later revocations: {error}.");
                 Revocations::default()
@@ -38,6 +44,18 @@ impl Access {
                 failed(format!("cannot read the later revocations: {error}. To restore without them, pass --skip-revocations"))
             })?,
         };
+        found.note_keys(recovery.root.state.state()).map_err(failed)?;
+        if found.are_keys_retired {
+            println!(
+                "Warning: this backup ends when its site replaced its keys. A newer backup may be at another target, and a restore \
+                 does not stop that site."
+            );
+            if !(args.rotate_keys || args.drill || args.copy) {
+                return refuse(
+                    "the restore would bring the replaced keys back: add --rotate-keys. Nothing was restored",
+                );
+            }
+        }
         let revoked = match args.skip_revocations {
             true => "Later revocations, which the restore undoes:",
             false => "Later revocations, which the restore applies again unless you pass --skip-revocations:",
@@ -50,6 +68,7 @@ impl Access {
             lines.iter().for_each(|line| println!("  {}", in_one_line(line)));
         }
         Ok(Self {
+            cluster_secrets: found.cluster_secrets.clone(),
             revocations: if args.skip_revocations { Revocations::default() } else { found },
             ended: args.rotate_keys.then(|| Ended::keeping(&args.keep)),
         })

@@ -8,15 +8,9 @@ use crate::{
 };
 use holdfast_core::{ids::HostId, roles::Role, topology::FailureDomain};
 use holdfast_gateway_identity::revocation::compromise::cluster_secret_record;
-use holdfast_kv::{
-    Family,
-    durable::{self, DirLock},
-};
+use holdfast_kv::durable::{self, DirLock};
 use holdfast_meta_raft_archive::RecoveryKey;
-use holdfast_meta_raft_machine::{
-    query,
-    records::{Authority, Host},
-};
+use holdfast_meta_raft_machine::records::{Authority, Host};
 use holdfast_server_config::{
     check::Source,
     credentials,
@@ -26,7 +20,10 @@ use holdfast_server_config::{
     identity::{Identity, OPERATOR_DIR, RESTORING, has_metadata},
 };
 use holdfast_storage_node_server::Device;
-use std::path::{Path, PathBuf};
+use std::{
+    collections::BTreeSet,
+    path::{Path, PathBuf},
+};
 
 pub struct Destination {
     data: PathBuf,
@@ -92,21 +89,19 @@ impl Destination {
         self.cluster.as_ref().map_or(&self.data, |host| &host.operator)
     }
 
-    /// Refuses a cluster secret with which a host of the old site could join.
-    pub fn check_new_secret(&self, restored: &Family) -> Result<(), SystemError> {
+    /// Refuses a cluster secret among the `old` ones. Returns a step for the operator if the backup records none.
+    pub fn check_new_secret(&self, old: &BTreeSet<String>) -> Result<Option<String>, SystemError> {
         let Some(formation) = self.cluster.as_ref().and_then(|host| host.config.formation.as_ref()) else {
-            return Ok(());
+            return Ok(None);
         };
-        let record = cluster_secret_record(&formation.key);
-        if query::identities(restored).map_err(failed)?.iter().any(|(name, _)| *name == record) {
+        if old.contains(&cluster_secret_record(&formation.key)) {
             return refuse(
                 "the old site had the same cluster secret: set a new one on every host. Nothing was restored",
             );
         }
-        println!(
-            "Check that the old site never had this cluster secret. The backup may not record all of them."
-        );
-        Ok(())
+        let step = "If the old site had this cluster secret, set a new one on every host now, or the old hosts can join. \
+                    This backup does not record its secret.";
+        Ok(old.is_empty().then(|| step.to_owned()))
     }
 
     pub fn record(&self) -> Result<Host, SystemError> {
