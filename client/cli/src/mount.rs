@@ -32,6 +32,7 @@ const LISTING_LOCK_TIMEOUT: Duration = Duration::from_millis(500);
 /// What the process of a mount reports.
 struct Running {
     online: bool,
+    paused: bool,
     cached_bytes: u64,
     pinned_bytes: u64,
     pending_pins: u64,
@@ -151,6 +152,9 @@ pub async fn rows(home: &Home) -> Result<Vec<Row>> {
 fn running_row(mount: &Mount, running: &Running) -> Row {
     let state = if running.online { "online" } else { "offline" };
     let mut text = heading(mount, state);
+    if running.paused {
+        text += ", paused until \"hf sync resume\"";
+    }
     let [cached, limit, pinned] = [running.cached_bytes, mount.cache_bytes, running.pinned_bytes].map(size);
     text += &format!(", {cached} of {limit} cached, {pinned} pinned");
     if running.pending_pins > 0 {
@@ -222,6 +226,6 @@ fn to_json(
         "pending_pins": running.map(|running| running.pending_pins), "pending_changes": pending_changes,
         "pending_bytes": running.map(|running| running.pending_bytes),
         "refused_changes": running.map(|running| running.refused_changes), "pending": pending,
-        "problem": problem,
+        "paused": running.map(|running| running.paused), "problem": problem,
     })
 }

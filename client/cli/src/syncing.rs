@@ -69,9 +69,11 @@ pub async fn run(home: &Home, command: SyncCommand) -> Result<()> {
         }
         SyncCommand::Resume => {
             let is_running = control::pause(home, false).await?;
+            // Mounts need no daemon.
+            let has_folders = !Database::open(home)?.roots()?.is_empty();
             confirm!(
                 "Syncing is resumed{}",
-                if is_running { String::new() } else { format!(", but {NO_DAEMON}") }
+                if is_running || !has_folders { String::new() } else { format!(", but {NO_DAEMON}") }
             );
         }
         SyncCommand::Confirm { directory, undo } => answer(home, directory.as_deref(), undo).await?,

@@ -1,6 +1,6 @@
 //! Starts, stops and queries the daemon from another process.
 
-use crate::{Order, Shown, database::Database, home::Home, order};
+use crate::{Order, Shown, database::Database, home::Home, mounts, order};
 use holdfast_client_engine::error::{Result, at, plain};
 use holdfast_client_platform::{autostart, process};
 use std::{
@@ -113,12 +113,13 @@ pub async fn demand(home: &Home, wanted: &Order) -> Result<Vec<Shown>> {
     order(home, wanted).await?.map_or_else(|| home.account().and_then(|_| plain(NO_DAEMON)), Ok)
 }
 
-/// Pauses or resumes all folders. Returns whether a daemon runs.
+/// Pauses or resumes all folders and mounts. Returns whether a daemon runs.
 ///
 /// # Errors
 /// If the setting cannot be stored.
 pub async fn pause(home: &Home, paused: bool) -> Result<bool> {
     Database::open(home)?.pause(paused)?;
+    mounts::pause(home, paused)?;
     reload(home).await
 }
 

@@ -18,6 +18,7 @@ use tokio::task::spawn_blocking;
 const MOUNTS: &str = "mounts";
 const SETTINGS: &str = "mount.json";
 const UNSENT: &str = "unsent";
+const PAUSED: &str = "mounts-paused";
 
 /// The file that marks a state directory which may hold the only copy of a user's work.
 const WRITABLE: &str = "writable";
@@ -113,6 +114,22 @@ impl Removal {
 /// Where files go whose changes can no longer be uploaded.
 pub fn unsent_directory(home: &Home) -> PathBuf {
     home.path().join(UNSENT)
+}
+
+/// The file that exists while all mounts are paused.
+pub fn pause_marker(home: &Home) -> PathBuf {
+    home.path().join(PAUSED)
+}
+
+pub(crate) fn pause(home: &Home, paused: bool) -> Result<()> {
+    let marker = pause_marker(home);
+    if paused {
+        return write_json(&marker, &true);
+    }
+    match fs::remove_file(&marker) {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
+        removed => removed.and_then(|()| private::sync_directory(home.path())).map_err(at(&marker)),
+    }
 }
 
 /// Whether a state directory must be saved to [`unsent_directory`] before it is deleted.

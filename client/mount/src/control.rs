@@ -39,6 +39,9 @@ const REQUEST_BYTES_MAX: u64 = 1024;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Status {
     pub online: bool,
+    /// The process of an older release does not report it.
+    #[serde(default)]
+    pub paused: bool,
     pub cached_bytes: u64,
     pub pinned_bytes: u64,
     pub cache_limit: u64,
@@ -101,6 +104,7 @@ pub fn status(state: &Path) -> Result<Option<Status>> {
 }
 
 /// Has a running mount upload everything without the usual delays. Returns at once, like [`status`].
+/// It overrides a pause for five seconds.
 pub fn upload_now(state: &Path) -> Result<Option<Status>> {
     status_after(state, &Request::UploadNow)
 }

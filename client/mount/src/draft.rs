@@ -53,6 +53,7 @@ impl Drafts {
     /// Removes the files of layers that a crash kept from being saved or removed.
     pub fn open(directory: PathBuf, store: Arc<SharedStore>, cache: ChunkCache) -> Result<Self> {
         create_directory(&directory).map_err(at(&directory))?;
+        store.write(|store| store.attach_cache(cache.clone()))?;
         // The last process may have dropped layers without making that durable.
         store.sync()?;
         let (highest, saved) = store.read(Store::layer_files)?;

@@ -2,7 +2,7 @@
 
 use crate::{
     store::{Space, Store},
-    tree::Tree,
+    tree::{Reset, Tree},
 };
 use futures::{StreamExt, stream::FuturesUnordered};
 use holdfast_client_engine::{error::Result, server::Server};
@@ -51,7 +51,7 @@ async fn follow(tree: &Tree, id: u64) -> u64 {
             Err(error) => Err(error),
         };
         let result = match result {
-            Err(error) if error.is_lost_access() => tree.remove_space(id).await.map(|()| false),
+            Err(error) if error.is_lost_access() => tree.remove_lost_space(id).await.map(|()| false),
             result => result,
         };
         wait = if matches!(result, Ok(true)) { LONG_POLL } else { Duration::ZERO };
@@ -112,7 +112,7 @@ async fn apply(tree: &Tree, space: &Space, position: (u64, u64), page: Changes) 
         return tree.remove_space(space.id).await.map(|()| false);
     }
     if page.head < position.0 {
-        return tree.reset_space(space.id).await.map(|()| false);
+        return tree.reset_space(space.id, Reset::Restore).await.map(|()| false);
     }
     if page.lost {
         tree.store.write(|store| store.mark_stale(space.id))?;

@@ -17,7 +17,9 @@ mod follow;
 mod indexers;
 mod mount_point;
 mod operations;
+mod pause;
 mod pins;
+mod restore;
 mod shared_store;
 mod spaces;
 mod state;
@@ -28,6 +30,7 @@ mod upload;
 
 pub use control::{FileState, PendingChange, Status, set_pinned, state_of, status, upload_now};
 pub use mount_point::{is_mounted, unmount};
+pub use pause::Pause;
 pub use state::{pending_changes, save_unsent};
 
 use filesystem::Adapter;
@@ -67,6 +70,7 @@ pub struct Options {
     pub fsync_to_server: bool,
     /// Where files go whose changes can no longer be uploaded.
     pub unsent: PathBuf,
+    pub pause: Pause,
 }
 
 /// Mounts, calls `ready` once the mount answers, and serves until it is unmounted or `stop` ends.
@@ -89,7 +93,7 @@ pub async fn run(
         if !settings.read_only {
             state.mark_writable()?;
         }
-        let tree = Tree::new(api, drafts, settings.unsent);
+        let tree = Tree::new(api, drafts, &settings);
         if let Some(folder) = damaged {
             tree.uploads.report(format!(
                 "the mount's database was damaged, and was moved to {} with any unsent data",
@@ -107,7 +111,7 @@ pub async fn run(
     }
     let mut tasks = spawn_tasks(&tree, selection, &state.path)?;
 
-    let adapter = Adapter::new(Operations::new(tree.clone(), state.path.clone(), options.fsync_to_server));
+    let adapter = Adapter::new(Operations::new(tree.clone(), state.path.clone()));
     let path = directory.clone();
     let session = blocking(move || mount_point::mount(adapter, &path, &options)).await?;
     let notifier = session.notifier();

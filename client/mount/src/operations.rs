@@ -38,7 +38,6 @@ const WHOLE_BYTES_MAX: u64 = 4 << 20;
 pub struct Operations {
     pub tree: Arc<Tree>,
     state: PathBuf,
-    fsync_to_server: bool,
     last_handle: AtomicU64,
     handles: Mutex<HashMap<u64, Arc<Handle>>>,
 }
@@ -54,8 +53,8 @@ pub struct Handle {
 }
 
 impl Operations {
-    pub fn new(tree: Arc<Tree>, state: PathBuf, fsync_to_server: bool) -> Self {
-        Self { tree, state, fsync_to_server, last_handle: AtomicU64::new(0), handles: Mutex::default() }
+    pub fn new(tree: Arc<Tree>, state: PathBuf) -> Self {
+        Self { tree, state, last_handle: AtomicU64::new(0), handles: Mutex::default() }
     }
 
     /// `ESTALE` makes the kernel look the path up again, and so find a newer version.
@@ -376,9 +375,9 @@ impl Operations {
 
     pub async fn fsync(&self, handle: &Handle) -> Result<()> {
         let (tree, draft) = (&self.tree, &handle.draft);
-        let layer = draft.save(&tree.drafts, self.fsync_to_server).await?;
+        let layer = draft.save(&tree.drafts, self.tree.fsync_to_server).await?;
         block(|| tree.store.sync())?;
-        if !self.fsync_to_server {
+        if !self.tree.fsync_to_server {
             return Ok(());
         }
         let id = Entry::id_of(draft.inode);
@@ -392,7 +391,7 @@ impl Operations {
 
     pub async fn fsync_folder(&self, inode: u64) -> Result<()> {
         block(|| self.tree.store.sync())?;
-        if !self.fsync_to_server {
+        if !self.tree.fsync_to_server {
             return Ok(());
         }
         let id = Entry::id_of(inode);

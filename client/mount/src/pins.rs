@@ -1,15 +1,17 @@
 //! Keeps the current version of every pinned file in the cache, and releases all other versions.
+//! A pinned file shows a new version only once that is downloaded.
 
 use crate::{
     cache::lock,
     content::FileVersion,
+    pause,
     store::{Entry, Kind, Store},
     tree::{Tree, block},
 };
 use futures::{StreamExt, stream};
 use holdfast_client_engine::error::{Error, Result, plain};
 use std::{
-    collections::HashSet,
+    collections::{HashSet, VecDeque},
     sync::{
         Arc, Mutex,
         atomic::{AtomicU64, Ordering::SeqCst},
@@ -26,6 +28,9 @@ const DOWNLOADS: usize = 4;
 
 /// Downloads that one scan queues, which bounds its memory. Another scan follows them.
 const QUEUE_MAX: usize = 50_000;
+
+/// A long queue is scanned again after about this time, so that new versions do not wait for its end.
+const RESCAN: Duration = Duration::from_secs(30);
 
 const RETRY: Duration = Duration::from_secs(10);
 
@@ -104,7 +109,7 @@ pub async fn run(tree: &Arc<Tree>) {
 struct Scan {
     /// Versions that the cache has pinned and that the scan has not met yet.
     unwanted: HashSet<FileVersion>,
-    queue: Vec<(i64, FileVersion)>,
+    queue: VecDeque<(i64, FileVersion)>,
     missing: u64,
     /// The time spent waiting for listings.
     listing_time: Duration,
@@ -130,12 +135,14 @@ async fn reconcile(tree: &Arc<Tree>) -> Result<Duration> {
     }
     let Scan { unwanted, queue, missing, listing_time, mut failure } = scan;
     if !unwanted.is_empty() {
-        block(|| unwanted.into_iter().try_for_each(|file| tree.contents.unpin(file)))?;
+        block(|| unwanted.into_iter().try_for_each(|file| release(tree, file)))?;
     }
     tree.pins.missing.store(missing, SeqCst);
     tree.pins.scanned.store(requests, SeqCst);
     let scan_time = started.elapsed().saturating_sub(listing_time);
 
+    let deadline = Instant::now() + RESCAN.max(scan_time * 10);
+    let queue = queue.into_iter().take_while(move |_| Instant::now() < deadline);
     let mut downloads =
         stream::iter(queue).map(|(id, file)| download(tree.clone(), id, file)).buffer_unordered(DOWNLOADS);
     while let Some(result) = downloads.next().await {
@@ -150,11 +157,48 @@ async fn reconcile(tree: &Arc<Tree>) -> Result<Duration> {
 }
 
 async fn download(tree: Arc<Tree>, id: i64, file: FileVersion) -> Result<()> {
-    // The file may have been replaced or deleted while it was queued.
-    if tree.store.read(|store| store.entry(id))?.and_then(|entry| entry.file()) != Some(file) {
-        return Ok(());
+    loop {
+        pause::until(|| !tree.pause.is_set()).await;
+        tokio::select! {
+            result = pin(&tree, id, file) => return result,
+            () = pause::until(|| tree.pause.is_set()) => {}
+        }
     }
-    tree.contents.pin(file, tree.locator(id, file)).await
+}
+
+async fn pin(tree: &Tree, id: i64, file: FileVersion) -> Result<()> {
+    // The file may have been replaced or deleted while it was queued.
+    let entry = tree.store.read(|store| store.entry(id))?;
+    let entry = entry.filter(|entry| entry.next_file().or(entry.file()) == Some(file));
+    let Some(shown) = entry.and_then(|entry| entry.file()) else { return Ok(()) };
+    match tree.contents.pin(file, tree.locator(id, file)).await {
+        result if shown == file => result,
+        Ok(()) => follow_server(tree, file),
+        // The cache has room for only one of the two versions.
+        Err(Error::Plain(_)) if file.bytes.saturating_sub(shown.bytes) < tree.cache.unpinned_capacity() => {
+            block(|| release(tree, shown))?;
+            tree.contents.pin(file, tree.locator(id, file)).await
+        }
+        Err(error) => Err(error),
+    }
+}
+
+fn release(tree: &Tree, file: FileVersion) -> Result<()> {
+    tree.contents.unpin(file)?;
+    follow_server(tree, file)
+}
+
+/// Shows the file's newest version, unless something still holds it back.
+fn follow_server(tree: &Tree, file: FileVersion) -> Result<()> {
+    tree.store.write(|store| {
+        let held = store.by_node(file.space_id, file.node)?.filter(|entry| entry.next_file().is_some());
+        if let Some(entry) = held
+            && store.follow_server(&entry)?.source != entry.source
+        {
+            tree.pins.wake();
+        }
+        Ok(())
+    })
 }
 
 impl Scan {
@@ -181,12 +225,17 @@ impl Scan {
             return self.list(tree, entry).await;
         }
         let Some(file) = entry.file() else { return };
-        if !(self.unwanted.remove(&file) && tree.contents.is_cached(file)) {
-            self.missing += 1;
-            if self.queue.len() < QUEUE_MAX {
-                self.queue.push((entry.id, file));
+        let is_pinned = self.unwanted.remove(&file);
+        match entry.next_file() {
+            Some(next) => {
+                self.unwanted.remove(&next);
+                self.queue.push_front((entry.id, next));
             }
+            None if is_pinned && tree.contents.is_cached(file) => return,
+            None => self.queue.push_back((entry.id, file)),
         }
+        self.missing += 1;
+        self.queue.truncate(QUEUE_MAX);
     }
 
     async fn list(&mut self, tree: &Tree, folder: &Entry) {

@@ -2,8 +2,9 @@
 
 use crate::{
     cache::lock,
+    restore,
     store::{Store, Target},
-    tree::Tree,
+    tree::{Reset, Tree},
 };
 use holdfast_client_api::Api;
 use holdfast_client_engine::{
@@ -84,9 +85,16 @@ async fn check(tree: &Tree, selection: Option<&str>) -> Result<()> {
 
 async fn record(tree: &Tree, result: Result<()>) {
     let is_revoked = result.as_ref().is_err_and(|error| error.code() == Some(Code::NotSignedIn));
+    // The cache may have files that the server has lost. Only a new login can tell which.
+    let is_restored = result.as_ref().is_err_and(|error| restore::is_refused_after_restore(tree, error));
     let (online, problem) = match result {
         Ok(()) => (true, None),
         Err(error) if error.is_broken_link() => (false, None),
+        Err(_) if is_restored => {
+            let text = "the server was restored and no longer accepts this device: run \"hf login\". Do not unmount \
+                        or log out first, because the cache may have files that the server has lost";
+            (false, Some(text.to_owned()))
+        }
         Err(_) if is_revoked => {
             let text = "this device was revoked or its user was disabled: run \"hf login\", then mount again";
             (false, Some(text.to_owned()))
@@ -96,7 +104,10 @@ async fn record(tree: &Tree, result: Result<()>) {
     };
     *lock(&tree.problem) = problem;
     tree.set_online(online);
-    if is_revoked && let Err(error) = remove_content(tree).await {
+    if is_revoked
+        && !is_restored
+        && let Err(error) = remove_content(tree).await
+    {
         tracing::warn!(%error, "cannot remove the cached files of a revoked device");
     }
 }
@@ -106,7 +117,7 @@ async fn record(tree: &Tree, result: Result<()>) {
 async fn remove_content(tree: &Tree) -> Result<()> {
     for space in tree.store.read(Store::spaces)? {
         if !space.read_only || tree.cache.usage().bytes > 0 || tree.store.read(Store::pending)?.0 > 0 {
-            tree.reset_space(space.id).await?;
+            tree.reset_space(space.id, Reset::Revocation).await?;
         }
     }
     Ok(())
@@ -134,7 +145,7 @@ async fn refresh(tree: &Tree, selection: Option<&str>) -> Result<()> {
     let (cursor, mark) = space.position.unwrap_or_default();
     match tree.api.changes(&space.remote, cursor, mark).await {
         Err(error) if error.is_lost_access() => {
-            tree.remove_space(space.id).await?;
+            tree.remove_lost_space(space.id).await?;
             select(tree, name).await
         }
         Err(error) => Err(error),
@@ -161,7 +172,7 @@ async fn select(tree: &Tree, name: &str) -> Result<()> {
 async fn keep_only(tree: &Tree, targets: &[Target]) -> Result<()> {
     for known in tree.store.read(Store::spaces)? {
         if !targets.iter().any(|target| target.id == known.id) {
-            tree.remove_space(known.id).await?;
+            tree.remove_lost_space(known.id).await?;
         }
     }
     Ok(())

@@ -141,7 +141,7 @@ pub async fn save_unsent(state: &Path, unsent: &Path) -> Result<Option<PathBuf>>
         for space in drafts.store.read(Store::spaces)? {
             entries.extend(drafts.store.read(|store| store.unsent(space.id))?);
         }
-        folder = unsent::save(&drafts, &entries, unsent).await?.or(damaged);
+        folder = unsent::save(&drafts, &entries, unsent::Which::Edited, unsent).await?.or(damaged);
     }
     match fs::remove_file(state.join(WRITABLE)) {
         Err(error) if error.kind() != ErrorKind::NotFound => Err(at(state)(error)),

@@ -9,9 +9,11 @@ mod conflicts;
 mod entry;
 mod layers;
 mod local;
+mod moves;
 mod plan;
 mod queue;
 mod record;
+mod saves;
 mod spaces;
 mod sweep;
 #[cfg(test)]
@@ -24,6 +26,7 @@ pub use plan::{Action, Plan, Planning, Snapshot, Step};
 pub use queue::{PARKED, clock_ms};
 pub use spaces::{Space, Target};
 
+use crate::cache::ChunkCache;
 use entry::{COLUMNS, DELETED, Detached, Remote};
 use holdfast_client_engine::{
     error::{Result, plain},
@@ -78,6 +81,8 @@ const SCHEMA: &str = "
     CREATE INDEX IF NOT EXISTS detached ON entries (space) WHERE detached;
     CREATE INDEX IF NOT EXISTS changed ON entries (changes & 2, due_ms) WHERE changes;
     CREATE INDEX IF NOT EXISTS by_source ON entries (source_node) WHERE changes & 2 AND source_node IS NOT NULL;
+    CREATE INDEX IF NOT EXISTS unsent_by_name ON entries (name, bytes) WHERE changes & 2;
+    CREATE INDEX IF NOT EXISTS unsent_by_time ON entries (mtime_ns, bytes) WHERE changes & 2;
     CREATE TABLE IF NOT EXISTS layers (
         number INTEGER PRIMARY KEY, entry INTEGER NOT NULL, size INTEGER NOT NULL, kept INTEGER NOT NULL,
         written INTEGER NOT NULL, extents BLOB NOT NULL, data BLOB
@@ -118,6 +123,8 @@ pub struct Store {
     /// How often each file is open for writing. Such a file keeps its version, and outlasts a deletion on the server.
     writers: HashMap<i64, usize>,
     read_only: HashSet<u64>,
+    /// Tells which versions are pinned.
+    cache: Option<ChunkCache>,
 }
 
 impl Store {
@@ -125,8 +132,13 @@ impl Store {
     pub fn open(path: &Path) -> Result<Self> {
         let db = sqlite::open(path)?;
         db.batch(SCHEMA)?;
-        let mut store =
-            Self { db, effects: Effects::default(), writers: HashMap::new(), read_only: HashSet::new() };
+        let mut store = Self {
+            db,
+            effects: Effects::default(),
+            writers: HashMap::new(),
+            read_only: HashSet::new(),
+            cache: None,
+        };
         store.transaction(|store| {
             if store.entry(ROOT)?.is_none() {
                 store.insert(Entry { mtime_ns: now_ns(), ..Entry::default() })?;
@@ -231,6 +243,12 @@ impl Store {
     pub fn path_of_node(&self, space: u64, node: u64) -> Result<Option<Vec<u8>>> {
         let Some(entry) = self.by_node(space, node)? else { return Ok(None) };
         Ok(server_path(&self.server_ancestry(entry.id)?))
+    }
+
+    /// A page of the files whose content came from the server or went there, in the order of their ids. None is empty.
+    pub fn unedited_files(&self, space: u64, after: i64, limit: usize) -> Result<Vec<Entry>> {
+        let page = "WHERE id > ? AND +space = ? AND source_bytes > 0 AND NOT changes & 2 ORDER BY id LIMIT ?";
+        self.all(page, params![after, space as i64, limit])
     }
 
     /// The entries that were pinned themselves.

@@ -1,12 +1,13 @@
 //! The state that a mount's requests and background tasks share, and the listing of folders.
 
 use crate::{
-    FileState, Status,
+    FileState, Options, Pause, Status,
     cache::{ChunkCache, lock},
     content::{Contents, FileVersion, Locate},
     draft::Drafts,
     follow,
     pins::PinState,
+    restore,
     shared_store::SharedStore,
     store::{Entry, Kind, Listed, Space, Store},
     unsent,
@@ -43,6 +44,13 @@ pub fn block<T>(work: impl FnOnce() -> T) -> T {
     }
 }
 
+/// Why a space is reset.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Reset {
+    Restore,
+    Revocation,
+}
+
 pub struct Tree {
     pub api: Api,
     pub contents: Contents,
@@ -67,6 +75,8 @@ pub struct Tree {
     pub commits: RwLock<u64>,
     /// Where files go whose changes can no longer be uploaded.
     pub unsent: PathBuf,
+    pub pause: Pause,
+    pub fsync_to_server: bool,
     /// Held while a space's unsent work is saved and dropped.
     abandoning: tokio::sync::Mutex<()>,
     /// One lock for each folder that is being listed.
@@ -74,7 +84,7 @@ pub struct Tree {
 }
 
 impl Tree {
-    pub fn new(api: Api, drafts: Drafts, unsent: PathBuf) -> Self {
+    pub fn new(api: Api, drafts: Drafts, options: &Options) -> Self {
         let (online, is_online) = watch::channel(false);
         let cache = drafts.cache.clone();
         Self {
@@ -92,7 +102,9 @@ impl Tree {
             drafts,
             uploads: Uploads::default(),
             commits: RwLock::default(),
-            unsent,
+            unsent: options.unsent.clone(),
+            pause: options.pause.clone(),
+            fsync_to_server: options.fsync_to_server,
             abandoning: tokio::sync::Mutex::default(),
             listings: Mutex::default(),
         }
@@ -100,6 +112,11 @@ impl Tree {
 
     pub fn is_online(&self) -> bool {
         *self.online.borrow()
+    }
+
+    /// A pause does not hold up `fsync` or `hf unmount`, which wait for uploads.
+    pub fn are_uploads_paused(&self) -> bool {
+        self.pause.is_set() && !self.fsync_to_server && !self.uploads.is_demanded()
     }
 
     pub fn set_online(&self, online: bool) {
@@ -134,6 +151,7 @@ impl Tree {
         let (pending, refused_changes) = self.uploads.describe(&self.store)?;
         Ok(Status {
             online: self.is_online(),
+            paused: self.pause.is_set(),
             cached_bytes: usage.bytes,
             pinned_bytes: usage.pinned_bytes,
             cache_limit: usage.limit,
@@ -183,14 +201,25 @@ impl Tree {
 
     /// Removes a space with its names, pins and cached content. Unsent work is saved first.
     pub async fn remove_space(&self, id: u64) -> Result<()> {
+        let _alone = self.abandoning.lock().await;
         self.abandon(id, |store| store.remove_space(id)).await
     }
 
-    /// Distrusts all that is known of a space, after a restore of the server or a revocation. Pins stay.
+    /// Removes a space that the server denies or lacks. A restore may be the cause.
+    pub async fn remove_lost_space(&self, id: u64) -> Result<()> {
+        self.check_life().await?;
+        self.remove_space(id).await
+    }
+
+    /// Distrusts all that is known of a space. Pins stay.
     ///
     /// A restored server can use a version's number for other content, so unsent work is saved instead of uploaded.
     /// The space is read-only until the server says otherwise.
-    pub async fn reset_space(&self, id: u64) -> Result<()> {
+    pub async fn reset_space(&self, id: u64, cause: Reset) -> Result<()> {
+        let _alone = self.abandoning.lock().await;
+        if cause == Reset::Restore {
+            restore::save_lost_files(self, id).await?;
+        }
         self.abandon(id, |store| {
             store.discard_changes(id)?;
             store.set_read_only(id, true)?;
@@ -199,8 +228,8 @@ impl Tree {
         .await
     }
 
+    /// The caller holds `abandoning`.
     async fn abandon(&self, id: u64, forget: impl Fn(&mut Store) -> Result<()>) -> Result<()> {
-        let _alone = self.abandoning.lock().await;
         let (mut saved, mut closed) = (Vec::new(), Vec::new());
         // Programs may write until the very transaction that forgets the space.
         loop {
@@ -211,6 +240,7 @@ impl Tree {
                 if files.is_empty() {
                     // Content goes first, so that a crash in between leaves the space to be removed again.
                     block(|| self.contents.forget_space(id))?;
+                    store.undo_moves_to(id)?;
                     forget(store)?;
                 }
                 Ok(files)
@@ -220,7 +250,9 @@ impl Tree {
             }
             // Saving closes these drafts, which lasts only while they are in memory.
             closed.extend(files.iter().filter_map(|entry| self.drafts.get(entry).ok()));
-            if let Some(folder) = unsent::save(&self.drafts, &files, &self.unsent).await? {
+            if let Some(folder) =
+                unsent::save(&self.drafts, &files, unsent::Which::Edited, &self.unsent).await?
+            {
                 self.uploads.report(format!(
                     "changes that can no longer be uploaded were saved in {}",
                     folder.display()
@@ -245,7 +277,7 @@ impl Tree {
         if known.is_some_and(|known| !life.follows(&known)) {
             tracing::info!("the server was restored or replaced; listing folders again");
             for space in self.store.read(Store::spaces)? {
-                self.reset_space(space.id).await?;
+                self.reset_space(space.id, Reset::Restore).await?;
             }
         }
         self.store.write(|store| store.set_setting("life", &life.text()))
@@ -345,6 +377,10 @@ impl Tree {
             })?;
             drop(no_commit);
             let Some((is_behind, has_detached)) = outcome else { return Ok(false) };
+            if folder.listed == Listed::Stale {
+                // The page may have new versions of pinned files.
+                self.pins.wake();
+            }
             if is_behind || has_detached {
                 self.restart_poll.send(space.id).ok();
             }

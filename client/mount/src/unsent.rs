@@ -25,9 +25,21 @@ use time::OffsetDateTime;
 /// Less than a chunk, so that a missing chunk takes little of its neighbours with it.
 const PIECE_BYTES: u32 = 128 << 10;
 
-/// Copies those of the entries that have unsent content into a new folder below `unsent`, durably, and returns that folder.
+/// Which of the given files to save.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Which {
+    Edited,
+    All,
+}
+
+/// Copies files into a new folder below `unsent`, durably, and returns that folder.
 /// Programs that have one of the entries open can no longer write to it.
-pub async fn save(drafts: &Drafts, entries: &[Entry], unsent: &Path) -> Result<Option<PathBuf>> {
+pub async fn save(
+    drafts: &Drafts,
+    entries: &[Entry],
+    which: Which,
+    unsent: &Path,
+) -> Result<Option<PathBuf>> {
     let mut files: Vec<&Entry> =
         entries.iter().filter(|entry| entry.kind.has_content() && !entry.is_deleted()).collect();
     // No file is written through a link.
@@ -41,7 +53,7 @@ pub async fn save(drafts: &Drafts, entries: &[Entry], unsent: &Path) -> Result<O
             }
             draft => draft?,
         };
-        if !draft.close_for_writing().await && !entry.has(change::CONTENT) {
+        if !draft.close_for_writing().await && !entry.has(change::CONTENT) && which == Which::Edited {
             continue;
         }
         let top = match &folder.0 {

@@ -48,7 +48,7 @@ const RETRY: Duration = Duration::from_secs(1);
 /// How long the lock and temporary files of editors rest. Most are gone before that.
 const TEMPORARY_DELAY_MS: i64 = 30_000;
 
-/// Whether the task had a large file, and the result for each of its files. `None` for one that is being changed.
+/// Whether the task had a large file, and the result for each of its files. `None` for one to try again soon.
 type Finished = (bool, Vec<(i64, Result<Option<Prepared>>)>);
 
 struct Uploader {
@@ -118,6 +118,9 @@ async fn wait_until_due(tree: &Tree, has_room: bool) {
                     .ok();
                 return;
             }
+            if tree.are_uploads_paused() {
+                return sleep(RETRY).await;
+            }
             let next = tree.store.read(|store| {
                 Ok(store.next_due(false)?.min(if has_room { store.next_due(true)? } else { PARKED }))
             });
@@ -144,7 +147,7 @@ impl Uploader {
 
     /// Starts uploads and makes commits. Returns whether there is more to commit.
     async fn round(&mut self) -> Result<bool> {
-        if !self.tree.is_online() {
+        if !self.tree.is_online() || self.tree.are_uploads_paused() {
             return Ok(false);
         }
         // Starting the next uploads whenever one ends would make them many and small.
@@ -231,7 +234,9 @@ impl Uploader {
         let changed_ns = entry.posix.ctime_ns.unwrap_or_default();
         let age_ms = (now_ns() - changed_ns) / 1_000_000;
         let waits = (0..TEMPORARY_DELAY_MS).contains(&age_ms)
-            && !self.tree.uploads.is_hurried(changed_ns)
+            && changed_ns > self.tree.uploads.hurried_ns()
+ // The next version of that other file waits for it.
+ && !entry.is_built_on_other()
             && self.temporary_names.has(&store.shown_names(entry.id)?, false);
         Ok(waits.then(|| clock_ms() + TEMPORARY_DELAY_MS - age_ms))
     }

@@ -83,7 +83,7 @@ pub enum SyncCommand {
         #[arg(long, value_name = "RATE")]
         down: Option<Rate>,
     },
-    /// Pause syncing of all folders
+    /// Pause syncing of all folders and mounts
     Pause,
     /// Resume syncing of all folders
     Resume,

@@ -4,7 +4,7 @@ mod removal;
 
 use super::{Running, report};
 use crate::{args::MountOptions, saying::confirm};
-use holdfast_client_api::Account;
+use holdfast_client_api::{Account, Api};
 use holdfast_client_daemon::{
     control,
     database::Database,
@@ -41,7 +41,7 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(30);
 const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
 const LOCK_POLL: Duration = Duration::from_millis(20);
 
-/// How often a mount checks that it is still remembered and that the login is the same.
+/// How often a mount checks its limits, that it is still remembered and that the login is the same.
 const SETTINGS_POLL: Duration = Duration::from_secs(1);
 
 pub async fn mount(home: &Home, directory: &Path, space: Option<&str>, options: &MountOptions) -> Result<()> {
@@ -92,7 +92,13 @@ pub async fn mount(home: &Home, directory: &Path, space: Option<&str>, options: 
         return serve(home, &account, &mount, known.as_ref()).await;
     }
     start(home, &mount).await?;
-    let uploads = if mount.read_only { "" } else { ", and changes are uploaded in the background" };
+    let uploads = if mount.read_only {
+        ""
+    } else if mounts::pause_marker(home).exists() && !mount.fsync_to_server {
+        ". Uploads are paused until \"hf sync resume\""
+    } else {
+        ", and changes are uploaded in the background"
+    };
     confirm!(
         "Mounted {} at {shown}{}. Files are downloaded when they are read{uploads}",
         mount.contents(),
@@ -261,9 +267,21 @@ async fn run(home: &Home, account: &Account, mount: &Mount, was_ready: &AtomicBo
         allow_other: mount.allow_other,
         fsync_to_server: mount.fsync_to_server,
         unsent: mounts::unsent_directory(home),
+        pause: fuse::Pause(mounts::pause_marker(home)),
     };
     let api = crate::connect(home, false)?.api;
+    tokio::spawn(follow_limits(Database::open(home)?, api.clone()));
     fuse::run(api, options, ready, stop).await
+}
+
+/// Applies the changes that `hf sync limit` makes. Never returns.
+async fn follow_limits(database: Database, api: Api) {
+    loop {
+        sleep(SETTINGS_POLL).await;
+        if let Ok(rates) = database.limits() {
+            api.limits().set(&rates);
+        }
+    }
 }
 
 /// Ends when the mount is no longer remembered, or the device has logged out or in again.
@@ -297,6 +315,7 @@ pub fn state_of(path: &Path) -> Result<String> {
 pub(super) fn status(state: &Path) -> Result<Option<Running>> {
     Ok(fuse::status(state)?.map(|status| Running {
         online: status.online,
+        paused: status.paused,
         cached_bytes: status.cached_bytes,
         pinned_bytes: status.pinned_bytes,
         pending_pins: status.pending_pins,

@@ -1,6 +1,7 @@
 //! Applies the server's listings and changes to the store.
 
 use super::{Detached, Entry, Kind, Remote, Store, change, is_valid_name, now_ns};
+use crate::cache::ChunkCache;
 use holdfast_client_engine::{error::Result, params};
 use holdfast_proto::{
     LinkError,
@@ -134,8 +135,24 @@ impl Store {
         })
     }
 
+    /// Lets pins hold back new versions, and shows the versions that nothing holds back any more.
+    pub fn attach_cache(&mut self, cache: ChunkCache) -> Result<()> {
+        self.cache = Some(cache);
+        let held_back = "WHERE kind <> 0 AND NOT changes & 2 AND node IS NOT NULL
+            AND (source_node <> node OR source_version <> version OR mtime_ns <> server_mtime_ns)";
+        self.all(held_back, params![])?.iter().try_for_each(|entry| self.follow_server(entry).map(drop))
+    }
+
+    /// A pinned version stays until the next one is pinned too, so that the file always opens offline.
+    fn is_held_by_pin(&self, entry: &Entry) -> bool {
+        let (Some(cache), Some(shown), Some(next)) = (&self.cache, entry.file(), entry.next_file()) else {
+            return false;
+        };
+        cache.is_pinned(shown) && !cache.is_pinned(next)
+    }
+
     /// Shows the entry as the server has it, except for what was changed here.
-    pub(super) fn follow_server(&mut self, entry: &Entry) -> Result<Entry> {
+    pub fn follow_server(&mut self, entry: &Entry) -> Result<Entry> {
         let Some(server) = entry.server.as_ref().filter(|_| !entry.is_root()) else {
             return Ok(entry.clone());
         };
@@ -143,7 +160,10 @@ impl Store {
             self.undo_moves_into(entry, server.parent)?;
         }
         let is_in_use = entry.has(change::CONTENT) || self.is_being_written(entry.id);
-        let keeps_content = is_in_use || entry.is_deleted() && entry.has(change::PLACE);
+        let keeps_content = is_in_use
+            || entry.is_deleted() && entry.has(change::PLACE)
+            || entry.is_backup()
+            || self.is_held_by_pin(entry);
         let is_other_type = (entry.kind == Kind::Link) != (server.kind == Kind::Link);
         self.update(entry, |entry| {
             if !entry.has(change::PLACE) {

@@ -223,6 +223,17 @@ impl Entry {
         Some(FileVersion { space_id, node, version, bytes })
     }
 
+    /// The server's newer version of an unedited file, if the mount does not show it yet.
+    pub fn next_file(&self) -> Option<FileVersion> {
+        let (shown, server) = (self.file()?, self.server.as_ref()?);
+        let is_newer = server.node == shown.node && server.version != shown.version;
+        (is_newer && !self.has(change::CONTENT)).then_some(FileVersion {
+            version: server.version,
+            bytes: server.bytes,
+            ..shown
+        })
+    }
+
     pub fn has(&self, change: i64) -> bool {
         self.changes & change != 0
     }

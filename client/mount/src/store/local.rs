@@ -1,6 +1,6 @@
 //! The changes that programs make to names and attributes. Each fails with the error number that POSIX prescribes.
 
-use super::{DELETED, Entry, Kind, Listed, NAME_BYTES_MAX, PARKED, Posix, Store, change, now_ns};
+use super::{DELETED, Entry, Kind, Listed, NAME_BYTES_MAX, PARKED, Posix, ROOT, Store, change, now_ns};
 use crate::errors::refuse;
 use holdfast_client_engine::{error::Result, params};
 use holdfast_core::limits::KEY_BYTES_MAX;
@@ -57,6 +57,10 @@ impl Store {
         let folder = self.destination(parent, name)?;
         if self.child(parent, name)?.is_some() {
             return refuse(libc::EEXIST);
+        }
+        // Without a trash folder, a file manager deletes, and the files go to the space's trash.
+        if parent == ROOT && kind == Kind::Folder && is_desktop_trash(name) {
+            return refuse(libc::EPERM);
         }
         let (space, name, mtime_ns) = (folder.space, name.to_vec(), now_ns());
         let mut entry =
@@ -191,4 +195,9 @@ impl Store {
             )
             .map(drop)
     }
+}
+
+/// Whether it is `.Trash-UID`, which desktops create at the top of a file system.
+fn is_desktop_trash(name: &[u8]) -> bool {
+    name.strip_prefix(b".Trash-").is_some_and(|uid| !uid.is_empty() && uid.iter().all(u8::is_ascii_digit))
 }

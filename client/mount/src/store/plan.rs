@@ -62,6 +62,8 @@ pub struct Planning<'a> {
     /// The author and the date in the names of conflicted copies.
     pub label: &'a str,
     pub steps_max: usize,
+    /// Renames up to this time do not wait for the rest of a save.
+    pub hurried_ns: i64,
 }
 
 impl Store {
@@ -171,8 +173,13 @@ impl Planner<'_> {
         let Some(server) = self.server(entry).filter(is_leaving) else { return Ok(Outcome::Finished) };
         let successor = self.store.child(server.parent, &server.name)?;
         let Some(next) = successor.filter(|next| next.kind.has_content()) else {
-            return Ok(Outcome::Finished);
+            // Another entry may need the name.
+            let waits = self.stack.len() == 1 && entry.is_recent_backup(self.planning.hurried_ns);
+            return Ok(if waits { Outcome::Waiting } else { Outcome::Finished });
         };
+        if entry.is_backup() && !self.planned.contains_key(&entry.id) && self.can_succeed(&next, entry)? {
+            return self.store.complete_save(entry, &next).map(|()| Outcome::Again);
+        }
         if self.inherit(&next, entry)? {
             return Ok(Outcome::Again);
         }
@@ -183,17 +190,62 @@ impl Planner<'_> {
 
     /// Makes `heir` the next version of `old`, if that is a deleted file which has not changed on the server.
     fn inherit(&mut self, heir: &Entry, old: &Entry) -> Result<bool> {
-        let is_current = |entry: &Entry| {
-            let is_same = |server: &Remote| server.version == entry.base_version && server.detached.is_none();
-            entry.kind.has_content()
-                && !self.planned.contains_key(&entry.id)
-                && entry.server.as_ref().is_none_or(is_same)
-        };
-        let can = old.is_deleted() && heir.has(change::PLACE) && is_current(heir) && is_current(old);
+        let can = old.is_deleted()
+            && self.is_current(old)
+            && self.can_succeed(heir, old)?
+            && !self.waits_for_copy(old, true)?;
         if can {
             self.store.inherit(heir, old)?;
         }
         Ok(can)
+    }
+
+    fn is_current(&self, entry: &Entry) -> bool {
+        let is_same = |server: &Remote| server.version == entry.base_version && server.detached.is_none();
+        entry.kind.has_content()
+            && !self.planned.contains_key(&entry.id)
+            && entry.server.as_ref().is_none_or(is_same)
+    }
+
+    fn can_succeed(&self, heir: &Entry, old: &Entry) -> Result<bool> {
+        if !(heir.has(change::PLACE) && self.is_current(heir) && heir.is_new_content()) {
+            return Ok(false);
+        }
+        // Two files that are built on each other could never be uploaded.
+        Ok(heir.source.is_none() || self.store.dependents(old)?.iter().all(|other| other.id == heir.id))
+    }
+
+    /// A file that was moved to another space stays on the server until its copy is there.
+    fn waits_for_copy(&mut self, deleted: &Entry, is_name_needed: bool) -> Result<bool> {
+        let Some(copy) = self.store.unsent_copy(deleted)? else { return Ok(false) };
+        // Files that trade places would wait for each other.
+        if is_name_needed && self.store.is_path_taken(&copy)? {
+            return Ok(false);
+        }
+        if self.planning.refused.contains(&copy.id) {
+            self.met_refused = Some(copy.id);
+        }
+        Ok(true)
+    }
+
+    /// Whether the deletion that is being planned keeps a shown entry waiting.
+    fn is_name_needed(&self) -> Result<bool> {
+        for id in &self.stack {
+            if self.store.entry(*id)?.is_some_and(|entry| !entry.is_deleted()) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Plans the files that need a version before it is replaced or deleted. A bucket may keep no old versions.
+    fn advance_all(&mut self, dependents: &[Entry]) -> Result<bool> {
+        for dependent in dependents {
+            if !self.advance(dependent.id)? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
     }
 
     fn remove(&mut self, entry: &Entry) -> Result<Outcome> {
@@ -229,13 +281,9 @@ impl Planner<'_> {
                 return Ok(Outcome::Again);
             }
         } else if !is_edited {
-            let built_on = "INDEXED BY by_source WHERE changes & 2 AND source_node = ? AND +space = ?";
-            for user in
-                self.store.all(built_on, params![server.node as i64, self.planning.space.id as i64])?
-            {
-                if !self.advance(user.id)? {
-                    return Ok(Outcome::Waiting);
-                }
+            let dependents = self.store.dependents(entry)?;
+            if self.waits_for_copy(entry, self.is_name_needed()?)? || !self.advance_all(&dependents)? {
+                return Ok(Outcome::Waiting);
             }
         }
         // The steps above may have changed the entry, or moved it aside.
@@ -371,6 +419,11 @@ impl Planner<'_> {
         };
         let on = Some(version_of(&server));
         if entry.has(change::CONTENT) {
+            let mut dependents = self.store.dependents(entry)?;
+            dependents.retain(|other| other.source == server.source() && !self.finished.contains(&other.id));
+            if !dependents.is_empty() {
+                return Ok(if self.advance_all(&dependents)? { Outcome::Again } else { Outcome::Waiting });
+            }
             return match self.snapshot(entry) {
                 // `place` has written it.
                 Some(_) if entry.server.is_none() => Ok(Outcome::Finished),
@@ -400,7 +453,10 @@ impl Planner<'_> {
             self.push(entry, Action::Touch, touch, Remote { mtime_ns: Some(mtime_ns), ..server })?;
         }
         if !self.planned.contains_key(&entry.id) {
-            self.store.update(entry, Entry::clear_sent_changes)?;
+            let cleared = self.store.update(entry, Entry::clear_sent_changes)?;
+            if cleared.next_file().is_some() {
+                self.store.follow_server(&cleared)?;
+            }
         }
         Ok(Outcome::Finished)
     }

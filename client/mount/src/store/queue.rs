@@ -129,11 +129,6 @@ impl Store {
         for link in self.all(without_target, params![Kind::Link as i64])? {
             self.delete(&link)?;
         }
-        let held_back = "WHERE kind <> 0 AND NOT changes & 2 AND node IS NOT NULL
-            AND (source_node <> node OR source_version <> version OR mtime_ns <> server_mtime_ns)";
-        for entry in self.all(held_back, params![])? {
-            self.follow_server(&entry)?;
-        }
         self.spaces()?.iter().try_for_each(|space| self.remove_leftovers(space.id))
     }
 }

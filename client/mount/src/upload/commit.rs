@@ -162,7 +162,14 @@ fn plan(
 ) -> Result<Vec<Step>> {
     let snapshots = prepared.iter().map(|(id, prepared)| (*id, prepared.snapshot)).collect();
     let refused = tree.uploads.refused();
-    let planning = Planning { space, snapshots: &snapshots, refused: &refused, label, steps_max };
+    let planning = Planning {
+        space,
+        snapshots: &snapshots,
+        refused: &refused,
+        label,
+        steps_max,
+        hurried_ns: tree.uploads.hurried_ns(),
+    };
     let mut obsolete = Vec::new();
     let steps = tree.store.write(|store| {
         let Plan { steps, waiting } = store.plan(&planning, ids)?;

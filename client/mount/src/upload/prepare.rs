@@ -8,7 +8,7 @@ use crate::{
         cut::{Below, Chunk, Cutter},
     },
     errors::refuse,
-    follow,
+    follow, pause,
     store::{Entry, Snapshot, change, clock_ms},
     tree::Tree,
     unsent,
@@ -52,12 +52,19 @@ struct Reader<'a> {
     source: Option<OpenContent>,
 }
 
-/// Prepares files of one space.
+/// Prepares files of one space. A pause interrupts it.
 pub async fn run(tree: &Tree, entries: Vec<Entry>) -> Vec<(i64, Result<Option<Prepared>>)> {
+    tokio::select! {
+        results = prepare_all(tree, &entries) => results,
+        () = pause::until(|| tree.are_uploads_paused()) => entries.iter().map(|entry| (entry.id, Ok(None))).collect(),
+    }
+}
+
+async fn prepare_all(tree: &Tree, entries: &[Entry]) -> Vec<(i64, Result<Option<Prepared>>)> {
     // The chunks of small files go in one upload, without asking first whether the server has them.
     let mut shared = HashMap::new();
     let mut results = Vec::with_capacity(entries.len());
-    for entry in &entries {
+    for entry in entries {
         results.push((entry.id, tree.while_online(prepare(tree, entry, &mut shared)).await));
     }
     let space = entries.first().and_then(|entry| entry.space).unwrap_or_default();
@@ -225,7 +232,9 @@ async fn give_up(tree: &Tree, entry: &Entry) -> Result<bool> {
     if tree.store.read(|store| store.entry(entry.id))?.and_then(|now| now.file()) != Some(file) {
         return Ok(false);
     }
-    let Some(folder) = unsent::save(&tree.drafts, std::slice::from_ref(entry), &tree.unsent).await? else {
+    let Some(folder) =
+        unsent::save(&tree.drafts, std::slice::from_ref(entry), unsent::Which::Edited, &tree.unsent).await?
+    else {
         return plain("the version that the file was edited from is no longer on the server");
     };
     let path = tree.store.write(|store| {

@@ -25,6 +25,9 @@ const RETRY: Backoff = Backoff::new(Duration::from_secs(15), Duration::from_secs
 /// How long `hf status` reports a change that was undone or saved elsewhere.
 const NOTICE_MS: i64 = 3_600_000;
 
+/// How long a demand to upload everything overrides a pause.
+const DEMAND_MS: i64 = 5000;
+
 const LISTED_MAX: usize = 20;
 
 #[derive(Clone)]
@@ -49,6 +52,8 @@ pub struct Uploads {
     notice: Mutex<Option<(i64, String, u64)>>,
     /// Changes up to this time have no delay, in nanoseconds since 1970.
     hurried_ns: AtomicI64,
+    /// By [`clock_ms`].
+    demanded_until_ms: AtomicI64,
     hurry: Notify,
     progress: watch::Sender<()>,
 }
@@ -58,6 +63,7 @@ impl Uploads {
     pub fn hurry_all(&self, store: &SharedStore) -> Result<()> {
         lock(&self.failures).values_mut().for_each(|failure| failure.retry_ms = 0);
         self.hurried_ns.store(now_ns(), SeqCst);
+        self.demanded_until_ms.store(clock_ms() + DEMAND_MS, SeqCst);
         store.write(|store| store.make_all_due())?;
         self.hurry.notify_one();
         Ok(())
@@ -78,8 +84,12 @@ impl Uploads {
         self.hurry.notified().await;
     }
 
-    pub(super) fn is_hurried(&self, changed_ns: i64) -> bool {
-        changed_ns <= self.hurried_ns.load(SeqCst)
+    pub(super) fn hurried_ns(&self) -> i64 {
+        self.hurried_ns.load(SeqCst)
+    }
+
+    pub fn is_demanded(&self) -> bool {
+        clock_ms() < self.demanded_until_ms.load(SeqCst)
     }
 
     /// Signals every commit and every failure.

@@ -399,7 +399,10 @@ impl Session {
         let pace = meter.clone();
         stream.set_pace(move |bytes| pace.delay(bytes));
         let ended = meter.scope(self.call(&mut stream)).await;
-        if let Err(Ended::Refused(Refused(failure))) = ended {
+        if let Err(Ended::Refused(Refused(mut failure))) = ended {
+            if failure.code() == Code::NotSignedIn {
+                failure.epoch.clone_from(&self.door.gateway().identities.directory.now().sync_epoch);
+            }
             let _unheard = stream.send(&Reply { reply: Some(reply::Reply::Failure(failure)) }).await;
         }
         let _gone = stream.finish().await;

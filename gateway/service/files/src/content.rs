@@ -10,7 +10,8 @@ use holdfast_boxed::boxed;
 use holdfast_gateway_bucket::{ErrorKind, GatewayError, Result, encryption::Encryption};
 use holdfast_gateway_common::seal::Seal;
 use holdfast_meta_raft_machine::{
-    ask::{InlineBytes, LookedUp, VersionsOf},
+    ask::{InlineBytes, KeyOfNode, LookedUp, VersionsOf},
+    cluster_version::{NODE_INDEX, VERSION_MATCHING},
     command::Command,
     records::{Extra, Version},
 };
@@ -26,6 +27,44 @@ impl Space {
     /// If it does not exist, or the caller may not read it.
     #[boxed]
     pub async fn version(&self, path: &[u8], of: Option<VersionRef>) -> Result<(Version, Extra)> {
+        match (self.version_at(path, of).await, of) {
+            (Err(error), Some(of)) if error.kind() == ErrorKind::NotFound => {
+                self.version_in_moved_history(path, of).await?.ok_or(error)
+            }
+            (found, _) => found,
+        }
+    }
+
+    /// A deleted file's history moves when another file takes its name, or when its folder moves. Clients are not told
+    /// the new path. The caller must be allowed to read the version there.
+    #[boxed]
+    async fn version_in_moved_history(
+        &self,
+        path: &[u8],
+        of: VersionRef,
+    ) -> Result<Option<(Version, Extra)>> {
+        if self.link.is_some()
+            || self.is_file()
+            || !self.is_allowed(Operation::ListHistory, None)
+            || self.gateway().is_before(VERSION_MATCHING.max(NODE_INDEX)).await?
+        {
+            return Ok(None);
+        }
+        let stored = self.meta().ask(VersionsOf { bucket: self.bucket.bucket.id, wanted: vec![of] }).await?;
+        if stored.iter().all(Option::is_none) || self.meta().ask(KeyOfNode { node: of.0 }).await?.0.is_some()
+        {
+            return Ok(None);
+        }
+        for candidate in self.recent_moves().await?.follow(path) {
+            match self.version_at(&candidate.path, Some(of)).await {
+                Err(error) if [ErrorKind::NotFound, ErrorKind::Denied].contains(&error.kind()) => {}
+                found => return found.map(Some),
+            }
+        }
+        Ok(None)
+    }
+
+    async fn version_at(&self, path: &[u8], of: Option<VersionRef>) -> Result<(Version, Extra)> {
         let path = &self.to_key(path);
         self.require(Operation::Read, Some(path))?;
         let name = &self.bucket.bucket.name;

@@ -118,6 +118,10 @@ impl<'a> Mount<'a> {
         self.device.json(&["mount"])[0].clone()
     }
 
+    pub fn wait_until_pinned(&self) {
+        eventually("the pinned files are downloaded", || self.status()["pending_pins"] == 0);
+    }
+
     pub fn wait_until_uploaded(&self) {
         eventually("the mount uploads its changes", || {
             let status = self.status();

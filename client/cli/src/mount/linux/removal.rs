@@ -95,8 +95,9 @@ async fn finish_uploads(state: &Path, directory: &Path, force: bool) -> Result<(
                 "{shown} is in use: close the programs that use it, or unmount with --force"
             ));
         }
-        sleep(UPLOAD_POLL).await;
-        reported = fuse::status(state)?;
+        // The demand overrides a pause only briefly, so that the pause holds again after Ctrl+C.
+        sleep(if status.paused { UPLOAD_POLL * 10 } else { UPLOAD_POLL }).await;
+        reported = if status.paused { fuse::upload_now(state)? } else { fuse::status(state)? };
     }
     match stopped_changes(state, LOCK_TIMEOUT).await? {
         Some(0) => Ok(()),

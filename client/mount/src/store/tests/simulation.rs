@@ -191,7 +191,9 @@ impl Mount {
             extents: Vec::new(),
             data: Some(Vec::new()),
         };
-        if self.store.save_layer(inode, &layer, None, Some(number as i64)).unwrap().is_some() {
+        // Moving a fresh file over another is a save, and moving an old one is not.
+        let mtime_ns = if number.is_multiple_of(3) { number as i64 } else { now_ns() };
+        if self.store.save_layer(inode, &layer, None, Some(mtime_ns)).unwrap().is_some() {
             contents.wanted.remove(&old.unwrap().bytes);
             contents.wanted.insert(number);
         }
@@ -202,12 +204,13 @@ impl Mount {
         let folders: Vec<i64> =
             entries.iter().filter(|entry| entry.kind == Kind::Folder).map(|entry| entry.id).collect();
         let folder = *[&folders[..], &[ROOT]].concat().choose(random).unwrap();
-        let (name, picked) = ([b'a' + random.random_range(0..3)], entries.choose(random));
-        let replaced = self.store.child(folder, &name).unwrap();
+        let (name, picked) =
+            (["a", "b", "c", "a~"][random.random_range(0..4)].as_bytes(), entries.choose(random));
+        let replaced = self.store.child(folder, name).unwrap();
         match (random.random_range(0..12), picked) {
-            (0, _) => drop(self.store.create(folder, &name, Kind::Folder, Attributes::default())),
+            (0, _) => drop(self.store.create(folder, name, Kind::Folder, Attributes::default())),
             (1 | 2, _) | (_, None) => {
-                if let Ok(entry) = self.store.create(folder, &name, Kind::File, Attributes::default()) {
+                if let Ok(entry) = self.store.create(folder, name, Kind::File, Attributes::default()) {
                     self.write(entry.inode(), contents);
                 }
             }
@@ -237,7 +240,7 @@ impl Mount {
                 None => {}
             },
             (_, Some(entry)) => {
-                let renamed = self.store.rename((entry.parent, &entry.name), (folder, &name), true);
+                let renamed = self.store.rename((entry.parent, &entry.name), (folder, name), true);
                 if let (Ok(()), Some(old)) = (renamed, replaced.filter(|old| old.id != entry.id)) {
                     contents.wanted.remove(&old.bytes);
                 }
@@ -292,6 +295,7 @@ impl Mount {
             refused: &HashSet::new(),
             label: "ann",
             steps_max: random.random_range(1..20),
+            hurried_ns: if share < 1.0 { 0 } else { i64::MAX },
         };
         let steps = self
             .store

@@ -108,7 +108,7 @@ impl Space {
             && !self.is_hidden(&key, &matched.extra).await?)
     }
 
-    async fn recent_moves(&self) -> Result<Moves> {
+    pub(crate) async fn recent_moves(&self) -> Result<Moves> {
         let mut moves = Moves::new(self.base.clone(), self.share_around(&self.base));
         self.search_renames(|rename| moves.step_back(rename).is_break()).await?;
         Ok(moves)

@@ -55,3 +55,30 @@ async fn a_guest_finds_only_readable_versions() {
     }
     assert!(finds(&docs, "team/joining", 1).await && finds(&docs, "team/leaving", 2).await);
 }
+
+#[tokio::test]
+async fn a_deleted_file_is_read_by_its_old_path_only_where_its_history_is_readable() {
+    let service = Service::start().await;
+    let docs = service.docs().await;
+    let paths = ["team/staying/file", "team/leaving/file"];
+    let mut versions = Vec::new();
+    for path in paths {
+        write(&docs, path, "text").await.expect("a version");
+        write(&docs, &format!("{path}2"), "other").await.expect("a version");
+        let (version, _) = docs.version(path.as_bytes(), None).await.expect("the version");
+        versions.push(Some((version.node, version.id)));
+    }
+    docs.share(b"team", "bob", Role::Editor).await.expect("a share");
+    let docs = docs.reopen().await.expect("the space");
+    docs.delete(&paths.map(Vec::from)).await.expect("a deletion");
+    for (from, to) in [("team/staying", "team/renamed"), ("team/leaving", "private")] {
+        docs.move_to(from.as_bytes(), &docs, to.as_bytes(), Placement::default()).await.expect("a move");
+    }
+    let guest = service.files.open(&Service::caller("bob"), "docs/team").await.expect("the share");
+
+    assert!(docs.version(paths[1].as_bytes(), versions[1]).await.is_ok());
+    assert!(guest.version(b"staying/file", versions[0]).await.is_ok());
+    for path in ["leaving/file", "staying/file"] {
+        assert!(guest.version(path.as_bytes(), versions[1]).await.is_err(), "{path}");
+    }
+}

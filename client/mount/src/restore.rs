@@ -1,0 +1,75 @@
+//! Saves the cached files that a restored server no longer has. The cache may hold their only copy.
+
+use crate::{
+    store::{Entry, Space},
+    tree::{Tree, block},
+    unsent::{self, Which},
+};
+use holdfast_client_engine::{
+    error::{Error, Result},
+    server::Server,
+};
+use holdfast_proto::{LinkError, sync::SoughtFile};
+use std::collections::HashMap;
+
+/// The server's limit on the files in one `FindVersions` call.
+const BATCH_MAX: usize = 1000;
+
+/// Copies the space's wholly cached files that are in none of the server's versions to the folder for unsent files.
+pub async fn save_lost_files(tree: &Tree, space: u64) -> Result<()> {
+    let Some(space) = tree.store.read(|store| store.space(space))? else { return Ok(()) };
+    let (mut lost, mut after) = (Vec::new(), 0);
+    loop {
+        let mut files = tree.store.read(|store| store.unedited_files(space.id, after, BATCH_MAX))?;
+        let Some(last) = files.last() else { break };
+        after = last.id;
+        block(|| files.retain(|entry| entry.file().is_some_and(|file| tree.contents.is_cached(file))));
+        if !files.is_empty() {
+            lost.extend(missing_on_server(tree, &space, files).await?);
+        }
+    }
+    if let Some(folder) = unsent::save(&tree.drafts, &lost, Which::All, &tree.unsent).await? {
+        tree.uploads.report(format!(
+            "the server was restored to an earlier state: files that it lacks were saved in {}",
+            folder.display()
+        ));
+    }
+    Ok(())
+}
+
+async fn missing_on_server(tree: &Tree, space: &Space, files: Vec<Entry>) -> Result<Vec<Entry>> {
+    let hash =
+        |entry: &Entry| entry.server.as_ref().filter(|server| server.source() == entry.source)?.content;
+    let mut sought = Vec::new();
+    for entry in &files {
+        let node = entry.source.map_or(0, |source| source.node);
+        let path = tree.store.read(|store| store.path_of_node(space.id, node))?.unwrap_or_default();
+        sought.push(SoughtFile { path, bytes: entry.bytes, content: hash(entry).map(Vec::from) });
+    }
+    let found = match tree.api.find_versions(&space.remote, sought).await {
+        // The space or the share may be newer than the backup.
+        Err(error) if error.is_lost_access() => return Ok(files),
+        found => found?,
+    };
+    let found: HashMap<usize, (u64, u64)> =
+        found.iter().map(|found| (found.at as usize, (found.node, found.version))).collect();
+    // Without a hash, the server compares only sizes.
+    let is_stored = |at: usize, entry: &Entry| {
+        let own = entry.source.map(|source| (source.node, source.version));
+        found.get(&at).is_some_and(|version| hash(entry).is_some() || own == Some(*version))
+    };
+    Ok(files
+        .into_iter()
+        .enumerate()
+        .filter(|(at, entry)| !is_stored(*at, entry))
+        .map(|(_, entry)| entry)
+        .collect())
+}
+
+/// Whether the server that refuses this device was restored since the mount last reached it.
+pub fn is_refused_after_restore(tree: &Tree, error: &Error) -> bool {
+    let Error::Link(LinkError::Refused(failure)) = error else { return false };
+    // The stored text begins with the epoch. Older servers send an empty one.
+    let known = tree.store.read(|store| store.setting("life")).ok().flatten();
+    known.is_some_and(|known| !known.starts_with(&failure.epoch))
+}
