@@ -246,10 +246,14 @@ fn a_key_that_keeps_creating_keys_leaves_none_behind() {
         secret: text(&pair["secret_key"]).into(),
         token: None,
     };
-    let s3 = &server.s3;
+    let (s3, running, began) = (&server.s3, std::sync::Barrier::new(5), std::time::Instant::now());
     let create = |thread: u32| {
         let mut last = None;
         for number in 0.. {
+            assert!(began.elapsed().as_secs() < 120, "the key holds up the rotation");
+            if number == 1 {
+                running.wait();
+            }
             let call =
                 |action: &str| key.call(s3, "iam", &format!("Action={action}&UserName=u{thread}-{number}"));
             call("CreateUser");
@@ -268,6 +272,7 @@ fn a_key_that_keeps_creating_keys_leaves_none_behind() {
     };
     let created = std::thread::scope(|scope| {
         let threads = [0, 1, 2, 3].map(|thread| scope.spawn(move || create(thread)));
+        running.wait();
         server.order(&["cluster", "rotate-keys", "--yes"]);
         threads.map(|thread| thread.join().expect("it ends"))
     });

@@ -24,6 +24,7 @@ use holdfast_gateway_identity::{
 };
 use holdfast_gateway_policy::{Caller, Effect, Request};
 use holdfast_gateway_signon::tokens as oidc;
+use holdfast_meta_raft_machine::{ask::IsRotatingKeys, cluster_version::KEY_ROTATION};
 use holdfast_meta_raft_server::{Meta, audit_log::Action};
 use hyper::{HeaderMap, Response, StatusCode, header};
 use signature::Signed;
@@ -126,6 +127,14 @@ fn unknown_token() -> Refusal {
 
 /// What a request is answered: its status and its text.
 struct Answered(StatusCode, String);
+
+/// With a stream of changes, a stolen key could keep a key rotation from ever committing its own.
+async fn refuse_during_rotation(meta: &Meta) -> Result<(), IdentityError> {
+    if meta.has_version(KEY_ROTATION).await? && meta.ask(IsRotatingKeys {}).await? {
+        return Err(IdentityError::Busy("the cluster's keys are being replaced: try again afterwards"));
+    }
+    Ok(())
+}
 
 impl Iam {
     pub fn new(meta: Meta, identities: Authenticator) -> Self {
@@ -350,6 +359,7 @@ impl Iam {
             may(&records)?;
             return actions::run(&call, &mut records);
         }
+        refuse_during_rotation(meta).await?;
         // Judged and carried out on the same records.
         let done = change(meta, |records| {
             // A key that was revoked while the request waited must not leave a successor.
