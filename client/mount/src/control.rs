@@ -42,6 +42,9 @@ pub struct Status {
     /// The process of an older release does not report it.
     #[serde(default)]
     pub paused: bool,
+    /// The cache may have the only copy of files, after a restore of the server.
+    #[serde(default)]
+    pub has_unsaved_files: bool,
     pub cached_bytes: u64,
     pub pinned_bytes: u64,
     pub cache_limit: u64,

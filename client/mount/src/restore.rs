@@ -7,9 +7,12 @@ use crate::{
 };
 use holdfast_client_engine::{
     error::{Error, Result},
-    server::Server,
+    server::{Life, Server},
 };
-use holdfast_proto::{LinkError, sync::SoughtFile};
+use holdfast_proto::{
+    LinkError,
+    sync::{SoughtFile, failure::Code},
+};
 use std::collections::HashMap;
 
 /// The server's limit on the files in one `FindVersions` call.
@@ -30,7 +33,7 @@ pub async fn save_lost_files(tree: &Tree, space: u64) -> Result<()> {
     }
     if let Some(folder) = unsent::save(&tree.drafts, &lost, Which::All, &tree.unsent).await? {
         tree.uploads.report(format!(
-            "the server was restored to an earlier state: files that it lacks were saved in {}",
+            "the server was restored to an earlier state: files that it may lack were saved in {}",
             folder.display()
         ));
     }
@@ -49,6 +52,10 @@ async fn missing_on_server(tree: &Tree, space: &Space, files: Vec<Entry>) -> Res
     let found = match tree.api.find_versions(&space.remote, sought).await {
         // The space or the share may be newer than the backup.
         Err(error) if error.is_lost_access() => return Ok(files),
+        // The device may be newer than the backup, or revoked. It keeps only the files that were last changed on it.
+        Err(error) if error.code() == Some(Code::NotSignedIn) => {
+            return Ok(files.into_iter().filter(|entry| entry.posix.ctime_ns.is_some()).collect());
+        }
         found => found?,
     };
     let found: HashMap<usize, (u64, u64)> =
@@ -69,7 +76,8 @@ async fn missing_on_server(tree: &Tree, space: &Space, files: Vec<Entry>) -> Res
 /// Whether the server that refuses this device was restored since the mount last reached it.
 pub fn is_refused_after_restore(tree: &Tree, error: &Error) -> bool {
     let Error::Link(LinkError::Refused(failure)) = error else { return false };
-    // The stored text begins with the epoch. Older servers send an empty one.
+    let Some(life) = &failure.life else { return false };
+    let life = Life::new(life.epoch.clone(), life.lives.clone(), 0);
     let known = tree.store.read(|store| store.setting("life")).ok().flatten();
-    known.is_some_and(|known| !known.starts_with(&failure.epoch))
+    known.is_some_and(|known| !life.follows(&known))
 }

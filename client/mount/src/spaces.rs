@@ -85,14 +85,12 @@ async fn check(tree: &Tree, selection: Option<&str>) -> Result<()> {
 
 async fn record(tree: &Tree, result: Result<()>) {
     let is_revoked = result.as_ref().is_err_and(|error| error.code() == Some(Code::NotSignedIn));
-    // The cache may have files that the server has lost. Only a new login can tell which.
     let is_restored = result.as_ref().is_err_and(|error| restore::is_refused_after_restore(tree, error));
     let (online, problem) = match result {
         Ok(()) => (true, None),
         Err(error) if error.is_broken_link() => (false, None),
         Err(_) if is_restored => {
-            let text = "the server was restored and no longer accepts this device: run \"hf login\". Do not unmount \
-                        or log out first, because the cache may have files that the server has lost";
+            let text = "the server was restored and no longer accepts this device: run \"hf login\"";
             (false, Some(text.to_owned()))
         }
         Err(_) if is_revoked => {
@@ -104,20 +102,18 @@ async fn record(tree: &Tree, result: Result<()>) {
     };
     *lock(&tree.problem) = problem;
     tree.set_online(online);
-    if is_revoked
-        && !is_restored
-        && let Err(error) = remove_content(tree).await
-    {
+    let cause = if is_restored { Reset::Restore } else { Reset::Revocation };
+    if is_revoked && let Err(error) = remove_content(tree, cause).await {
         tracing::warn!(%error, "cannot remove the cached files of a revoked device");
     }
 }
 
 /// Saves unsent work, empties the cache and refuses further changes. Names and pins stay, so that a new login downloads
 /// the pinned files again.
-async fn remove_content(tree: &Tree) -> Result<()> {
+async fn remove_content(tree: &Tree, cause: Reset) -> Result<()> {
     for space in tree.store.read(Store::spaces)? {
         if !space.read_only || tree.cache.usage().bytes > 0 || tree.store.read(Store::pending)?.0 > 0 {
-            tree.reset_space(space.id, Reset::Revocation).await?;
+            tree.reset_space(space.id, cause).await?;
         }
     }
     Ok(())

@@ -88,6 +88,10 @@ const SCHEMA: &str = "
         written INTEGER NOT NULL, extents BLOB NOT NULL, data BLOB
     );
     CREATE INDEX IF NOT EXISTS by_entry ON layers (entry);
+    CREATE TABLE IF NOT EXISTS moves (
+        source INTEGER PRIMARY KEY, copy INTEGER NOT NULL, parent INTEGER NOT NULL, name BLOB NOT NULL
+    );
+    CREATE INDEX IF NOT EXISTS moves_by_copy ON moves (copy);
     INSERT OR IGNORE INTO settings VALUES ('clock', 0);";
 
 /// Which of several entries with one name is shown: a local one first, and a folder before a file.
@@ -125,6 +129,8 @@ pub struct Store {
     read_only: HashSet<u64>,
     /// Tells which versions are pinned.
     cache: Option<ChunkCache>,
+    /// Backups that the server refused as copies. They are sent as renames.
+    refused_backups: HashSet<i64>,
 }
 
 impl Store {
@@ -138,6 +144,7 @@ impl Store {
             writers: HashMap::new(),
             read_only: HashSet::new(),
             cache: None,
+            refused_backups: HashSet::new(),
         };
         store.transaction(|store| {
             if store.entry(ROOT)?.is_none() {
@@ -325,6 +332,7 @@ impl Store {
     fn delete(&mut self, entry: &Entry) -> Result<()> {
         self.invalidate_name(entry);
         self.drop_layers(entry.id, |_| true)?;
+        self.forget_move(entry)?;
         self.db.execute("DELETE FROM entries WHERE id = ?", params![entry.id]).map(drop)
     }
 

@@ -23,7 +23,10 @@ use std::{
     collections::HashMap,
     io,
     path::PathBuf,
-    sync::{Arc, Mutex, Weak},
+    sync::{
+        Arc, Mutex, Weak,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
     time::Duration,
 };
 use tokio::{
@@ -79,6 +82,8 @@ pub struct Tree {
     pub fsync_to_server: bool,
     /// Held while a space's unsent work is saved and dropped.
     abandoning: tokio::sync::Mutex<()>,
+    /// Files that a restored server lacks are being saved, or that has failed. It holds up `hf unmount`.
+    has_unsaved_files: AtomicBool,
     /// One lock for each folder that is being listed.
     listings: Mutex<HashMap<i64, Weak<tokio::sync::Mutex<()>>>>,
 }
@@ -106,6 +111,7 @@ impl Tree {
             pause: options.pause.clone(),
             fsync_to_server: options.fsync_to_server,
             abandoning: tokio::sync::Mutex::default(),
+            has_unsaved_files: AtomicBool::new(false),
             listings: Mutex::default(),
         }
     }
@@ -152,6 +158,7 @@ impl Tree {
         Ok(Status {
             online: self.is_online(),
             paused: self.pause.is_set(),
+            has_unsaved_files: self.has_unsaved_files.load(Relaxed),
             cached_bytes: usage.bytes,
             pinned_bytes: usage.pinned_bytes,
             cache_limit: usage.limit,
@@ -218,7 +225,9 @@ impl Tree {
     pub async fn reset_space(&self, id: u64, cause: Reset) -> Result<()> {
         let _alone = self.abandoning.lock().await;
         if cause == Reset::Restore {
+            self.has_unsaved_files.store(true, Relaxed);
             restore::save_lost_files(self, id).await?;
+            self.has_unsaved_files.store(false, Relaxed);
         }
         self.abandon(id, |store| {
             store.discard_changes(id)?;

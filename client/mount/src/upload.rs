@@ -235,8 +235,8 @@ impl Uploader {
         let age_ms = (now_ns() - changed_ns) / 1_000_000;
         let waits = (0..TEMPORARY_DELAY_MS).contains(&age_ms)
             && changed_ns > self.tree.uploads.hurried_ns()
- // The next version of that other file waits for it.
- && !entry.is_built_on_other()
+            // The next version of that other file waits for it.
+            && !entry.is_built_on_other()
             && self.temporary_names.has(&store.shown_names(entry.id)?, false);
         Ok(waits.then(|| clock_ms() + TEMPORARY_DELAY_MS - age_ms))
     }

@@ -7,6 +7,7 @@ use holdfast_client_sync::conflicted;
 impl Store {
     /// Undoes the given kinds of local changes, so that the entry shows the server's state.
     pub fn revert(&mut self, entry: &Entry, changes: i64) -> Result<()> {
+        self.forget_move(entry)?;
         let loses_content = entry.is_deleted() || changes & change::CONTENT != 0;
         if entry.server.is_none() {
             return if loses_content { self.delete(entry) } else { Ok(()) };
@@ -93,6 +94,7 @@ impl Store {
     /// Makes `heir` the next version of the deleted file whose name it has, so that a save by renaming keeps the file's
     /// history and shares. If the server has `heir` under another name, that file is deleted instead.
     pub(super) fn inherit(&mut self, heir: &Entry, deleted: &Entry) -> Result<()> {
+        self.forget_move(deleted)?;
         let vacated = self.update(deleted, |entry| (entry.server, entry.sent) = (None, None))?;
         self.update(heir, |entry| {
             (entry.server, entry.seen, entry.base_version) =

@@ -93,6 +93,7 @@ impl Store {
             self.require_writable(&entry)?;
         }
         self.unlink(&entry, is_folder)?;
+        self.record_move(&entry)?;
         self.touch_here(parent)
     }
 

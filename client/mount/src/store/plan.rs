@@ -177,7 +177,10 @@ impl Planner<'_> {
             let waits = self.stack.len() == 1 && entry.is_recent_backup(self.planning.hurried_ns);
             return Ok(if waits { Outcome::Waiting } else { Outcome::Finished });
         };
-        if entry.is_backup() && !self.planned.contains_key(&entry.id) && self.can_succeed(&next, entry)? {
+        if self.store.can_copy_backup(entry)
+            && !self.planned.contains_key(&entry.id)
+            && self.can_succeed(&next, entry)?
+        {
             return self.store.complete_save(entry, &next).map(|()| Outcome::Again);
         }
         if self.inherit(&next, entry)? {
@@ -193,7 +196,7 @@ impl Planner<'_> {
         let can = old.is_deleted()
             && self.is_current(old)
             && self.can_succeed(heir, old)?
-            && !self.waits_for_copy(old, true)?;
+            && self.store.unsent_copy(old)?.is_none_or(|copy| copy.id == heir.id);
         if can {
             self.store.inherit(heir, old)?;
         }
@@ -216,26 +219,14 @@ impl Planner<'_> {
     }
 
     /// A file that was moved to another space stays on the server until its copy is there.
-    fn waits_for_copy(&mut self, deleted: &Entry, is_name_needed: bool) -> Result<bool> {
+    fn waits_for_copy(&mut self, deleted: &Entry) -> Result<bool> {
         let Some(copy) = self.store.unsent_copy(deleted)? else { return Ok(false) };
-        // Files that trade places would wait for each other.
-        if is_name_needed && self.store.is_path_taken(&copy)? {
-            return Ok(false);
-        }
+        // Files that trade places would wait for each other, unless one is moved aside.
+        self.met_cycle |= self.store.is_path_blocked(&copy)?;
         if self.planning.refused.contains(&copy.id) {
             self.met_refused = Some(copy.id);
         }
         Ok(true)
-    }
-
-    /// Whether the deletion that is being planned keeps a shown entry waiting.
-    fn is_name_needed(&self) -> Result<bool> {
-        for id in &self.stack {
-            if self.store.entry(*id)?.is_some_and(|entry| !entry.is_deleted()) {
-                return Ok(true);
-            }
-        }
-        Ok(false)
     }
 
     /// Plans the files that need a version before it is replaced or deleted. A bucket may keep no old versions.
@@ -282,7 +273,7 @@ impl Planner<'_> {
             }
         } else if !is_edited {
             let dependents = self.store.dependents(entry)?;
-            if self.waits_for_copy(entry, self.is_name_needed()?)? || !self.advance_all(&dependents)? {
+            if self.waits_for_copy(entry)? || !self.advance_all(&dependents)? {
                 return Ok(Outcome::Waiting);
             }
         }

@@ -56,6 +56,7 @@ impl Store {
         if let Action::Write(snapshot) = step.action {
             server.version = outcome.version.unwrap_or_default();
             has_layers = self.drop_layers(entry.id, |number| number <= snapshot.layer)?;
+            self.finish_moves_to(&entry)?;
         }
         let (seen, is_being_written) = (self.clock()?, self.is_being_written(entry.id));
         let recorded = self.update(&entry, |entry| {

@@ -26,7 +26,10 @@ impl Entry {
     pub(super) fn is_new_content(&self) -> bool {
         let Some(server) = &self.server else { return true };
         let age_ns = self.posix.ctime_ns.unwrap_or_else(now_ns).abs_diff(self.mtime_ns);
-        let is_named_so = is_temporary(&server.name) || extends_name(&server.name, &self.name);
+        // rsync writes `.NAME.XXXXXX`, and gives it the time of its source.
+        let is_hidden_copy =
+            server.name.strip_prefix(b".").is_some_and(|name| extends_name(name, &self.name));
+        let is_named_so = is_temporary(&server.name) || is_hidden_copy;
         !self.is_backup() && (is_named_so || age_ns < SAVE_WITHIN_MS * NS_PER_MS)
     }
 
@@ -37,6 +40,11 @@ impl Entry {
 }
 
 impl Store {
+    /// A backup that is still being written, such as a rotated log, would hold up the new file.
+    pub(super) fn can_copy_backup(&self, entry: &Entry) -> bool {
+        entry.is_backup() && !self.is_being_written(entry.id) && !self.refused_backups.contains(&entry.id)
+    }
+
     /// Makes a backup a new file, and `heir` the next version of the original. If the original has changed on the server,
     /// it stays, and `heir` becomes a conflict.
     pub(super) fn complete_save(&mut self, backup: &Entry, heir: &Entry) -> Result<()> {
@@ -48,7 +56,39 @@ impl Store {
         })?;
         let original = self.by_node(space, server.node)?.filter(|_| server.version == backup.base_version);
         let Some(original) = original else { return Ok(()) };
-        let deleted = self.update(&original, |original| {
+        self.take_over(heir, &original)
+    }
+
+    /// Undoes [`complete_save`](Self::complete_save) after the server refused the copy. A rename needs no quota.
+    /// Returns false if the entry is no such copy.
+    pub fn rename_instead_of_copy(&mut self, id: i64) -> Result<bool> {
+        let is_copy =
+            |copy: &Entry| is_temporary(&copy.name) && copy.is_built_on_other() && !copy.is_deleted();
+        let Some(copy) = self.entry(id)?.filter(is_copy) else { return Ok(false) };
+        let Some(file) = copy.file() else { return Ok(false) };
+        let is_heir = |heir: &Entry| {
+            heir.has(change::CONTENT)
+                && heir.source != copy.source
+                && heir
+                    .server
+                    .as_ref()
+                    .is_some_and(|server| server.source() == copy.source && server.detached.is_none())
+        };
+        let Some(heir) = self.by_node(file.space_id, file.node)?.filter(is_heir) else { return Ok(false) };
+        self.split_off(&heir)?;
+        if let Some(original) = self.by_node(file.space_id, file.node)? {
+            self.take_over(&copy, &original)?;
+        }
+        let sent = if self.layer_numbers(id)?.is_empty() { change::CONTENT } else { 0 };
+        let rename =
+            "UPDATE entries SET changes = (changes | 1) & ~?, due_ms = 0, sent_parent = NULL WHERE id = ?";
+        self.db.execute(rename, params![sent, id])?;
+        self.refused_backups.insert(id);
+        Ok(true)
+    }
+
+    fn take_over(&mut self, heir: &Entry, original: &Entry) -> Result<()> {
+        let deleted = self.update(original, |original| {
             original.parent = DELETED;
             original.mark(change::PLACE, false);
         })?;

@@ -307,6 +307,8 @@ fn refuse_step(
         } else if error.locked_by().is_some() && entry.server.is_some() && !entry.is_deleted() {
             store.keep_as_copy(&entry, label)?;
             store.set_due(entry.id, 0)
+        } else if error.code() == Some(Code::Quota) && store.rename_instead_of_copy(entry.id)? {
+            Ok(())
         } else {
             store.set_due(entry.id, tree.uploads.fail(entry.id, error))
         }

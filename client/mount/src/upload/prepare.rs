@@ -194,6 +194,9 @@ pub async fn handle_failure(tree: &Tree, id: i64, error: &Error) -> Result<()> {
         return Ok(());
     };
     tracing::debug!(id, %error, "cannot upload a file");
+    if error.code() == Some(Code::Quota) && tree.store.write(|store| store.rename_instead_of_copy(id))? {
+        return Ok(());
+    }
     let is_source_missing = matches!(error, Error::Changed(_)) || error.code() == Some(Code::NotFound);
     let due_ms = if error.is_broken_link() || error.code() == Some(Code::Busy) {
         clock_ms() + RETRY_MS
@@ -246,7 +249,7 @@ async fn give_up(tree: &Tree, entry: &Entry) -> Result<bool> {
     })?;
     tree.uploads.succeed(entry.id);
     tree.uploads.report(format!(
-        "the version that {path} was edited from is no longer on the server: the edit was saved in {}",
+        "the version that {path} was edited from is no longer on the server: the parts on this computer were saved in {}",
         folder.display()
     ));
     tree.uploads.announce_progress();

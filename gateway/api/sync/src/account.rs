@@ -9,14 +9,17 @@ use holdfast_gateway_identity::{IdentityError, SYNC_RECORD, change::change, devi
 use holdfast_meta_raft_machine::records::AuditClass;
 use holdfast_meta_raft_server::{Meta, audit_log::Action};
 use holdfast_proto::sync::{
-    ChangePassword, Device, Devices, Pair, Paired, PairingCode, RevokeDevice, SignIn, SignedIn,
-    failure::Code, reply::Reply,
+    ChangePassword, ClusterLife, Device, Devices, Failure, Pair, Paired, PairingCode, RevokeDevice, SignIn,
+    SignedIn, failure::Code, reply::Reply,
 };
 use serde::{Deserialize, Serialize};
 use std::{sync::Arc, time::Instant};
 
 /// Starts of doors that are remembered.
 const LIVES: usize = 2000;
+
+/// Anyone can get a refusal, so it stays small.
+const LIVES_IN_REFUSAL: usize = 32;
 
 /// What the sync doors of all gateways of a cluster share.
 #[derive(Clone, Serialize, Deserialize)]
@@ -87,6 +90,13 @@ impl Session {
             self.recovered.notify_one();
             std::future::pending::<()>().await;
         }
+    }
+
+    /// Lets a refused device find out whether the cluster was restored.
+    pub(super) fn add_life(&self, failure: &mut Failure) {
+        let identities = self.door.gateway().identities.directory.now();
+        let lives = identities.lives[identities.lives.len().saturating_sub(LIVES_IN_REFUSAL)..].to_vec();
+        failure.life = Some(Box::new(ClusterLife { epoch: identities.sync_epoch.clone(), lives }));
     }
 
     /// A login attempt, for the audit log. An unknown name is left out, because it may be a mistyped password.

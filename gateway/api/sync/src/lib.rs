@@ -401,7 +401,7 @@ impl Session {
         let ended = meter.scope(self.call(&mut stream)).await;
         if let Err(Ended::Refused(Refused(mut failure))) = ended {
             if failure.code() == Code::NotSignedIn {
-                failure.epoch.clone_from(&self.door.gateway().identities.directory.now().sync_epoch);
+                self.add_life(&mut failure);
             }
             let _unheard = stream.send(&Reply { reply: Some(reply::Reply::Failure(failure)) }).await;
         }

@@ -15,21 +15,34 @@ fn a_moved_file_stays_on_the_server_until_its_copy_is_stored() {
     laptop.run(&["spaces", "create", "docs"]);
     bob.run(&["spaces", "create", "team"]);
     bob.run(&["share", "team", "alice", "--role", "editor"]);
+    s3.put("/team/taken", b"old");
     world.operate(&["user", "quota", "bob", "1000"]);
     let scan = noise(1, 200_000);
     s3.put("/docs/in/scan", &scan);
     s3.put("/docs/other", b"other");
+    let edited = ["appended", "saved", "taken"];
+    for (name, extra) in edited.into_iter().zip(1..) {
+        s3.put(&format!("/docs/{name}"), &scan[extra..]);
+    }
     let mount = Mount::at(&laptop, "cloud");
     mount.start(&[]);
 
-    mount.shell("mv docs/in team/; mkdir docs/in; rm docs/other");
+    laptop.run(&["sync", "pause"]);
+    mount.shell(
+        "mv docs/in docs/appended docs/saved docs/taken team/; mkdir docs/in; printf new > docs/taken
+        echo more >> team/appended; sed -i 1d team/saved; rm docs/other",
+    );
+    laptop.run(&["sync", "resume"]);
     eventually("the deletion shares the copy's refusal", || {
-        mount.status()["refused_changes"].as_u64() >= Some(2)
+        mount.status()["refused_changes"].as_u64() >= Some(8)
     });
-    eventually("another deletion is not held up", || s3.list("docs", "") == ["in/scan"]);
-    world.operate(&["user", "quota", "bob", "1000000"]);
+    eventually("another deletion is not held up", || {
+        s3.list("docs", "") == ["appended", "in/scan", "saved", "taken"]
+    });
+    assert!(s3.get("/docs/taken") == scan[3..]);
+    world.operate(&["user", "quota", "bob", "9000000"]);
     laptop.run(&["unmount", &mount.top]);
-    assert!(s3.list("docs", "").is_empty() && s3.get("/team/in/scan") == scan);
+    assert!(s3.list("docs", "") == ["taken"] && s3.get("/team/in/scan") == scan);
 
     mount.start(&[]);
     mount.shell("printf first > docs/file; printf second > team/file");
@@ -39,6 +52,11 @@ fn a_moved_file_stays_on_the_server_until_its_copy_is_stored() {
     proxy.restore();
     mount.wait_until_uploaded();
     assert_eq!([s3.get("/docs/file"), s3.get("/team/file")], [&b"second"[..], b"first"]);
+
+    proxy.disconnect();
+    mount.shell("mv docs/file team/away; mv team/away docs/file");
+    proxy.restore();
+    mount.wait_until_uploaded();
 
     proxy.disconnect();
     mount.shell("mv docs/file team/renamed");

@@ -45,6 +45,7 @@ fn cached_files_that_a_restored_server_lacks_are_saved() {
     mount.shell("cat docs/old; printf friday > docs/plan; printf new > docs/new; printf more > later/notes");
     mount.wait_until_uploaded();
     second.start(&["docs"]);
+    assert_eq!(second.text("old").as_deref(), Some("old"));
     second.write("sketch", "drawn");
     second.wait_until_uploaded();
 
@@ -60,7 +61,38 @@ fn cached_files_that_a_restored_server_lacks_are_saved() {
     eventually("the newer device is told", || {
         second.status()["problem"].to_string().contains("was restored")
     });
-    assert_eq!(second.text("sketch").as_deref(), Some("drawn"));
-    newer.login(&world.sync, "alice", "tablet");
-    eventually("the new login saves the file", || unsent(&newer, "sketch").as_deref() == Some("drawn"));
+    eventually("its cache is emptied", || second.status()["cached_bytes"] == 0);
+    newer.run(&["unmount", &second.top]);
+    assert_eq!(unsent(&newer, "sketch").as_deref(), Some("drawn"));
+    assert_eq!(unsent(&newer, "old"), None, "a refused device keeps only its own work");
+}
+
+#[test]
+fn a_rollback_of_the_servers_disks_counts_as_a_restore_and_a_failed_save_keeps_the_cache() {
+    if !has_fuse() {
+        return;
+    }
+    let mut world = World::new();
+    world.device("desk").run(&["spaces", "create", "docs"]);
+    world.server = None;
+    assert!(succeeds("cp", &["-a", &path(&world, "data"), &path(&world, "snapshot")]));
+    world.start();
+    let mut laptop = world.device("laptop");
+    laptop.transport = Some("tcp");
+    let mount = Mount::at(&laptop, "cloud");
+    mount.start(&["docs"]);
+    mount.write("sketch", "drawn");
+    mount.wait_until_uploaded();
+    let obstacle = laptop.home.join("unsent");
+    fs::write(&obstacle, "").expect("a file takes the folder's name");
+
+    world.server = None;
+    fs::remove_dir_all(world.data()).expect("the data is removed");
+    fs::rename(path(&world, "snapshot"), world.data()).expect("the snapshot is put back");
+    world.start();
+    eventually("the device is told", || mount.status()["problem"].to_string().contains("was restored"));
+    assert!(laptop.refused(&["unmount", &mount.top]).contains("still saving"));
+    fs::remove_file(obstacle).expect("the name is freed");
+    eventually("the cache is emptied", || mount.status()["cached_bytes"] == 0);
+    assert_eq!(unsent(&laptop, "sketch").as_deref(), Some("drawn"));
 }

@@ -3,10 +3,10 @@
 use super::harness::{MIB, Mount, errno, has_fuse, in_mount, proxied_device};
 use crate::common::{
     devices::{Device, World},
-    noise,
+    eventually, noise,
 };
 use rustix::io::Errno;
-use std::fs;
+use std::{fs, io::Write};
 
 fn versions(device: &Device, name: &str) -> usize {
     device.json(&["versions", &format!("docs/{name}"), "--all"]).as_array().expect("a list").len()
@@ -15,7 +15,9 @@ fn versions(device: &Device, name: &str) -> usize {
 #[test]
 fn a_save_with_a_backup_keeps_the_history_and_an_unrelated_file_does_not_get_it() {
     in_mount(&[], |world, mount, desk| {
-        mount.shell("for f in kept bak slow draft; do printf 1 > $f; done; touch -d yesterday draft");
+        mount.shell(
+            "for f in kept bak slow kept.draft; do printf 1 > $f; done; touch -d yesterday kept.draft",
+        );
         mount.wait_until_uploaded();
         for text in ["2", "3"] {
             mount.shell(&format!(
@@ -35,7 +37,7 @@ fn a_save_with_a_backup_keeps_the_history_and_an_unrelated_file_does_not_get_it(
         }
         assert_eq!([s3.get("/docs/kept~"), s3.get("/docs/bak.bak")], [b"2"; 2]);
 
-        mount.rename("draft", "kept");
+        mount.rename("kept.draft", "kept");
         mount.wait_until_uploaded();
         assert_eq!((versions(desk, "kept"), s3.get("/docs/kept")), (1, b"1".to_vec()));
         assert_eq!(errno(fs::create_dir(mount.path(".Trash-1000"))), Some(Errno::PERM));
@@ -70,4 +72,28 @@ fn offline_saves_of_uncached_files_lose_nothing() {
     let copy =
         mount.names("").into_iter().find(|name| name.starts_with("replaced (")).expect("a conflicted copy");
     assert!(mount.bytes(&copy) == [&large[..], b"more"].concat());
+}
+
+#[test]
+fn a_backup_that_stays_open_or_exceeds_the_quota_does_not_hold_up_the_new_file() {
+    in_mount(&[], |world, mount, _| {
+        let (s3, large) = (world.client(), noise(1, 600_000));
+        world.operate(&["user", "quota", "alice", "1000000"]);
+        fs::write(mount.path("large"), &large).expect("the file is written");
+        mount.write("log", "old");
+        mount.wait_until_uploaded();
+        mount.shell("mv large large.bak; printf new > large");
+        mount.wait_until_uploaded();
+        assert!(s3.get("/docs/large.bak") == large && s3.get("/docs/large") == b"new");
+
+        let mut log = fs::File::options().append(true).open(mount.path("log")).expect("the log opens");
+        log.write_all(b"line").expect("a line is written");
+        mount.rename("log", "log.bak");
+        mount.write("log", "new");
+        eventually("the new log is uploaded", || {
+            log.write_all(b"line").expect("a line is written");
+            mount.attribute("log") != "uploading"
+        });
+        assert_eq!(s3.get("/docs/log"), b"new");
+    });
 }

@@ -74,7 +74,13 @@ async fn finish_uploads(state: &Path, directory: &Path, force: bool) -> Result<(
     let (mut last_active, mut is_announced, mut may_be_in_use) = (started, false, !force);
     let mut reported = fuse::upload_now(state)?;
     while let Some(status) = reported {
-        if status.pending_changes == 0 || force && started.elapsed() > FORCED_UPLOAD_TIMEOUT {
+        if status.has_unsaved_files && !force {
+            return plain(format!(
+                "{shown} is still saving files that the restored server lacks: see \"hf status\", and try again"
+            ));
+        }
+        let is_done = status.pending_changes == 0 && !status.has_unsaved_files;
+        if is_done || force && started.elapsed() > FORCED_UPLOAD_TIMEOUT {
             return Ok(());
         }
         if status.online && status.refused_changes < status.pending_changes {
@@ -83,7 +89,7 @@ async fn finish_uploads(state: &Path, directory: &Path, force: bool) -> Result<(
                 let (changes, bytes) = (count(status.pending_changes, "change"), size(status.pending_bytes));
                 confirm!("Uploading {changes} ({bytes}) before unmounting. Press Ctrl+C to keep the mount");
             }
-        } else if last_active.elapsed() > STALL_TIMEOUT {
+        } else if last_active.elapsed() > STALL_TIMEOUT && !status.has_unsaved_files {
             return refuse(directory, status.pending_changes, &stall_reason(&status));
         }
         // A file that stays open for writing would keep this loop waiting without end.

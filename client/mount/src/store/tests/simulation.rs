@@ -282,6 +282,11 @@ impl Mount {
             return;
         }
         self.catch_up(server);
+        for entry in self.store.unsent(SPACE).unwrap() {
+            if !random.random_bool(share) {
+                self.store.rename_instead_of_copy(entry.id).unwrap();
+            }
+        }
         let mut ready = self.store.unsent(SPACE).unwrap();
         ready.retain(|entry| entry.changes != 0 && random.random_bool(share));
         let snapshot = |entry: &Entry| {
