@@ -281,6 +281,10 @@ impl Tree {
         let life = self.api.life().await?;
         let known = self.store.read(|store| store.setting("life"))?;
         if known.as_ref() == Some(&life.text()) {
+            // A second caller may have repeated a save, and been interrupted.
+            if let Ok(_idle) = self.abandoning.try_lock() {
+                self.has_unsaved_files.store(false, Relaxed);
+            }
             return Ok(());
         }
         if known.is_some_and(|known| !life.follows(&known)) {

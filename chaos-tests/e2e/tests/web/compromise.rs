@@ -1,9 +1,6 @@
 //! What a thief knows, or what was revoked, stays useless after a rotation of the keys and after a restore.
 
-use crate::{
-    client::{Web, each, ok},
-    revocation::s3_key::Key,
-};
+use crate::client::{Web, each, ok};
 use holdfast_e2e::{
     Client, Server,
     backup::{self, Offsite},
@@ -241,13 +238,9 @@ fn a_key_that_keeps_creating_keys_leaves_none_behind() {
     let world = World::new();
     let server = world.server.as_ref().expect("it runs");
     let pair = order(server, "key create --user alice");
-    let key = Key {
-        access: text(&pair["access_key"]).into(),
-        secret: text(&pair["secret_key"]).into(),
-        token: None,
-    };
     let (s3, running, began) = (&server.s3, std::sync::Barrier::new(5), std::time::Instant::now());
     let create = |thread: u32| {
+        let key = Client::with_keys(s3, text(&pair["access_key"]), text(&pair["secret_key"]));
         let mut last = None;
         for number in 0.. {
             assert!(began.elapsed().as_secs() < 120, "the key holds up the rotation");
@@ -255,7 +248,7 @@ fn a_key_that_keeps_creating_keys_leaves_none_behind() {
                 running.wait();
             }
             let call =
-                |action: &str| key.call(s3, "iam", &format!("Action={action}&UserName=u{thread}-{number}"));
+                |action: &str| key.query("iam", &format!("Action={action}&UserName=u{thread}-{number}"));
             call("CreateUser");
             match call("CreateAccessKey") {
                 answer if answer.status == 403 => break,

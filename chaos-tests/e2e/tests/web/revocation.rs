@@ -7,7 +7,7 @@ mod device;
 mod events;
 mod person;
 mod provider;
-pub mod s3_key;
+mod s3_key;
 mod site;
 mod transfers;
 

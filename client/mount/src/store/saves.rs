@@ -26,7 +26,7 @@ impl Entry {
     pub(super) fn is_new_content(&self) -> bool {
         let Some(server) = &self.server else { return true };
         let age_ns = self.posix.ctime_ns.unwrap_or_else(now_ns).abs_diff(self.mtime_ns);
-        // rsync writes `.NAME.XXXXXX`, and gives it the time of its source.
+        // rsync writes `.NAME.Ab12Cd`, and gives it the time of its source.
         let is_hidden_copy =
             server.name.strip_prefix(b".").is_some_and(|name| extends_name(name, &self.name));
         let is_named_so = is_temporary(&server.name) || is_hidden_copy;
