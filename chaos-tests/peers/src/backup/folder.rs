@@ -47,7 +47,7 @@ fn bytes_read(pid: u32) -> io::Result<u64> {
 
 /// Returns the seconds, the bytes that were read, and the size of the backup.
 fn run_holdfast(scratch: &Path, config: &Config, tree: &[(String, usize)]) -> io::Result<(f64, u64, u64)> {
-    let (target, options) = (tempfile::tempdir_in(scratch)?, [&LAYOUT[..], &["--gc-grace", "1s"]].concat());
+    let (target, options) = (tempfile::tempdir_in(scratch)?, [&LAYOUT[..], &["--gc-grace", "10s"]].concat());
     let server = systems::single_host(&config.build, &options, tempfile::tempdir_in(scratch)?);
     let (operator, client) = (
         Operator::new(config, &server),
