@@ -251,4 +251,27 @@ mod long {
             backup::order(server, &["set", "--retention", "1m", "--now"]);
         });
     }
+
+    #[test]
+    fn a_damaged_floor_is_repaired_and_leaves_the_restore_whole() {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let [target, drill] = ["target", "drill"].map(|name| dir.path().join(name));
+        let server = backed_up(dir.path(), &target);
+        server.order(&["backup", "set", "--retention", "1m", "--now"]);
+        let floors = target.join("floors");
+        eventually("the first positions expire", || {
+            backup::wait(&server);
+            target.join("copies/floors").exists() && floors.exists()
+        });
+        // No further expiry may replace the floor.
+        server.order(&["backup", "set", "--retention", "14d"]);
+        backup::wait(&server);
+        let (floor, offsite) = (sorted(&floors).remove(0), Offsite::of(&server, &target));
+        backup::flip(&floor);
+        let status = backup::order(&server, &["verify", "--all"]);
+        assert!(status["verification"]["first_fault"].to_string().contains("repaired"), "{status:#}");
+        server.kill();
+        flip_both(&target, &floor);
+        assert!(offsite.recover(&drill, &["--drill", "--read-all"]).contains("Objects:  1 ("));
+    }
 }
