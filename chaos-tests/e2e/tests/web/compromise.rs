@@ -1,4 +1,4 @@
-//! What a thief knows, or what was revoked, stays useless after a rotation of the keys and after a restore.
+//! Stolen and revoked credentials stay useless after a rotation of the keys and after a restore.
 
 use crate::client::{Web, each, ok};
 use holdfast_e2e::{

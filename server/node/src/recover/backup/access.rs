@@ -1,4 +1,4 @@
-//! Who has access after a restore: the later revocations, and new keys after a compromise.
+//! A restore applies the later revocations, and replaces the keys after a compromise.
 
 use super::failed;
 use crate::{
