@@ -86,6 +86,20 @@ pub fn extends_name(name: &[u8], target: &[u8]) -> bool {
     extends(name) || name.strip_prefix(b".").is_some_and(extends)
 }
 
+/// `report (LABEL).txt` for `report.txt`. The stem is shortened if the name would not fit a file system.
+pub fn labelled(name: &[u8], label: impl std::fmt::Display, is_folder: bool) -> Vec<u8> {
+    const NAME_BYTES_MAX: usize = 255;
+    let dot = name.iter().rposition(|byte| *byte == b'.').filter(|dot| *dot > 0 && !is_folder);
+    let (stem, extension) = name.split_at(dot.unwrap_or(name.len()));
+    let suffix = [format!(" ({label})").as_bytes(), extension].concat();
+    let mut end = stem.len().min(NAME_BYTES_MAX.saturating_sub(suffix.len()));
+    // Not inside a UTF-8 character.
+    while end > 0 && stem.get(end).is_some_and(|byte| byte & 0xc0 == 0x80) {
+        end -= 1;
+    }
+    [&stem[..end], &suffix].concat()
+}
+
 /// Whether Windows takes the name for a device, whatever its extension.
 pub fn is_windows_device(name: &str) -> bool {
     let stem = name.split('.').next().unwrap_or_default().trim_end_matches(' ').to_ascii_uppercase();

@@ -16,7 +16,7 @@ mod empty_ranges;
 mod overlay;
 
 pub use empty_ranges::EmptyRanges;
-pub use overlay::Overlay;
+pub use overlay::{Overlay, Values};
 
 /// The store could not read or write. Nothing may be concluded from it, least of all that a key is absent.
 #[derive(Debug, Error, Clone, PartialEq, Eq)]

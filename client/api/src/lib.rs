@@ -350,8 +350,19 @@ impl Api {
 
     /// Makes some of what is below a path what it was at a moment: how many files, and where to go on.
     pub async fn restore_to(&self, asked: RestoreTo) -> Result<Restored> {
-        let asked = Asked::RestoreTo(asked);
-        let Reply::Restored(restored) = self.call(asked).await? else { return unexpected() };
+        let is_selective = asked.preview || asked.user.is_some();
+        let reply = match self
+            .call(if is_selective { Asked::RestoreSelectively(asked) } else { Asked::RestoreTo(asked) })
+            .await
+        {
+            Err(error) if is_selective && error.code() == Some(Code::Malformed) => {
+                return plain(
+                    "the server is too old for --by and --dry-run: ask your administrator to upgrade it",
+                );
+            }
+            other => other?,
+        };
+        let Reply::Restored(restored) = reply else { return unexpected() };
         Ok(restored)
     }
 

@@ -205,6 +205,15 @@ pub enum Command {
         /// (2026-11-23T10:00:00Z) or an age (90m, 2d)
         #[arg(long, conflicts_with = "version", value_name = "TIME")]
         at: Option<String>,
+        /// Undo only this user's changes since that time, and keep everybody else's
+        #[arg(long, requires = "at", conflicts_with = "version", value_name = "USER")]
+        by: Option<String>,
+        /// With --by, only the changes from this device, as "hf versions" names it
+        #[arg(long, requires = "by", conflicts_with = "version", value_name = "NAME")]
+        device: Option<String>,
+        /// List what --at would change, and change nothing
+        #[arg(long, requires = "at", conflicts_with = "version")]
+        dry_run: bool,
         /// Version to restore, from "hf versions". For a deleted file, defaults to its last version
         #[arg(long, value_name = "NUMBER")]
         version: Option<u64>,

@@ -4,7 +4,7 @@ use crate::{
     files::missing,
     listing::Listing,
     place::{Place, Remote},
-    saying::{advise, confirm, count, name_of, say, size},
+    saying::{confirm, count, name_of, say, size},
     times, trash,
 };
 use futures::{StreamExt, stream};
@@ -13,7 +13,7 @@ use holdfast_client_engine::{
     error::{Result, plain},
     server::Server,
 };
-use holdfast_proto::sync::{Deleted, RestoreTo, Restored, Version, failure::Code};
+use holdfast_proto::sync::{Deleted, Version, failure::Code};
 use indicatif::ProgressBar;
 use serde_json::json;
 
@@ -166,70 +166,6 @@ async fn restore_folder(api: &Api, place: &Place) -> Result<()> {
     })
 }
 
-/// Makes all that is below a place what it was.
-pub async fn restore_to(remote: &Remote<'_>, text: &str, at: &str) -> Result<()> {
-    let (api, place) = (&remote.api, remote.any(text).await?);
-    let name = place.to_string();
-    let at_ms = times::parse_past(at, api.now_ms().await?)?;
-    let mut asked =
-        RestoreTo { path: place.bytes().to_vec(), space: place.space, at_ms, ..RestoreTo::default() };
-    let (mut all, so_far) = (Restored::default(), ProgressBar::new_spinner());
-    let mut tally = |done: Restored| {
-        (all.files, all.removed) = (all.files + done.files, all.removed + done.removed);
-        (all.unknown, all.earlier) = (all.unknown + done.unknown, all.earlier + done.earlier);
-        (all.names, all.is_cut) = (all.names + done.names, all.is_cut || done.is_cut);
-        all.taken.extend(done.taken);
-        so_far.set_message(format!("Restored {} files and {} names so far", all.files, all.names));
-        so_far.tick();
-    };
-    loop {
-        let mut done = api
-            .restore_to(asked.clone())
-            .await
-            .map_err(advise(&name, "Check the path with \"hf ls\", and the time with \"hf versions\""))?;
-        let after = done.after.take();
-        tally(done);
-        let Some(after) = after else { break };
-        asked.after = after;
-    }
-    api.restore_names(asked, tally).await?;
-    let Restored { files, removed, unknown, earlier, names, taken, is_cut, .. } = all;
-    so_far.finish_and_clear();
-    let time = times::show_with_zone(at_ms);
-    match files + names + unknown == 0 && taken.is_empty() {
-        true => say!("Nothing to restore: everything is as it was at {time}"),
-        false if files == 1 => say!("Restored 1 file to its state at {time}"),
-        false => say!("Restored {files} files to their state at {time}"),
-    }
-    if removed > 0 {
-        say!("{removed} of them did not exist then, and were moved to the trash");
-    }
-    if names > 0 {
-        say!("Undid {} to names and folders", count(names, "change"));
-    }
-    if is_cut {
-        say!(
-            "The space's journal no longer reaches back to that time, so some renames may not have been undone"
-        );
-    }
-    if earlier > 0 {
-        say!(
-            "{earlier} of them were restored to an older version, because the version from that time is no longer kept"
-        );
-    }
-    if unknown > 0 {
-        let others = count(unknown, "other file");
-        say!(
-            "{others} could not be restored: the version from that time is no longer kept, is not shared \
-             with you, or predates the space's encryption (use \"hf restore --version\" for those)"
-        );
-    }
-    for path in &taken {
-        say!("{} was not restored: it changed during the restore, or its name is now taken", name_of(path));
-    }
-    Ok(())
-}
-
 /// Lists every deleted file.
 pub async fn list_deleted_files(api: &Api, space: &str, json: bool) -> Result<()> {
     let (mut listing, mut after) = (Listing::new(json, format!("{:<19}  PATH", "DELETED")), Some(Vec::new()));
@@ -264,7 +200,10 @@ pub async fn empty_trash(api: &Api, space: &str) -> Result<()> {
 }
 
 pub fn report_purge(removed: u64, kept: u64) {
-    say!("Permanently deleted {}. The storage is freed within an hour", count(removed, "version"));
+    say!(
+        "Permanently deleted {}. The quota is free again. Within a protection period, \"hf restore --at\" can still undo this",
+        count(removed, "version")
+    );
     if kept > 0 {
         say!("Kept {} (locked, or just restored)", count(kept, "version"));
     }

@@ -13,6 +13,7 @@ mod listing;
 mod mount;
 mod place;
 mod progress;
+mod rewind;
 mod saying;
 mod search;
 mod setup;
@@ -133,8 +134,9 @@ async fn run(home: &Home, command: Command) -> Result<ExitCode> {
             history::label(&remote()?, &place, version, &name).await
         }
         Command::Versions { place, all, json, .. } => history::versions(&remote()?, &place, all, json).await,
-        Command::Restore { place, at: Some(time), .. } => {
-            history::restore_to(&remote()?, &place, &time).await
+        Command::Restore { place, at: Some(time), by: user, device, dry_run: preview, .. } => {
+            let options = holdfast_proto::sync::RestoreTo { user, device, preview, ..Default::default() };
+            rewind::run(&remote()?, &place, &time, options).await
         }
         Command::Restore { place, version, .. } => history::restore(&remote()?, &place, version).await,
         Command::Trash(options) => trash::run(&remote()?, options).await,

@@ -9,6 +9,9 @@ use std::{
 /// What an overlay said of a key: nothing, that it is deleted, or its value.
 type Before = Option<Option<Vec<u8>>>;
 
+/// Values by key. `None` stands for an absent key.
+pub type Values = BTreeMap<Vec<u8>, Option<Vec<u8>>>;
+
 /// A view with uncommitted writes on top, which can be taken as one [`Batch`].
 ///
 /// Writes of one command can be marked and rolled back, so that a rejected command leaves nothing behind.
@@ -57,6 +60,25 @@ impl<'a, V: View + ?Sized> Overlay<'a, V> {
     /// From here on, [`Overlay::rollback`] undoes.
     pub fn mark(&mut self) {
         self.undo.clear();
+    }
+
+    /// The keys that were written since the mark. A key can appear more than once.
+    pub fn written_since_mark(&self) -> impl Iterator<Item = &[u8]> {
+        self.undo.iter().map(|(key, _)| key.as_slice())
+    }
+
+    /// The values at the mark of the `wanted` keys that were written since.
+    ///
+    /// # Errors
+    /// If the base cannot be read.
+    pub fn values_at_mark(&self, wanted: impl Fn(&[u8]) -> bool) -> Result<Values, KvError> {
+        let mut values = Values::new();
+        for (key, before) in self.undo.iter().filter(|(key, _)| wanted(key)) {
+            if !values.contains_key(key) {
+                values.insert(key.clone(), before.clone().map_or_else(|| self.base.get(key), Ok)?);
+            }
+        }
+        Ok(values)
     }
 
     /// Undoes every write since the mark.

@@ -28,11 +28,14 @@ mod nodes;
 mod partition;
 mod people;
 mod placement;
+mod protection;
 mod quotas;
+mod rewind;
 mod share_issuers;
 mod time;
 mod trash;
 mod tree;
+mod undo_log;
 pub(crate) use tree::{components, leaf, split};
 mod uploads;
 mod versions;
@@ -104,6 +107,7 @@ struct Tx<'a, V: ?Sized> {
     moved: ends::Moved,
     /// Who gave the command that is being applied, if it says so.
     acting: Option<crate::records::Acted>,
+    cause: undo_log::Cause,
     audit_entries: Vec<AuditEntry>,
 }
 
@@ -176,6 +180,7 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
             backfill_limit: 0,
             moved: ends::Moved::default(),
             acting: None,
+            cause: undo_log::Cause::default(),
             audit_entries: Vec::new(),
         })
     }
@@ -193,21 +198,23 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
         self.kv.mark();
         self.moved = ends::Moved::default();
         self.acting = None;
+        self.cause = undo_log::Cause::default();
         let header = self.header.clone();
-        let outcome = match self.command(request.command) {
-            Ok(outcome) => outcome,
-            Err(Stop::Rejected(rejection)) => {
-                self.kv.rollback();
-                self.header = header;
-                Outcome::Rejected(rejection)
-            }
-            Err(Stop::Inconsistent(reason)) => {
-                self.kv.rollback();
-                self.header = Header { collection_stopped: Some(reason.clone()), ..header };
-                Outcome::Rejected(Rejection::CollectionStopped(reason))
-            }
-            Err(Stop::Failed(error)) => return Err(error),
-        };
+        let outcome =
+            match self.command(request.command).and_then(|outcome| self.log_changes().map(|()| outcome)) {
+                Ok(outcome) => outcome,
+                Err(Stop::Rejected(rejection)) => {
+                    self.kv.rollback();
+                    self.header = header;
+                    Outcome::Rejected(rejection)
+                }
+                Err(Stop::Inconsistent(reason)) => {
+                    self.kv.rollback();
+                    self.header = Header { collection_stopped: Some(reason.clone()), ..header };
+                    Outcome::Rejected(Rejection::CollectionStopped(reason))
+                }
+                Err(Stop::Failed(error)) => return Err(error),
+            };
         self.remember(request.id, &outcome);
         Ok(outcome)
     }
@@ -227,6 +234,7 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
         self.check_not_superseded(&command)?;
         match command {
             Command::ConfirmTime { time_ms } => self.confirm_time(time_ms),
+            Command::Protection { bucket, change } => self.change_protection(bucket, *change),
             Command::SettleTime => self.settle_time(),
             Command::Directory(change) => self.change_directory(*change),
             Command::Partition(change) => self.change_partition(*change),
@@ -308,10 +316,14 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
                     "the cluster was raised to version {version}, which this binary does not know: upgrade it"
                 );
                 let (had_indexes, had_quotas) = (self.has_indexes(), self.has_quotas());
-                let begins_time =
-                    (self.header.cluster_version + 1..=version).contains(&cluster_version::TRUSTED_TIME);
+                let new_versions = self.header.cluster_version + 1..=version;
                 self.header.cluster_version = self.header.cluster_version.max(version);
-                if begins_time {
+                if new_versions.contains(&cluster_version::PROTECTION_PERIOD) {
+                    crate::query::buckets(&self.kv)?
+                        .iter()
+                        .try_for_each(|bucket| self.adopt_period(bucket.id))?;
+                }
+                if new_versions.contains(&cluster_version::TRUSTED_TIME) {
                     self.change_time(crate::time::TrustedTime::begin)?;
                 }
                 if self.has_indexes() && !had_indexes {

@@ -23,6 +23,7 @@ use crate::{
     names::{self, ChangesPage, Named, NamesPage},
     nodes, partitions, people,
     prefetch::{Prefetched, prefetch},
+    protection::{self, chart, rewind, unusual},
     query,
     queues::{self, Queue},
     quotas,
@@ -621,6 +622,26 @@ questions! {
     false BackupHistoryNow {} => (crate::records::BackupHistory, u64): |_question, view| backup::history(view);
     false BackupRestores {} => Vec<String>: |_question, view| backup::restores(view);
     false IsRotatingKeys {} => bool: |_question, view| Ok(view.get(&crate::keys::key_rotation())?.is_some());
+    false ProtectionOf { bucket: BucketId, now_ms: u64 } => Option<protection::Status>:
+        |question, view| protection::status(view, question.bucket, question.now_ms);
+    /// See [`protection::statuses`].
+    false ProtectedBuckets { from: BucketId, now_ms: u64 } => Vec<(BucketId, protection::Status)>:
+        |question, view| protection::statuses(view, question.from, question.now_ms);
+    /// See [`protection::held`].
+    false HeldVersions { bucket: BucketId, root: Vec<u8>, since_ms: u64, after: Vec<u8> } => protection::HeldPage:
+        |question, view| protection::held(view, question.bucket, &question.root, question.since_ms, &question.after);
+    /// See [`rewind::start`].
+    false RewindStart { bucket: BucketId, request: rewind::Request, now_ms: u64 } => Option<rewind::Cursor>:
+        |question, view| rewind::start(view, question.bucket, &question.request, question.now_ms);
+    /// See [`rewind::page`].
+    false RewindPage { bucket: BucketId, cursor: rewind::Cursor } => Option<rewind::Page>:
+        |question, view| rewind::page(view, question.bucket, &question.cursor);
+    /// See [`chart::page`].
+    false ChangeChart { bucket: BucketId, range: chart::Range, from: Option<u64> } => (chart::Chart, Option<u64>):
+        |question, view| chart::page(view, question.bucket, &question.range, question.from);
+    /// See [`unusual::find`].
+    false UnusualChanges { bucket: BucketId, examined: Option<u64>, now_ms: u64 } => unusual::Findings:
+        |question, view| unusual::find(view, question.bucket, question.examined, question.now_ms);
 }
 
 #[cfg(test)]

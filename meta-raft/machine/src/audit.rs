@@ -6,7 +6,8 @@
 
 use crate::{
     keys::{self, Table},
-    records::{Chunk, Content, Pack, Part, Record, Segment, SegmentUse, Version},
+    protection::Section,
+    records::{Chunk, Content, HeldVersion, Pack, Part, Pin, Record, Segment, SegmentUse, Version},
 };
 use holdfast_core::{
     ids::{ChunkId, DomainId, PackId, SegmentId},
@@ -159,6 +160,12 @@ fn read_record(
         }
     } else if is_in(Table::Part) {
         Part::from_bytes(value)?.segments.iter().for_each(|segment| refer(segment.id));
+    } else if is_in(Table::Protection) && id.first() == Some(&(Section::Pin as u8)) {
+        Pin::from_bytes(value)?
+            .held
+            .iter()
+            .flat_map(HeldVersion::segments)
+            .for_each(|segment| refer(segment.id));
     } else if is_in(Table::Release) {
         keys::parse_release(key).into_iter().for_each(refer);
     } else if is_in(Table::SegmentUse) {

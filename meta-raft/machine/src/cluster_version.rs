@@ -278,3 +278,6 @@ pub const AMENDED_OLD_VERSIONS: u32 = 29;
 
 /// The certificate authority and the backup's key can be replaced.
 pub const KEY_ROTATION: u32 = 29;
+
+/// A bucket can have a [protection period](crate::protection).
+pub const PROTECTION_PERIOD: u32 = 29;

@@ -36,6 +36,7 @@ pub use shares::ShareChange;
 mod outcome;
 mod partition;
 mod pool;
+mod protection;
 mod tree;
 pub mod upload_commit;
 
@@ -48,6 +49,7 @@ pub use link_edit::LinkEdit;
 pub use outcome::{Collected, Committed, Outcome, Rejection, Removed};
 pub use partition::{DirectoryChange, PartitionChange};
 pub use pool::PoolChange;
+pub use protection::{ProtectionChange, RewindAction, RewindStep};
 pub use tree::{Actor, Changed, Guarded, TreeChange, Within};
 
 /// One raft entry: commands that share an fsync but not a fate.
@@ -665,4 +667,8 @@ pub enum Command {
     BeginKeyRotation,
     /// Records the authority that the hosts have switched to, and ends all join tokens.
     ReplaceAuthority(Box<Authority>),
+    Protection {
+        bucket: BucketId,
+        change: Box<ProtectionChange>,
+    },
 }

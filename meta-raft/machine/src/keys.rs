@@ -120,6 +120,8 @@ pub enum Table {
     Partition = b'=',
     /// See [`crate::time`].
     Time = b':',
+    /// See [`crate::protection`].
+    Protection = b'<',
 }
 
 /// A tree of names. Each has directories of its own; a name with versions is in one of them.
@@ -307,6 +309,12 @@ pub fn versions_of(bucket: BucketId, node: NodeId) -> Vec<u8> {
 
 pub fn extra(bucket: BucketId, node: NodeId, version: VersionId) -> Vec<u8> {
     key(Table::Extra, &[&bucket.0.to_be_bytes(), &node.0.to_be_bytes(), &(!version.0).to_be_bytes()])
+}
+
+/// The file and the version in a key of [`version`], [`inline`] or [`extra`].
+pub fn parse_version(key: &[u8]) -> Option<(NodeId, VersionId)> {
+    let node = u64::from_be_bytes(*key.get(TABLE_LEN + 8..)?.first_chunk()?);
+    Some((NodeId(node), VersionId(!u64::from_be_bytes(tail(key)?))))
 }
 
 pub fn null_version(bucket: BucketId, node: NodeId) -> Vec<u8> {

@@ -35,6 +35,7 @@ pub mod nodes;
 pub mod partitions;
 pub mod people;
 pub mod prefetch;
+pub mod protection;
 pub mod query;
 pub mod queues;
 pub mod quotas;

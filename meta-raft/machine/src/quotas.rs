@@ -59,6 +59,11 @@ pub enum Limit {
          or ask an administrator to raise the cap"
     )]
     PropertyBytes(u64),
+    #[error(
+        "the deleted and replaced files that this space keeps for its protection period exceed their limit of {0} \
+         bytes: ask an administrator to raise it or to erase some (\"holdfast protection\")"
+    )]
+    ProtectedBytes(u64),
 }
 
 /// An owner's counts and caps.

@@ -64,6 +64,7 @@ mod import;
 mod layout;
 mod partition;
 mod people;
+mod protection;
 mod quotas;
 mod settings;
 mod time;
@@ -90,6 +91,10 @@ pub use import::{IMPORT, IMPORTED, Import};
 pub use layout::{Layout, Retired};
 pub use partition::{Allowance, BucketRoute, Mirror, OwnerUse, Partition, PartitionPhase, Presence};
 pub use people::{Account, DatedShares, FileShare, IssuedFileShare, IssuedShares, Link, Share, Shares};
+pub use protection::{
+    DeletedBucket, FileImage, HeldVersion, Location, NodeImage, PROTECTION, Period, Pin, Protection, Stamp,
+    UNDELETES, UndoRecord,
+};
 pub use quotas::{BucketCounts, BucketQuota, CUSTOM_PROPERTIES, Caps, OwnerCounts, QUOTA};
 pub use settings::{AdminToken, Job, Maintenance, Settings};
 pub use time::{Jump, TimeState};

@@ -68,13 +68,14 @@ scopes! {
     UploadWith, JournalFrom, CursorOf, VersionsOf, DocumentsOf, NamesAfter, NamesChanged, SharesFor, LinkOf,
     LinksOf, UploadsShown, JournalLines, NamesIn, OwnersOf, RenamesSince, DirectoryTimes, NamesMatching,
     RecentEvents, UploadLinkOf, UploadLinksOf, FileShareOf, IssuedSharesFor, IssuedFileShareOf, StoredIn,
-    TrashBelow, DetailedEvents, FolderStatsOf, MatchingVersions, DatedSharesFor
+    TrashBelow, DetailedEvents, FolderStatsOf, MatchingVersions, DatedSharesFor, ProtectionOf,
+    HeldVersions, RewindStart, RewindPage, ChangeChart, UnusualChanges
         => |query| Scope::In(query.bucket.partition());
     HeaderNow, SegmentOf, DegradedPacks, ReclaimablePacks, TopologyBefore3, PartsOf, ArchiveNow, BacklogNow,
     TopologyBefore6, UploadOwner, TopologyBefore21, PlainChunksOf, TopologyNow, RewriteLeft, PackDamageNow,
     TopologyUnless, BucketsChanged, QueuedPacks, NodesIndexed, BackupNow, BackupStateNow, BackupPackAccess,
     BackupQueue, BackupPackStates, BackupDeletions, BackupReportNow, Lookups, OwnerStateOf, MirrorNow,
-    AuditAfter, TimeNow, BackupHistoryNow, BackupRestores
+    AuditAfter, TimeNow, BackupHistoryNow, BackupRestores, ProtectedBuckets
         => |_query| Scope::Chosen;
     BucketNamed, AllBuckets, LookAt, ConfiguredBuckets, AccountOf, JournalHeads, BucketsAfter, UsedByOwners,
     DamagedObjects, BucketUsageAfter, LookToRead, LinksAfter, GrantingBuckets, BucketOwners,
@@ -116,6 +117,7 @@ impl Scoped for Command {
             | Self::ImportMarker { bucket, .. }
             | Self::ChangeShares { bucket, .. }
             | Self::ChangeTreeAs { bucket, .. }
+            | Self::Protection { bucket, .. }
             | Self::DeleteObjectAs { bucket, .. } => Scope::In(bucket.partition()),
             Self::CommitUpload(commit) => Scope::In(commit.bucket.partition()),
             Self::EditLink(edit) => Scope::In(edit.bucket.partition()),

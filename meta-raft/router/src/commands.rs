@@ -121,10 +121,15 @@ impl<G: Groups> Router<'_, G> {
                 if self.by_name(BucketNamed { name: name.to_owned() }).await?.is_some() {
                     return Ok(Outcome::Rejected(Rejection::BucketExists));
                 }
-                let reserve = DirectoryChange::Reserve {
-                    name: name.to_owned(),
-                    owner: owner.to_owned(),
-                    random: self.0.random(),
+                let reserve = match config.and_then(BucketConfig::undeletes) {
+                    Some(id) => {
+                        DirectoryChange::ReserveIn { name: name.to_owned(), partition: id.partition() }
+                    }
+                    None => DirectoryChange::Reserve {
+                        name: name.to_owned(),
+                        owner: owner.to_owned(),
+                        random: self.0.random(),
+                    },
                 };
                 let outcome = self.0.step(ROOT, reserve.into()).await?;
                 let Outcome::Reserved(reserved) = outcome else { return Ok(outcome) };

@@ -4,7 +4,7 @@ use crate::service::{ADDRESS_MAX, NAME_MAX};
 use holdfast_core::roles::Role;
 use holdfast_meta_raft_machine::{
     ask::Ask,
-    command::{BackupChange, Command, DirectoryChange, FileLogChange, PartitionChange},
+    command::{BackupChange, Command, DirectoryChange, FileLogChange, PartitionChange, ProtectionChange},
 };
 use holdfast_net::Caller;
 
@@ -94,7 +94,9 @@ pub(crate) fn permitted(command: &Command, caller: Caller) -> bool {
             | DirectoryChange::DropRoute { .. }
             | DirectoryChange::NoteOwner { .. }
             | DirectoryChange::NoteGuest { .. } => gateway || operator || meta,
-            DirectoryChange::Add { .. } | DirectoryChange::Close { .. } => operator || meta,
+            DirectoryChange::Add { .. }
+            | DirectoryChange::Close { .. }
+            | DirectoryChange::ReserveIn { .. } => operator || meta,
             DirectoryChange::Update { .. }
             | DirectoryChange::Settled { .. }
             | DirectoryChange::ImportAudit { .. } => meta,
@@ -108,6 +110,10 @@ pub(crate) fn permitted(command: &Command, caller: Caller) -> bool {
             | PartitionChange::Mirror { .. }
             | PartitionChange::ResetBar { .. }
             | PartitionChange::RenameBucket { .. } => false,
+        },
+        Command::Protection { change, .. } => match **change {
+            ProtectionChange::Rewind { .. } | ProtectionChange::DeleteVersion { .. } => gateway,
+            ProtectionChange::Erase(_) => operator || meta,
         },
         // Only of itself.
         Command::MoveHost { id, address, .. } => caller.host() == Some(*id) && address.len() <= ADDRESS_MAX,
@@ -178,6 +184,13 @@ pub(crate) fn may_know(ask: &Ask, caller: Caller) -> bool {
         | Ask::AttachedValues(_)
         | Ask::AttachedCounts(_)
         | Ask::AttachedRecords(_)
+        | Ask::ProtectionOf(_)
+        | Ask::ProtectedBuckets(_)
+        | Ask::HeldVersions(_)
+        | Ask::RewindStart(_)
+        | Ask::RewindPage(_)
+        | Ask::ChangeChart(_)
+        | Ask::UnusualChanges(_)
         | Ask::NodeStates(_) => {
             [Role::Gateway, Role::Operator, Role::Meta].iter().any(|role| caller.has(*role))
         }

@@ -27,6 +27,7 @@ mod operations;
 mod partitions;
 mod people;
 pub(crate) mod problem;
+mod protection;
 mod purging;
 mod quotas;
 mod recording;
@@ -283,6 +284,7 @@ fn routes() -> OpenApiRouter<Admin> {
         .merge(objects::routes())
         .merge(operations::routes())
         .merge(people::routes())
+        .merge(protection::routes())
         .merge(purging::routes())
         .merge(quotas::routes())
         .merge(remotes::routes())

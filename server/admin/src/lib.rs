@@ -34,6 +34,7 @@ pub mod overview;
 pub mod partitions;
 pub mod people;
 pub mod pools;
+pub mod protection;
 pub mod purging;
 pub mod quotas;
 pub mod recorder;

@@ -8,7 +8,7 @@ use holdfast_meta_raft_machine::{
     records::{self, Duty, Job, Pg},
 };
 use holdfast_meta_raft_planner::plan;
-use holdfast_meta_raft_server::MetaError;
+use holdfast_meta_raft_server::{Meta, MetaError};
 use holdfast_proto::{DeviceBeat, HealthNow};
 use holdfast_server_health::{
     Liveness, assess, backup,
@@ -52,7 +52,10 @@ impl Cluster {
         let mut facts = self.facts().await?;
         facts.stuck = self.plan().ok().and_then(|plan| plan.stuck.into_iter().next());
         let (topology, health, live) = (&self.topology, &facts.heartbeats, facts.liveness());
-        let assessed = assess(&facts);
+        let mut assessed = assess(&facts);
+        if facts.partitions.silent.is_empty() {
+            assessed.reasons.extend(crate::protection::advice(&Meta::Remote(self.meta.clone())).await);
+        }
         let problems = assessed.problems();
         let devices = self.device_rows(&live);
         let members_down = health.voters.iter().filter(|id| !live.is_member_up(HostId(**id))).count();

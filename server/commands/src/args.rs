@@ -226,6 +226,12 @@ pub enum OperatorCommand {
         after_help = "Examples:\n  holdfast quota bucket photos --size 500GB --objects 1000000\n  holdfast quota caps ann --buckets 5000"
     )]
     Quota(QuotaCommand),
+    /// Show and set how far spaces can be rewound, whatever their members do
+    #[command(
+        subcommand,
+        after_help = "Examples:\n  holdfast protection enable\n  holdfast protection set marketing --days 90"
+    )]
+    Protection(crate::operator::protection::ProtectionCommand),
     /// Show or change who may delete files permanently in a bucket or space
     #[command(after_help = "Examples:\n  holdfast purge-policy marketing --administrators-only true")]
     PurgePolicy {

@@ -4,6 +4,7 @@ mod apply;
 mod audit;
 mod health;
 pub mod limits;
+pub mod protection;
 mod purging;
 mod quotas;
 mod rotation;
@@ -75,6 +76,7 @@ impl Connection {
             OperatorCommand::PurgePolicy { bucket, administrators_only } => {
                 self.purge_policy(&bucket, administrators_only).await
             }
+            OperatorCommand::Protection(command) => self.protection_command(command).await,
             OperatorCommand::Quota(command) => self.quota_command(command).await,
             OperatorCommand::SignOn(command) => self.sign_on_command(command).await,
             OperatorCommand::Job(command) => self.job(command).await,

@@ -34,7 +34,9 @@ impl Unit {
 }
 
 /// Fields of the admin API, each with its heading and its unit in a table.
-const FIELDS: [(&str, &str, Unit); 18] = [
+const FIELDS: [(&str, &str, Unit); 20] = [
+    ("held_bytes", "held", Unit::Bytes),
+    ("limit_bytes", "limit", Unit::Bytes),
     ("bytes", "size", Unit::Bytes),
     ("max_bytes", "max_size", Unit::Bytes),
     ("live", "live", Unit::Bytes),

@@ -149,6 +149,8 @@ codes! {
     MetadataNearLimit "metadata_near_limit" Warning,
     PartitionAdvised "partition_advised" Warning,
     ClockGap "clock_gap" Warning,
+    SpacesUnprotected "spaces_unprotected" Warning,
+    ProtectionFull "protection_full" Warning,
 }
 
 impl Serialize for Code {
@@ -197,6 +199,8 @@ impl Reason {
                 | Code::MetadataNearLimit
                 | Code::PartitionAdvised
                 | Code::ClockGap
+                | Code::SpacesUnprotected
+                | Code::ProtectionFull
         );
         // Rolling restarts wait for `healthy`, so it must not depend on what costs no redundancy.
         let costs_no_redundancy = matches!(
@@ -307,7 +311,7 @@ pub fn assess(facts: &Facts) -> Health {
 }
 
 /// Joins a few names, and counts the rest.
-fn some_of(names: impl IntoIterator<Item = String>) -> String {
+pub fn some_of(names: impl IntoIterator<Item = String>) -> String {
     const SHOWN: usize = 6;
     let names: Vec<String> = names.into_iter().collect();
     match names.len().saturating_sub(SHOWN) {

@@ -141,7 +141,8 @@ Examples:
   hf restore docs/post                            # a deleted folder
   hf restore docs/report.odt --version 1234       # an earlier version
   hf restore docs/post --at \"2026-11-22 18:00\"    # a folder, as it was then
-  hf restore docs --at 3h                         # a space, as it was 3 hours ago";
+  hf restore docs --at 3h                         # a space, as it was 3 hours ago
+  hf restore docs --at 3h --by ann --device laptop --dry-run";
 
 pub const TRASH: &str = "\
 Examples:

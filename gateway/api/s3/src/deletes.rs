@@ -18,9 +18,9 @@ use holdfast_gateway_bucket::{
 };
 use holdfast_gateway_pipeline::engine::EngineError;
 use holdfast_meta_raft_machine::{
-    cluster_version::RESTORABLE_DELETES,
-    command::{Command, Demand, Outcome, Precondition, Rejection, Removed, Request},
-    records::{VersionName, Versioning},
+    cluster_version::{PROTECTION_PERIOD, RESTORABLE_DELETES},
+    command::{Command, Demand, Outcome, Precondition, ProtectionChange, Rejection, Removed, Request},
+    records::{Period, VersionName, Versioning},
 };
 use s3s::{
     S3ErrorCode, S3Request, S3Response, S3Result,
@@ -48,12 +48,17 @@ fn precondition(
     })
 }
 
-/// The author for the delete markers of a request. Like versions, they have one only where versioning is enabled.
-async fn marker_author(door: &S3Door, scene: &Scene, bucket: &BucketView) -> S3Result<Option<String>> {
-    if bucket.config.versioning != Versioning::Enabled || door.is_before(RESTORABLE_DELETES).await? {
-        return Ok(None);
-    }
-    Ok(Some(scene.author().to_document()))
+/// The author of a deletion, if the bucket records one.
+async fn author_of(
+    door: &S3Door,
+    scene: &Scene,
+    bucket: &BucketView,
+    version: Option<VersionName>,
+) -> S3Result<Option<String>> {
+    let is_protected = Period::applies_to(&bucket.config) && !door.is_before(PROTECTION_PERIOD).await?;
+    let adds_marker = version.is_none() && bucket.config.versioning == Versioning::Enabled;
+    let is_recorded = is_protected || (adds_marker && !door.is_before(RESTORABLE_DELETES).await?);
+    Ok(is_recorded.then(|| scene.author().to_document()))
 }
 
 fn command(
@@ -74,9 +79,14 @@ fn command(
         return Command::DeleteObject { bucket: bucket_id, key, condition };
     }
     let (owner, demand) = (scene.writer(), Demand::None);
-    match author.filter(|_| version.is_none()) {
-        Some(author) => Command::DeleteObjectAs { bucket: bucket_id, key, precondition, owner, author },
-        None => {
+    match (author, version) {
+        (Some(author), None) => {
+            Command::DeleteObjectAs { bucket: bucket_id, key, precondition, owner, author }
+        }
+        (Some(author), Some(version)) => {
+            ProtectionChange::DeleteVersion { key, version, precondition, bypass, author }.of(bucket_id)
+        }
+        (None, _) => {
             Command::DeleteVersion { bucket: bucket_id, key, version, precondition, bypass, owner, demand }
         }
     }
@@ -118,7 +128,7 @@ pub async fn delete_object(
             import,
         },
         None => {
-            let author = marker_author(door, &scene, bucket).await?;
+            let author = author_of(door, &scene, bucket, version).await?;
             command(&scene, bucket, &input.key, version, precondition, bypass, author)
         }
     };
@@ -149,7 +159,6 @@ async fn one(
     bucket: &BucketView,
     object: &dto::ObjectIdentifier,
     bypass: bool,
-    author: Option<String>,
 ) -> S3Result<Command> {
     let version = object.version_id.as_deref().filter(|version| !version.is_empty());
     let etag = object.e_tag.as_ref().map(|etag| match etag.value() {
@@ -171,6 +180,7 @@ async fn one(
     };
     let wanted = precondition(etag.as_ref(), object.size, object.last_modified_time.as_ref())?;
     check_demand(door, scene, (&object.key, version), &wanted).await?;
+    let author = author_of(door, scene, bucket, version).await?;
     Ok(command(scene, bucket, &object.key, version, wanted, scene.bypasses(bypass, &object.key), author))
 }
 
@@ -194,10 +204,9 @@ pub async fn delete_objects(
     let bypass = input.bypass_governance_retention == Some(true);
     let (mut requests, mut asked) = (Vec::with_capacity(objects.len()), Vec::with_capacity(objects.len()));
     let (mut deleted, mut errors) = (Vec::new(), Vec::new());
-    let author = marker_author(door, &scene, bucket).await?;
     let engine = door.engine.of(bucket.bucket.id);
     for object in objects {
-        match one(door, &scene, bucket, &object, bypass, author.clone()).await {
+        match one(door, &scene, bucket, &object, bypass).await {
             Ok(command) => {
                 let id = engine.new_request_id().await.map_err(error::engine)?;
                 requests.push(Request { id: Some(id), command });

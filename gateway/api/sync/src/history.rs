@@ -3,10 +3,12 @@
 use crate::{Answer, Session, committed, say, say_done};
 use holdfast_client_link::Stream;
 use holdfast_core::ids::VersionId;
-use holdfast_gateway_files::{DeletedFile, EmptyTrashReport, RestoreReport, TrashPage, VersionInfo};
+use holdfast_gateway_files::{
+    Authors, DeletedFile, EmptyTrashReport, Failure, RestoreReport, RewindRequest, TrashPage, VersionInfo,
+};
 use holdfast_proto::sync::{
-    Deleted, Emptied, EmptyTrash, ListTrash, ListVersions, NameVersion, Restore, RestoreTo, Restored, Trash,
-    Version, Versions, reply::Reply,
+    Deleted, Emptied, EmptyTrash, Foreseen, ListTrash, ListVersions, NameVersion, NotRestored, Restore,
+    RestoreTo, Restored, Trash, Version, Versions, reply::Reply,
 };
 
 fn encode_version(info: VersionInfo) -> Version {
@@ -27,8 +29,27 @@ fn encode_version(info: VersionInfo) -> Version {
 }
 
 fn restored(report: RestoreReport) -> Reply {
-    let RestoreReport { files, after, removed, unknown, earlier, taken, names, is_cut } = report;
-    Reply::Restored(Restored { files, after, removed, unknown, earlier, taken, names, is_cut })
+    let (unknown, earlier) =
+        (report.count(&[Failure::Erased, Failure::Pruned]), report.count(&[Failure::Thinned]));
+    let taken = report.skipped().collect();
+    let RestoreReport { files, after, removed, failures, foreseen, is_exact, names, is_cut } = report;
+    let failures =
+        failures.into_iter().map(|(path, why)| NotRestored { path, reason: why.to_string() }).collect();
+    let foreseen =
+        foreseen.into_iter().map(|it| Foreseen { from: it.from, to: it.to, restores: it.restores }).collect();
+    Reply::Restored(Restored {
+        files,
+        after,
+        removed,
+        unknown,
+        earlier,
+        taken,
+        names,
+        is_cut,
+        failures,
+        foreseen,
+        is_exact,
+    })
 }
 
 impl Session {
@@ -54,8 +75,11 @@ impl Session {
 
     pub(super) async fn restore_to(&self, stream: &mut Stream, call: RestoreTo) -> Answer {
         let at = self.at(&call.space).await?;
-        if !call.names {
-            return say(stream, restored(at.restore_files(&call.path, call.at_ms, call.after).await?)).await;
+        if !call.names || call.preview || call.user.is_some() {
+            let authors = call.user.map(|user| Authors { user, device: call.device });
+            let request =
+                RewindRequest { at_ms: call.at_ms, path: call.path, authors, is_preview: call.preview };
+            return say(stream, restored(at.space.rewinder().step(&request, call.after).await?)).await;
         }
         let mut restore = at.space.restore_names(&call.path, call.at_ms).await?;
         while let Some(report) = restore.step().await? {

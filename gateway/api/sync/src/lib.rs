@@ -469,7 +469,9 @@ impl Session {
             Asked::EmptyTrash(empty) => self.empty_trash(stream, empty).await,
             Asked::ShareFolder(share) => self.share_folder(stream, share).await,
             Asked::NameVersion(name) => self.name_version(stream, name).await,
-            Asked::RestoreTo(restore) => self.restore_to(stream, restore).await,
+            Asked::RestoreTo(restore) | Asked::RestoreSelectively(restore) => {
+                self.restore_to(stream, restore).await
+            }
             Asked::FindVersions(find) => self.find_versions(stream, find).await,
             Asked::ReadSignatures(read) => self.read_signatures(stream, read).await,
             Asked::MakeLink(make) => self.make_link(stream, make).await,

@@ -5,6 +5,7 @@ use holdfast_gateway_bucket::{ErrorKind, Result};
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_identity::{
     Identities, IdentityError, User,
+    administrators::AdminRole,
     change::{self, Pair},
     devices,
     iam_admin::{self, IamEntry, IamKind},
@@ -169,6 +170,41 @@ impl Accounts {
         }
         let name = if caller.device.as_deref() == Some(id) { "web.logout" } else { "web.revoke" };
         self.audited(caller, name, &target, logins::revoke(meta, &user.name, id)).await
+    }
+
+    /// A user's credentials with this name, other than the caller's own session.
+    ///
+    /// # Errors
+    /// If there is none, or the caller is neither that user nor an administrator.
+    pub fn devices_named(&self, caller: &Caller, user: &str, name: &str) -> Result<Vec<Credential>> {
+        let identities = self.gateway().identities.directory.now();
+        if user != caller.user && identities.role_of(&caller.user) != Some(AdminRole::Administrator) {
+            return fail(ErrorKind::Denied, "only its user or an administrator can sign a device out");
+        }
+        let mut found = credentials_of(&identities, user);
+        found.retain(|credential| credential.name == name && Some(&credential.id) != caller.device.as_ref());
+        if found.is_empty() {
+            fail(ErrorKind::NotFound, "no device with this name is signed in")
+        } else {
+            Ok(found)
+        }
+    }
+
+    /// Revokes the credentials that [`devices_named`](Self::devices_named) finds.
+    ///
+    /// # Errors
+    /// The same.
+    pub async fn sign_out_device(&self, caller: &Caller, user: &str, name: &str) -> Result<()> {
+        self.account(caller).await?;
+        for Credential { id, kind, .. } in self.devices_named(caller, user, name)? {
+            let (meta, details) = (self.gateway().meta(), [("user", user), ("target", id.as_str())]);
+            if kind == CredentialKind::SyncDevice {
+                self.audited(caller, "sync.revoke", &details, devices::revoke(meta, user, &id)).await?;
+            } else {
+                self.audited(caller, "web.revoke", &details, logins::revoke(meta, user, &id)).await?;
+            }
+        }
+        Ok(())
     }
 
     /// Creates an app password, and returns its id and the password.

@@ -18,7 +18,7 @@ use holdfast_gateway_pipeline::upload::Ingested;
 use holdfast_meta_raft_machine::{
     cluster_version::REQUEST_ORIGINS,
     command::{Command, Condition, NewObject, TreeChange},
-    records::{AUTHOR, Attributes, ChecksumAlgorithm, Extra, MADE, Versioning},
+    records::{AUTHOR, Attributes, ChecksumAlgorithm, Extra, MADE, Period, Versioning},
 };
 
 /// The bucket's marker that some of its objects belong to another account. Listings read owners only if it is set.
@@ -99,7 +99,7 @@ impl Gateway {
             self.set_marker(bucket, HAS_OWNERS).await?;
         }
         if let Writer::Client { auth, .. } = writer
-            && bucket.config.versioning == Versioning::Enabled
+            && (bucket.config.versioning == Versioning::Enabled || Period::applies_to(&bucket.config))
         {
             extra.documents.insert(AUTHOR.to_owned(), auth.author().to_document());
         }

@@ -4,6 +4,7 @@
 //! without its trash. No move has to be looked at for that, as each version says where it ended.
 
 pub(crate) mod matching;
+pub(crate) mod names;
 pub(crate) mod restore;
 pub(crate) mod rewind;
 pub(crate) mod versions;

@@ -26,8 +26,9 @@ pub use content::no_such_file;
 pub use content::read::{ByteStream, OpenFile};
 pub use content::write::WriteOptions;
 pub use history::matching::{LocalFile, VersionMatch};
+pub use history::names::NameRestore;
 pub use history::restore::RestoreReport;
-pub use history::rewind::NameRestore;
+pub use history::rewind::{Failure, Foreseen, Rewinder, Timeline};
 pub use history::versions::VersionInfo;
 pub use holdfast_gateway_accounts::{
     AccessKeyInfo, Accounts, Callback, Caller, Credential, CredentialKind, LoginError, SESSION_SECONDS,
@@ -40,6 +41,7 @@ pub use holdfast_gateway_identity::administrators::AdminRole;
 pub use holdfast_gateway_identity::iam_admin::{IamEntry, IamKind};
 pub use holdfast_gateway_identity::link_policy::{LinkPolicy, LinkPolicyChange};
 pub use holdfast_gateway_signon::scim::error_body as scim_error_body;
+pub use holdfast_meta_raft_machine::protection::rewind::{Authors, Request as RewindRequest};
 pub use holdfast_meta_raft_machine::records::Via;
 pub use link::link_limits::UploadLimits;
 pub use link::link_policy::LinkPolicies;

@@ -73,6 +73,15 @@ impl Files {
     /// `NotFound` if the space does not exist or the caller may not list it; the two cases look the same.
     #[boxed]
     pub async fn open(&self, caller: &Caller, name: &str) -> Result<Space> {
+        self.open_if(caller, name, |space| space.is_allowed(Operation::List, None)).await
+    }
+
+    pub(crate) async fn open_if(
+        &self,
+        caller: &Caller,
+        name: &str,
+        is_visible: fn(&Space) -> bool,
+    ) -> Result<Space> {
         let (bucket, directory) =
             name.split_once('/').map_or((name, None), |(bucket, rest)| (bucket, Some(rest)));
         let shared_file = file_share::parse_space_name(name);
@@ -142,7 +151,7 @@ impl Files {
             lock_tokens: Vec::new(),
             action: (!self.gateway().is_before(RESTORABLE_DELETES).await?).then(rand::random::<u64>),
         };
-        if space.is_allowed(Operation::List, None) { Ok(space) } else { Err(missing()) }
+        if is_visible(&space) { Ok(space) } else { Err(missing()) }
     }
 
     /// Whether the caller is the owner, a member or a guest of a space that [`open`](Self::open) may refuse for now, for a

@@ -27,7 +27,7 @@ use holdfast_meta_raft_machine::{
     ask::{AccountOf, BucketOwners, GrantingBuckets, UsageOf},
     cluster_version::{BUCKET_INDEXES, PERSONAL_SPACES},
     command::Rejection,
-    records::{Bucket, BucketConfig, BucketQuota, ENCRYPTION, Versioning},
+    records::{Bucket, BucketConfig, BucketQuota, ENCRYPTION, PROTECTION, Period, Versioning},
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -141,6 +141,7 @@ impl NewSpace {
             // Files that guests write belong to the space's owner.
             ("ownership", Some(OWNERSHIP.to_owned())),
             (SPACING, (self.spacing_seconds > 0).then(|| self.spacing_seconds.to_string())),
+            (PROTECTION, Some(Period::OF_NEW_SPACES.to_document())),
             (ENCRYPTION, self.encrypted.then(|| BY_SYSTEM.to_owned())),
             (CONFLICTS, (!self.conflicts.is_empty()).then(|| self.conflicts.clone())),
         ];

@@ -5,7 +5,10 @@ use holdfast_gateway_identity::{
     IdentityError,
     attached::{Attached, Holder},
 };
-use holdfast_meta_raft_machine::ask::BucketNamed;
+use holdfast_meta_raft_machine::{
+    ask::BucketNamed,
+    records::{Bucket, BucketConfig},
+};
 use holdfast_meta_raft_server::Meta;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -15,6 +18,9 @@ pub const COMMENT_PREFIX: &str = "comment/";
 
 /// Characters of a name or an excerpt that are kept. A user's whole list must fit in one page of attached records.
 const TEXT_CHARS_MAX: usize = 255;
+
+/// The stored name of the bucket document in which the `files` crate keeps a display name.
+const DISPLAY_NAME: &str = "display-name";
 
 /// The file, folder or space that an event is about.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,6 +34,11 @@ pub struct Target {
 }
 
 impl Target {
+    pub(crate) fn of_space(bucket: &Bucket, config: &BucketConfig) -> Self {
+        let name = config.documents.get(DISPLAY_NAME).unwrap_or(&bucket.name).clone();
+        Self { node: 0, bucket: bucket.name.clone(), name, is_folder: true }
+    }
+
     /// Whether the file still has the comment with this id.
     pub(crate) async fn has_comment(&self, meta: &Meta, id: &str) -> Result<bool, IdentityError> {
         let Some(bucket) = meta.ask(BucketNamed { name: self.bucket.clone() }).await? else {
@@ -73,6 +84,14 @@ pub enum Event {
         used: u64,
         quota: u64,
     },
+    /// A device has rewritten, renamed or deleted at least so many files of a space. Its own user is told too.
+    UnusualChanges {
+        user: String,
+        device: String,
+        target: Target,
+        files: u64,
+        since_ms: u64,
+    },
 }
 
 impl Event {
@@ -80,7 +99,7 @@ impl Event {
     pub fn actor(&self) -> Option<&str> {
         match self {
             Self::Shared { by, .. } | Self::Mentioned { by, .. } | Self::Commented { by, .. } => Some(by),
-            Self::Uploaded { .. } | Self::QuotaNearlyFull { .. } => None,
+            Self::Uploaded { .. } | Self::QuotaNearlyFull { .. } | Self::UnusualChanges { .. } => None,
         }
     }
 
@@ -89,6 +108,7 @@ impl Event {
             Self::Shared { target, .. }
             | Self::Mentioned { target, .. }
             | Self::Commented { target, .. }
+            | Self::UnusualChanges { target, .. }
             | Self::Uploaded { target, .. } => Some(target),
             Self::QuotaNearlyFull { target, .. } => target.as_ref(),
         }
@@ -102,13 +122,14 @@ impl Event {
             }
             Self::Uploaded { link, .. } => ("link", link.as_str()),
             Self::QuotaNearlyFull { owner, .. } => ("quota", owner.as_str()),
+            Self::UnusualChanges { user, .. } => ("changes", user.as_str()),
         }
     }
 
     /// Cuts the texts that users wrote to [`TEXT_CHARS_MAX`].
     pub(crate) fn shorten(&mut self) {
         let (target, text) = match self {
-            Self::Shared { target, .. } => (Some(target), None),
+            Self::Shared { target, .. } | Self::UnusualChanges { target, .. } => (Some(target), None),
             Self::Mentioned { target, excerpt, .. } | Self::Commented { target, excerpt, .. } => {
                 (Some(target), Some(excerpt))
             }

@@ -9,6 +9,7 @@ pub mod mail;
 mod notify;
 mod preferences;
 mod quota;
+mod unusual;
 
 pub use event::{COMMENT_PREFIX, Event, Target};
 pub use language::Language;

@@ -43,6 +43,8 @@ impl Preferences {
             Event::Commented { .. } => self.comments,
             Event::Uploaded { .. } => self.uploads,
             Event::QuotaNearlyFull { .. } => self.quota,
+            // A stolen credential must not be able to turn this off.
+            Event::UnusualChanges { .. } => Channels::default(),
         }
     }
 }

@@ -28,9 +28,6 @@ const PAUSE: Duration = Duration::from_secs(5);
 /// The pause is at least this many times as long as the round before it, so that many busy buckets cause little load.
 const PAUSE_FACTOR: u32 = 10;
 
-/// The stored name of the bucket document in which the `files` crate keeps a display name.
-const DISPLAY_NAME: &str = "display-name";
-
 /// Updates the usage at the last warning, and returns whether to warn now. A raised quota also resets the warning.
 fn step(warned: &mut Option<u64>, used: u64, quota: u64) -> bool {
     let reaches =
@@ -78,8 +75,7 @@ async fn check_bucket(
     }
     if let Some(quota) = BucketQuota::of(&config).bytes {
         let (usage, counts) = meta.ask(StoredIn { bucket: bucket.id }).await?;
-        let name = config.documents.get(DISPLAY_NAME).unwrap_or(&bucket.name).clone();
-        let target = Target { node: 0, bucket: bucket.name.clone(), name, is_folder: true };
+        let target = Target::of_space(&bucket, &config);
         check(meta, &bucket_record(bucket.id), owner, Some(target), usage.bytes + counts.part_bytes, quota)
             .await?;
     }

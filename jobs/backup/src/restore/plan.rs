@@ -16,7 +16,7 @@ use holdfast_meta_raft_machine::{
     ask::{LinksOf, LookAt, NamesIn, SharesOf, UploadLinksOf, VersionListing},
     list::{ListRequest, VersionItem},
     query,
-    records::{Bucket, BucketConfig, ENCRYPTION, Versioning},
+    records::{Bucket, BucketConfig, ENCRYPTION, PROTECTION, Versioning},
     trash::{PURGE_RESERVED, former_path},
 };
 use holdfast_meta_raft_server::Meta;
@@ -25,7 +25,7 @@ use std::collections::BTreeSet;
 use utoipa::ToSchema;
 
 /// The settings that a new bucket takes over. The others grant access, send data elsewhere or delete it.
-const KEPT_SETTINGS: [&str; 4] = [ENCRYPTION, "ownership", SPACING, PURGE_RESERVED];
+const KEPT_SETTINGS: [&str; 5] = [ENCRYPTION, PROTECTION, "ownership", SPACING, PURGE_RESERVED];
 
 const MAY_EXPIRE: &str =
     "has a lifecycle rule that expires objects. Restored files keep their dates, so it may delete them again";

@@ -94,7 +94,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
     }
 
     /// Returns the sum. A counter at zero is not stored.
-    fn add_to_counter(&mut self, key: Vec<u8>, amount: i64) -> Result<u64, KvError> {
+    pub(super) fn add_to_counter(&mut self, key: Vec<u8>, amount: i64) -> Result<u64, KvError> {
         let sum = counter(&self.kv, &key)?.saturating_add_signed(amount);
         match sum {
             0 => self.remove(key)?,

@@ -51,6 +51,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         self.condemn(before.min(protected), steps, &mut done)?;
         done.steps += self.trim_audit_log(steps.saturating_sub(done.steps))?;
         done.steps += self.trim_file_log(steps.saturating_sub(done.steps))?;
+        done.steps += self.trim_undo_logs(steps.saturating_sub(done.steps))?;
         Ok(Outcome::Collected(done))
     }
 

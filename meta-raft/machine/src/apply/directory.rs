@@ -53,6 +53,14 @@ impl<V: View + ?Sized> Tx<'_, V> {
                 }
             }
             DirectoryChange::Reserve { name, owner, random } => return self.reserve(&name, &owner, random),
+            DirectoryChange::ReserveIn { name, partition } => {
+                let known = partitions::route(&self.kv, &name)?;
+                return Ok(Outcome::Reserved(if known.is_some() {
+                    known
+                } else {
+                    self.set_route(&name, partition)?
+                }));
+            }
             DirectoryChange::DropRoute { name, ticket } => {
                 if partitions::route(&self.kv, &name)?.is_some_and(|route| route.ticket == ticket) {
                     self.kv.delete(Kind::Route.key(name));

@@ -24,7 +24,7 @@ use std::ops::ControlFlow;
 const COMPONENTS_MAX: usize = 20_000;
 
 /// Names below directories that are looked at when a command moves them.
-const BELOW_MAX: usize = 200_000;
+pub(super) const BELOW_MAX: usize = 200_000;
 
 impl<V: View + ?Sized> Tx<'_, V> {
     pub(super) fn change_tree(
@@ -68,7 +68,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
     }
 
     /// Refuses to make a name where its directory is not there, or is another by now.
-    fn check_within(&self, bucket: BucketId, path: &[u8], within: Within, at: u32) -> Step<()> {
+    pub(super) fn check_within(&self, bucket: BucketId, path: &[u8], within: Within, at: u32) -> Step<()> {
         let (parent, _) = split(path);
         let found = self.walk(Tree::Live, bucket, parent)?.directory(parent);
         let is_so = match (found, within) {
@@ -86,7 +86,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         if walk.is_implicit(parent) { self.keep_directory(bucket, parent) } else { Ok(()) }
     }
 
-    fn change_name(
+    pub(super) fn change_name(
         &mut self,
         bucket: BucketId,
         owner: &str,
@@ -152,6 +152,12 @@ impl<V: View + ?Sized> Tx<'_, V> {
                     self.check_growth(bucket, baseline)?;
                 }
                 self.write(key, &extra);
+                self.cause.described.push(keys::dir_entry(
+                    Tree::Live,
+                    bucket,
+                    walk.last(),
+                    super::leaf(&path).1,
+                ));
                 self.journal(bucket, Change::Describe, on, walk.last(), &path)?;
                 Ok(Changed { node: on.0, version: Some(on.1) })
             }
@@ -249,7 +255,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         Ok(matches!(entry, Some(DirEntry::File { .. })))
     }
 
-    fn remove_directory(
+    pub(super) fn remove_directory(
         &mut self,
         bucket: BucketId,
         node: NodeId,
@@ -291,7 +297,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
     }
 
     /// Gives a name to what has another; `None` where it has not, or the name is taken.
-    fn move_name(
+    pub(super) fn move_name(
         &mut self,
         bucket: BucketId,
         node: NodeId,
@@ -300,7 +306,9 @@ impl<V: View + ?Sized> Tx<'_, V> {
     ) -> Step<Option<Changed>> {
         let is_directory = from.ends_with(b"/");
         let inside = is_directory && to.starts_with(from);
-        let taken = self.is_taken(bucket, to)? || self.is_barred(bucket, to)?;
+        // A rewind has checked its key, and may return to a name that S3 gave to both a file and a folder.
+        let taken =
+            self.cause.rewound.is_none() && (self.is_taken(bucket, to)? || self.is_barred(bucket, to)?);
         if to.ends_with(b"/") != is_directory || inside || taken {
             return Ok(None);
         }
@@ -500,7 +508,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
     }
 
     /// Moves the histories of deleted names out of the way of what gets the name now: to a name that says so.
-    fn clear_hidden(&mut self, bucket: BucketId, path: &[u8], looks: &mut usize) -> Step<()> {
+    pub(super) fn clear_hidden(&mut self, bucket: BucketId, path: &[u8], looks: &mut usize) -> Step<()> {
         let config = self.config(bucket)?;
         let minds = self.header.cluster_version >= cluster_version::TREE_CHANGE_GUARDS;
         let follow = self.header.cluster_version >= cluster_version::LINKS_FOLLOW_DELETED;

@@ -5,7 +5,7 @@ use crate::{
     cluster_version,
     command::{ConfigChange, Outcome, Rejection, UPLOADS_ENDED_MAX},
     keys,
-    records::{Bucket, BucketConfig, BucketUsage, READERS, SegmentRef, Versioning},
+    records::{Bucket, BucketConfig, BucketUsage, DeletedBucket, READERS, SegmentRef, Versioning},
 };
 use holdfast_core::{
     chunker::ChunkerProfile,
@@ -23,23 +23,25 @@ impl<V: View + ?Sized> Tx<'_, V> {
         name: String,
         domain: DomainId,
         chunker: ChunkerProfile,
-        config: Option<BucketConfig>,
+        mut config: Option<BucketConfig>,
     ) -> Step<Outcome> {
         let name_key = keys::bucket_name(&name);
         if self.kv.get(&name_key)?.is_some() {
             return Err(Rejection::BucketExists.into());
         }
         self.count_new_bucket(config.as_ref().map_or("", |config| config.owner.as_str()))?;
-        let id = BucketId(self.header.next_bucket);
+        let (id, journal_next) =
+            self.undelete_bucket(&mut config)?.unwrap_or((BucketId(self.header.next_bucket), 0));
         self.header.next_bucket += 1;
         let bucket = Bucket { id, name, created_ms: self.wall_ms, domain, chunker };
         self.write(name_key, &bucket);
         self.kv.put(keys::bucket(id), bucket.name.clone().into_bytes());
-        self.write(keys::bucket_usage(id), &BucketUsage::default());
+        self.write(keys::bucket_usage(id), &BucketUsage { journal_next, ..BucketUsage::default() });
         self.index_bucket(&bucket.name, None, Some(config.as_ref().unwrap_or(&BucketConfig::default())));
         if let Some(config) = config {
             self.write(keys::bucket_config(id), &BucketConfig { number: self.config_number(), ..config });
         }
+        self.adopt_period(id)?;
         Ok(Outcome::Bucket(id))
     }
 
@@ -77,6 +79,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
             self.kv.delete(key);
         }
         self.kv.put(keys::old_journal(bucket.id), Vec::new());
+        self.keep_deleted_bucket(DeletedBucket { bucket, config, journal_next: usage.journal_next })?;
         Ok(Outcome::Done)
     }
 
@@ -135,6 +138,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         }
         config.number = self.config_number();
         self.write(keys::bucket_config(bucket), &config);
+        self.adopt_period(bucket)?;
         Ok(Outcome::Done)
     }
 

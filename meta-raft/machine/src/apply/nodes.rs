@@ -15,7 +15,7 @@ use crate::{
     records::{DirEntry, Record},
 };
 use holdfast_core::{
-    ids::{BucketId, NodeId, VersionId},
+    ids::{BucketId, NodeId},
     kv::{KvError, Overlay, View, prefix_end},
 };
 use std::{
@@ -94,7 +94,7 @@ impl Changes {
                     changes.add(place, old, new);
                 }
             } else if keys::is_in(Table::Extra, key) && value.is_some() {
-                described.extend(parse_extra(key).filter(|(node, _)| node.0 < first_new_node));
+                described.extend(keys::parse_version(key).filter(|(node, _)| node.0 < first_new_node));
             } else if keys::is_in(Table::Bucket, key) && value.is_none() {
                 changes.deleted_buckets.extend(keys::leading_bucket(key));
             }
@@ -124,12 +124,6 @@ impl Changes {
             }
         }
     }
-}
-
-/// The file and the version in a key of [`keys::extra`].
-fn parse_extra(key: &[u8]) -> Option<(NodeId, VersionId)> {
-    let node = u64::from_be_bytes(*key.get(keys::TABLE_LEN + 8..)?.first_chunk()?);
-    Some((NodeId(node), VersionId(!u64::from_be_bytes(keys::tail(key)?))))
 }
 
 /// What a file contributes. An S3 directory marker is a file without a name, which listings do not show.

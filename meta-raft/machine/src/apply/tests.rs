@@ -46,6 +46,7 @@ mod layout;
 mod names;
 mod nodes;
 mod pools;
+mod protection;
 mod quotas;
 mod sealed;
 mod staged;

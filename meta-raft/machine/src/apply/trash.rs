@@ -7,10 +7,11 @@ use super::{
 use crate::{
     command::{Actor, Demand, Precondition, Rejection},
     keys::{self, Tree},
+    protection::Section,
     query,
     records::{
-        AUTHOR, Acted, Change, DeletedFolder, DeletedTotals, DirEntry, Extra, LastAction, REPLICATION,
-        Record, Version, VersionName, Versioning,
+        AUTHOR, Acted, Change, DeletedFolder, DeletedTotals, DirEntry, Extra, LastAction, Location,
+        REPLICATION, Record, Version, VersionName, Versioning,
     },
     trash::{self, ACTION, Stored},
 };
@@ -142,6 +143,9 @@ impl<V: View + ?Sized> Tx<'_, V> {
             trash::folder_key(bucket, hidden),
             &DeletedFolder { node, author, at_ms, totals, ended_in, next_version },
         );
+        let (walk, own) =
+            (self.walk(Tree::Hidden, bucket, path)?, Location { parent: hidden, name: Vec::new() });
+        self.index_trash(bucket, walk.locations().chain([(node, own)]))?;
         self.count_deleted(bucket, path, totals.files, totals.bytes)?;
         let suspended = [trash::suspended_prefix(node).as_slice(), path].concat();
         // Links and shares of the files in it stay with the deleted files.
@@ -154,6 +158,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         let key = trash::folder_key(bucket, hidden);
         let Some(folder) = self.read::<DeletedFolder>(&key)? else { return Ok(()) };
         self.kv.delete(key);
+        self.remove(Section::Trash.key(&[bucket.0, folder.node.0]))?;
         self.move_readers(bucket, &trash::suspended_prefix(folder.node), None)
     }
 
@@ -195,16 +200,18 @@ impl<V: View + ?Sized> Tx<'_, V> {
                 self.drop_folder(bucket, path)?;
                 continue;
             }
-            let node = folder.node;
-            let parent = self.attach(bucket, Tree::Live, path, &DirEntry::Kept { node, children: 0 })?;
-            self.journal_rename(bucket, Change::Make, (node, VersionId(0)), parent, (None, path))?;
-            let suspended = trash::suspended_prefix(node);
-            self.rewrite_folder_readers(bucket, &|known| {
-                known.starts_with(&suspended).then(|| path.to_vec())
-            })?;
+            self.revive_folder(bucket, path, folder.node)?;
             self.drop_folder(bucket, path)?;
         }
         Ok(true)
+    }
+
+    /// Puts a deleted folder at a free path, and resumes its shares and links.
+    pub(super) fn revive_folder(&mut self, bucket: BucketId, path: &[u8], node: NodeId) -> Step<()> {
+        let parent = self.attach(bucket, Tree::Live, path, &DirEntry::Kept { node, children: 0 })?;
+        self.journal_rename(bucket, Change::Make, (node, VersionId(0)), parent, (None, path))?;
+        let suspended = trash::suspended_prefix(node);
+        self.rewrite_folder_readers(bucket, &|known| known.starts_with(&suspended).then(|| path.to_vec()))
     }
 
     /// The version that is back; `None` if the file is not in the trash at `path`, or its name is taken.
@@ -268,7 +275,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
     }
 
     /// Removes versions that are listed newest first. The newest goes last, so the key changes only once.
-    fn delete_versions(&mut self, bucket: BucketId, key: &[u8], versions: &[Stored]) -> Step<()> {
+    pub(super) fn delete_versions(&mut self, bucket: BucketId, key: &[u8], versions: &[Stored]) -> Step<()> {
         for version in versions.iter().rev() {
             let removed = self.delete_version(
                 bucket,

@@ -7,7 +7,7 @@ use crate::{
     cluster_version,
     command::Rejection,
     keys::{self, Tree},
-    records::{Change, DirEntry, Summary},
+    records::{Change, DirEntry, Location, Summary},
 };
 use holdfast_core::{
     ids::{BucketId, NodeId, VersionId},
@@ -85,6 +85,13 @@ impl Walk {
     /// The directories on the way that exist, from the outermost on.
     pub(super) fn nodes(&self) -> impl Iterator<Item = NodeId> {
         self.directories.iter().map(|above| above.node)
+    }
+
+    /// The same with their locations.
+    pub(super) fn locations(&self) -> impl Iterator<Item = (NodeId, Location)> {
+        self.directories
+            .iter()
+            .map(|above| (above.node, Location { parent: above.parent, name: above.component.clone() }))
     }
 
     /// The path of a directory on the way.
@@ -204,6 +211,9 @@ impl<V: View + ?Sized> Tx<'_, V> {
 
     /// Makes room for a new name at the end of a walk: the directories that are not there yet. Answers its directory.
     pub(super) fn grow(&mut self, bucket: BucketId, path: &[u8], walk: &Walk) -> Step<NodeId> {
+        if walk.tree == Tree::Hidden {
+            self.index_trash(bucket, walk.locations())?;
+        }
         if let Some(above) = walk.directories.last() {
             self.count_children(bucket, walk, walk.depth() - 1, above.children + 1)?;
         }

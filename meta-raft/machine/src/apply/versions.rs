@@ -138,6 +138,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
             retention: draft.extra.retention.or(default),
             ..draft.extra.clone()
         };
+        self.cause.author = extra.documents.get(crate::records::AUTHOR).cloned();
         let by_upload = draft.upload.is_some();
         let modified_ms = import.map_or(self.wall_ms, |import| import.modified_ms);
         let summary = self.write_version(bucket, node, draft, &extra, modified_ms, &mut usage);
@@ -153,7 +154,9 @@ impl<V: View + ?Sized> Tx<'_, V> {
         });
         self.write_usage(bucket, &usage)?;
         self.count_properties(bucket, 0, property_bytes(&extra))?;
-        self.check_quota(bucket)?;
+        if self.cause.rewound.is_none() {
+            self.check_quota(bucket)?;
+        }
         let parent = self.place(bucket, key, &place.live, &DirEntry::File { node, current: summary })?;
         if place.hidden.file.is_some() {
             self.unplace(bucket, key, &place.hidden)?;
@@ -170,7 +173,9 @@ impl<V: View + ?Sized> Tx<'_, V> {
         place: &Place,
         usage: &mut BucketUsage,
     ) -> Step<NodeId> {
-        let Some((node, newest)) = place.newest() else { return Ok(self.next_node()) };
+        let Some((node, newest)) = place.newest() else {
+            return Ok(self.cause.rewound.unwrap_or_else(|| self.next_node()));
+        };
         if versioning != Versioning::Off && place.live.file.is_some() {
             self.end_version(bucket, (node, newest), &place.live)?;
         }
@@ -289,6 +294,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
             };
         }
         let node = self.make_room(versioning, bucket, &place, &mut usage)?;
+        self.cause.author.clone_from(&author);
         let by_rule = (change == Change::Expire).then(|| (EXPIRED.to_owned(), String::new()));
         let extra = Extra {
             named: versioning == Versioning::Enabled,
@@ -384,6 +390,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         if extra.is_locked(self.expiry_ms, bypass) {
             return Err(Rejection::Locked.into());
         }
+        self.cause.is_pruning = matches!(demand, Demand::Noncurrent(_));
         self.drop_version(bucket, node, version.id, &mut usage)?;
         if !extra.named {
             self.remove(keys::null_version(bucket, node))?;

@@ -73,6 +73,7 @@ impl Command {
                 | Self::DeleteVersion { .. }
                 | Self::ChangeVersion { .. }
                 | Self::ImportMarker { .. }
+                | Self::Protection { .. }
                 | Self::CreateUpload { .. }
                 | Self::StartUpload { .. }
                 | Self::PutPart { .. }
@@ -180,6 +181,7 @@ impl Command {
             Self::Directory(_) | Self::Partition(_) => cluster_version::PARTITIONS,
             Self::ConfirmTime { .. } | Self::SettleTime => cluster_version::TRUSTED_TIME,
             Self::BeginKeyRotation | Self::ReplaceAuthority(_) => cluster_version::KEY_ROTATION,
+            Self::Protection { .. } => cluster_version::PROTECTION_PERIOD,
             Self::BackfillNodes(_) => cluster_version::NODE_INDEX,
             Self::SetCaps { .. } => cluster_version::BUCKET_QUOTAS,
             Self::ConfigureBucket { change: ConfigChange::Document(name, Some(_)), .. } if name == QUOTA => {

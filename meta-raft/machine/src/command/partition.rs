@@ -63,6 +63,11 @@ pub enum DirectoryChange {
         after: u64,
         entries: Vec<AuditEntry>,
     },
+    /// [`Reserve`](Self::Reserve) for a deleted bucket, which can only return in its own partition.
+    ReserveIn {
+        name: String,
+        partition: PartitionId,
+    },
 }
 
 /// A change of the partition that applies it. Sent by position: append new variants.

@@ -28,6 +28,7 @@ pub(super) fn routes() -> OpenApiRouter<App> {
         .routes(routes!(list_iam))
         .routes(routes!(change_iam_user))
         .routes(routes!(sign_out_everywhere))
+        .routes(routes!(sign_out_device))
 }
 
 pub(super) fn public_routes() -> OpenApiRouter<App> {
@@ -292,5 +293,20 @@ async fn change_iam_user(
 #[utoipa::path(post, path = "/account/sign-out-everywhere", responses((status = 204)))]
 async fn sign_out_everywhere(user: User) -> ApiResult<StatusCode> {
     user.files.accounts().sign_out_everywhere(&user.caller).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+#[derive(Deserialize, ToSchema)]
+struct NamedDevice {
+    /// The caller, or for an administrator anybody.
+    user: String,
+    /// As the history names it.
+    device: String,
+}
+
+/// Sign out a user's devices, app passwords and other sessions with this name
+#[utoipa::path(post, path = "/account/sign-out-device", request_body = NamedDevice, responses((status = 204)))]
+async fn sign_out_device(user: User, Json(given): Json<NamedDevice>) -> ApiResult<StatusCode> {
+    user.files.accounts().sign_out_device(&user.caller, &given.user, &given.device).await?;
     Ok(StatusCode::NO_CONTENT)
 }

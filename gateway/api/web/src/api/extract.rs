@@ -43,6 +43,12 @@ impl User {
         Ok(space)
     }
 
+    pub async fn rewinder(&self, space: &str) -> ApiResult<holdfast_gateway_files::Rewinder> {
+        let rewinder = self.files.rewinder(&self.caller, space).await?;
+        self.files.gateway().charge(Payer::Bucket(rewinder.bucket_name())).await?;
+        Ok(rewinder)
+    }
+
     /// Waits for a part of the user's share.
     pub async fn reserve(&self, work: Work) -> ApiResult<Reservation> {
         Ok(self.files.gateway().reserve(&Party::User(self.caller.user.clone()), work).await?)

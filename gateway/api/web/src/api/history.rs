@@ -1,26 +1,22 @@
-//! Version history, restores to a point in time, and the activity feed.
+//! Version history and the activity feed.
 
 use super::{
-    error::{ApiError, ApiResult},
+    error::ApiResult,
     extract::{Json, Query, User},
     model::{AtPath, parse_version, path_text},
 };
 use crate::app::App;
-use axum::{extract::State, http::StatusCode};
-use holdfast_gateway_files::{Author, EventKind, RestoreReport, VersionInfo};
+use axum::http::StatusCode;
+use holdfast_gateway_files::{Author, EventKind, VersionInfo};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::{router::OpenApiRouter, routes};
-
-/// Skipped paths that the result of a restore names.
-const SKIPPED_MAX: usize = 1000;
 
 pub(super) fn routes() -> OpenApiRouter<App> {
     OpenApiRouter::new()
         .routes(routes!(list_versions))
         .routes(routes!(restore_version))
         .routes(routes!(name_version))
-        .routes(routes!(rewind))
         .routes(routes!(list_activity))
 }
 
@@ -94,71 +90,6 @@ async fn name_version(user: User, Json(request): Json<VersionName>) -> ApiResult
         .name_version(request.path.as_bytes(), parse_version(&request.version)?, request.name.trim())
         .await?;
     Ok(StatusCode::NO_CONTENT)
-}
-
-#[derive(Deserialize, ToSchema)]
-struct Rewind {
-    space: String,
-    path: String,
-    at_ms: u64,
-}
-
-#[derive(Default, Serialize, ToSchema)]
-struct Rewound {
-    /// Files that were changed.
-    files: u64,
-    /// Of these, files that did not exist at that time, and went to the trash.
-    removed: u64,
-    /// Renames that were undone, and folders that were removed or created again.
-    names: u64,
-    /// Files whose version of that time is no longer kept.
-    unavailable: u64,
-    /// Up to 1,000 paths that were left alone, because they changed meanwhile or their name is taken.
-    skipped: Vec<String>,
-    /// The history of renames may not reach back to that time.
-    renames_incomplete: bool,
-}
-
-impl Rewound {
-    fn add(&mut self, report: RestoreReport) {
-        self.files += u64::from(report.files);
-        self.removed += u64::from(report.removed);
-        self.names += u64::from(report.names);
-        self.unavailable += u64::from(report.unknown) + u64::from(report.earlier);
-        self.renames_incomplete |= report.is_cut;
-        let room = SKIPPED_MAX - self.skipped.len();
-        self.skipped.extend(report.taken.into_iter().take(room).map(path_text));
-    }
-}
-
-async fn run_rewind(user: User, Rewind { space, path, at_ms }: Rewind) -> ApiResult<Json<Rewound>> {
-    let (mut result, mut next) = (Rewound::default(), Some(Vec::new()));
-    while let Some(after) = next {
-        let mut report = user.open(&space).await?.restore_files(path.as_bytes(), at_ms, after).await?;
-        next = report.after.take();
-        result.add(report);
-    }
-    let mut names = user.open(&space).await?.restore_names(path.as_bytes(), at_ms).await?;
-    while let Some(report) = names.step().await? {
-        result.add(report);
-    }
-    Ok(Json(result))
-}
-
-/// Restore a folder to a point in time
-///
-/// The restore runs to its end even if the client disconnects.
-#[utoipa::path(post, path = "/rewind", request_body = Rewind, responses((status = 200, body = Rewound)))]
-async fn rewind(State(app): State<App>, user: User, Json(request): Json<Rewind>) -> ApiResult<Json<Rewound>> {
-    let busy = |text| ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "busy", text);
-    let Some(seat) = app.restores.take(user.caller.user.clone()) else {
-        return Err(busy("another restore of yours is still running: try again when it has finished"));
-    };
-    let task = tokio::spawn(async move {
-        let _seat = seat;
-        run_rewind(user, request).await
-    });
-    task.await.map_err(|_| busy("the restore was interrupted: run it again"))?
 }
 
 #[derive(Deserialize, IntoParams)]

@@ -20,6 +20,7 @@ mod model;
 mod notifications;
 mod openapi;
 mod people;
+mod rewind;
 mod scim;
 mod search;
 mod session;
@@ -64,6 +65,7 @@ fn protected_routes() -> OpenApiRouter<App> {
         .merge(locks::routes())
         .merge(notifications::routes())
         .merge(people::routes())
+        .merge(rewind::routes())
         .merge(search::routes())
         .merge(session::routes())
         .merge(sharing::routes())

@@ -43,6 +43,7 @@ enum NotificationKind {
     Commented,
     Uploaded,
     Quota,
+    UnusualChanges,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -64,7 +65,7 @@ struct Notification {
     at_ms: u64,
     read: bool,
     kind: NotificationKind,
-    /// The user who shared or commented.
+    /// The user who shared, commented or made the unusual changes.
     #[serde(skip_serializing_if = "Option::is_none")]
     by: Option<String>,
     /// That user's display name.
@@ -84,7 +85,7 @@ struct Notification {
     /// The name that a visitor gave. It is not verified.
     #[serde(skip_serializing_if = "Option::is_none")]
     sender: Option<String>,
-    /// The number of uploaded files.
+    /// The number of uploaded files, or of those affected so far by unusual changes.
     #[serde(skip_serializing_if = "Option::is_none")]
     files: Option<u64>,
     /// The group that the quota belongs to.
@@ -94,6 +95,12 @@ struct Notification {
     used_bytes: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     quota_bytes: Option<u64>,
+    /// The device that made unusual changes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    device: Option<String>,
+    /// The time just before they began.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    since_ms: Option<u64>,
 }
 
 impl Notification {
@@ -120,6 +127,8 @@ impl Notification {
             team: None,
             used_bytes: None,
             quota_bytes: None,
+            device: None,
+            since_ms: None,
         };
         match event {
             Event::Shared { can_edit, .. } => Self { can_edit: Some(can_edit), ..base },
@@ -138,6 +147,15 @@ impl Notification {
             Event::Uploaded { sender, files, .. } => {
                 Self { kind: NotificationKind::Uploaded, sender, files: Some(files), ..base }
             }
+            Event::UnusualChanges { user, device, files, since_ms, .. } => Self {
+                kind: NotificationKind::UnusualChanges,
+                by_name: Some(identities.display_name(&user)),
+                by: Some(user),
+                device: Some(device),
+                files: Some(files),
+                since_ms: Some(since_ms),
+                ..base
+            },
             Event::QuotaNearlyFull { owner, used, quota, .. } => Self {
                 kind: NotificationKind::Quota,
                 team: groups::name_of(&owner).map(str::to_owned),

@@ -1,6 +1,6 @@
-//! Restores one version of a file, or all files of a directory as they were at a point in time.
+//! Restores one version of a file. Outside a protection period, it also restores a folder from its files' versions.
 
-use crate::{Operation, Space, content::no_such_file, fail};
+use crate::{Failure, Foreseen, Operation, Space, content::no_such_file, fail};
 use holdfast_boxed::boxed;
 use holdfast_core::ids::VersionId;
 use holdfast_gateway_bucket::{
@@ -41,16 +41,37 @@ pub struct RestoreReport {
     pub after: Option<Vec<u8>>,
     /// Changed files that did not exist at that time, and were deleted.
     pub removed: u32,
-    /// Files that were left alone, because their version of that time is no longer kept.
-    pub unknown: u32,
-    /// Changed files that got an earlier version, because the one of that time is no longer kept.
-    pub earlier: u32,
-    /// Paths that were left alone, because they changed meanwhile or something else has their name.
-    pub taken: Vec<Vec<u8>>,
+    /// The paths that are not as they were.
+    pub failures: Vec<(Vec<u8>, Failure)>,
+    /// What a preview expects.
+    pub foreseen: Vec<Foreseen>,
+    /// The protection period covers the time, so purged files are included.
+    pub is_exact: bool,
     /// Renames that were undone, and directories that were removed or created again.
     pub names: u32,
     /// The journal may be too short to undo all renames.
     pub is_cut: bool,
+}
+
+impl RestoreReport {
+    /// The number of failures of these kinds.
+    pub fn count(&self, kinds: &[Failure]) -> u32 {
+        self.failures.iter().filter(|(_, kind)| kinds.contains(kind)).count() as u32
+    }
+
+    /// The failed paths whose content is still kept.
+    pub fn skipped(&self) -> impl Iterator<Item = Vec<u8>> {
+        let is_kept = |kind| !matches!(kind, Failure::Erased | Failure::Pruned | Failure::Thinned);
+        self.failures.iter().filter(move |(_, kind)| is_kept(*kind)).map(|(path, _)| path.clone())
+    }
+}
+
+/// What a restored version takes over from its original. Locks, the label and the state of replication stay behind.
+pub(crate) fn inherited(mut original: Extra) -> Extra {
+    original.documents.retain(|name, _| {
+        !name.starts_with("replica") && ![VERSION_NAME, ENDED_IN, "imported"].contains(&name.as_str())
+    });
+    Extra { documents: original.documents, tags: original.tags, ..Extra::default() }
 }
 
 /// A walk through the history of all keys.
@@ -209,12 +230,9 @@ impl Space {
         let wanted = vec![(newest.version.node, id)];
         let question = VersionsOf { bucket: self.bucket.bucket.id, wanted };
         let found = self.meta().ask(question).await?.into_iter().next().flatten();
-        let (version, mut extra) = found.ok_or_else(no_such_file)?;
+        let (version, extra) = found.ok_or_else(no_such_file)?;
         self.require_on_object(Operation::ReadVersion, &path, &extra)?;
-        // What was told of a copy elsewhere is not so of this one, nor what it was called, nor where it ended.
-        extra.documents.retain(|name, _| {
-            !name.starts_with("replica") && ![VERSION_NAME, ENDED_IN, "imported"].contains(&name.as_str())
-        });
+        let mut extra = inherited(extra);
         let is_unsealed = self.bucket.encryption.is_some() && !extra.documents.contains_key(ENCRYPTION);
         if is_unsealed && !(long && version.bytes <= RESEALED_MAX) {
             return fail(ErrorKind::Invalid, UNSEALED);
@@ -241,18 +259,17 @@ impl Space {
             parts: version.parts,
         };
         let on = (!newest.extra.marker).then_some((newest.version.node, newest.version.id));
-        let extra = Extra { documents: extra.documents, tags: extra.tags, ..Extra::default() };
         self.new_version(&path, on, object, encryption.as_ref(), extra).await
     }
 
-    /// Makes files what they were at a moment.
-    /// One call handles some hundreds of files. Call again with [`RestoreReport::after`] until that is `None`, then
-    /// undo the renames with [`restore_names`](Self::restore_names).
-    ///
-    /// # Errors
-    /// If the space kept no versions at that time, or the caller may not change a file.
+    /// Gives some hundreds of files the version that they had at a time.
     #[boxed]
-    pub async fn restore_files(&self, path: &[u8], at_ms: u64, after: Vec<u8>) -> Result<RestoreReport> {
+    pub(crate) async fn restore_files(
+        &self,
+        path: &[u8],
+        at_ms: u64,
+        after: Vec<u8>,
+    ) -> Result<RestoreReport> {
         let path: &[u8] = &self.resolve_in_history(path).await?;
         let bare = self.restore_root(path, at_ms)?;
         let is_in = |key: &[u8]| {
@@ -264,34 +281,37 @@ impl Space {
         }
         let (rules, spacing_ms) = (lifecycle_of(&self.bucket.config), spacing_ms(&self.bucket.config));
         let mut is_any = !after.is_empty() || bare.is_empty();
-        let mut earlier = 0;
         // The caller is told how far it is, and of no key beside its space by that.
         let prefix = if bare.len() < self.base.len() { &self.base } else { &bare };
         let mut walk = Walk { after, ..Walk::default() };
-        let (mut changes, mut unknown) = (Vec::new(), 0);
+        let (mut changes, mut failures) = (Vec::new(), Vec::new());
         while changes.len() < CHANGES && !walk.ended {
             for then in self.next_keys(prefix, &mut walk, at_ms).await? {
                 if !is_in(&then.newest.key) {
                     continue;
                 }
                 is_any = true;
+                let path = self.to_path(then.newest.key.clone());
                 let may_be_gone = then.may_be_gone(&rules, spacing_ms, at_ms);
                 let had_none = then.wanted.as_ref().is_none_or(|wanted| wanted.marker);
                 let would_go = had_none && !then.newest.marker;
                 if would_go && (may_be_gone || self.has_hidden(&then.newest.key, then.older + 1).await?) {
                     // It may have been there: it is not taken away for having been saved often, or elsewhere.
-                    unknown += 1;
+                    failures.push((path, Failure::Pruned));
                     continue;
                 }
                 let change = match self.back(then).await {
                     Err(GatewayError::Request { message, .. }) if message == UNSEALED => {
-                        unknown += 1;
+                        failures.push((path, Failure::Pruned));
                         continue;
                     }
                     change => change?,
                 };
                 let restores = |back: &Back| !matches!(back.change, TreeChange::RemoveFile { .. });
-                earlier += u32::from(may_be_gone && change.as_ref().is_some_and(restores));
+                failures.extend(
+                    (may_be_gone && change.as_ref().is_some_and(restores))
+                        .then_some((path, Failure::Thinned)),
+                );
                 changes.extend(change);
             }
         }
@@ -305,10 +325,10 @@ impl Space {
             taken.extend(self.bring_all_back(some).await?);
         }
         let files = (changes.len() - taken.len()) as u32;
-        let taken = taken.iter().map(|path| self.to_path(path.clone())).collect();
+        failures.extend(taken.into_iter().map(|key| (self.to_path(key), Failure::Refused)));
         // What was begun of the next key is read again.
         let after = (!walk.ended).then_some(walk.finished);
-        Ok(RestoreReport { files, after, removed, unknown, earlier, taken, ..RestoreReport::default() })
+        Ok(RestoreReport { files, after, removed, failures, ..RestoreReport::default() })
     }
 
     /// The key of a file or directory that can be restored to `at_ms`, without a slash at its end.

@@ -1,215 +1,419 @@
-//! Names as they were at a moment: what was renamed since, and the directories that were made and removed, are taken back one
-//! by one, from the last to the first. Files have their bytes of that moment by then (`restore.rs`), so that what was not there
-//! is out of the way.
+//! Rewinds a space or a folder, or undoes one author's changes. The metadata plans the steps from the undo log of the
+//! protection period. This module authorizes and submits them.
 
-mod scope;
-
-use crate::{Operation, RestoreReport, Space, fail};
-use holdfast_core::{ids::NodeId, limits::JOURNAL_RECORDS_MAX, seats::Seat};
-use holdfast_gateway_bucket::{ErrorKind, Result};
-use holdfast_meta_raft_machine::{
-    ask::RenamesSince,
-    command::{Command, Rejection, TreeChange},
-    renames::{LINES, Rename},
+use crate::{
+    AdminRole, Caller, Files, Operation, RestoreReport, Space, activity::file_events::event, fail,
+    history::restore::inherited,
 };
-use scope::{Astray, Scope, Step};
-use std::collections::BTreeSet;
+use holdfast_boxed::boxed;
+use holdfast_core::codec;
+use holdfast_gateway_bucket::{
+    ErrorKind, GatewayError, Result,
+    lifecycle::VERSION_NAME,
+    write::{NewVersion, Writer},
+};
+use holdfast_gateway_common::clock::{rfc3339_s, unix_ms};
+use holdfast_meta_raft_machine::{
+    ask::{ChangeChart, ProtectionOf, RewindPage, RewindStart},
+    cluster_version::PROTECTION_PERIOD,
+    command::{self, Actor, ProtectionChange, Rejection, RewindAction, RewindStep, TreeChange},
+    protection::{
+        Status,
+        chart::{self, Chart},
+        rewind::{Authors, Cursor, Difference, Planned, Problem, Request},
+    },
+    records::{Extra, FileAction, FileEvent},
+};
 use std::time::{Duration, Instant};
 
-/// How often the caller hears how far it is, and is judged anew.
-const TOLD_EVERY: Duration = Duration::from_secs(1);
+/// Begins an encoded cursor. A restore from versions continues at a key instead.
+const CURSOR_MARK: &[u8] = b"\xff\0rewind";
 
-/// A running restore of the names in a directory. Call [`step`](Self::step) until it returns `None`.
-pub struct NameRestore {
+/// A step ends after about this time, so that the caller is authorized again and can show progress.
+const STEP_TIME: Duration = Duration::from_millis(500);
+
+const SLOTS_MAX: u64 = 1000;
+
+/// Why a file or folder is not as it was at the chosen time.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum Failure {
+    #[error("its version of that time was erased")]
+    Erased,
+    #[error(
+        "its version of that time is no longer kept, is not shared with you, or predates the space's encryption"
+    )]
+    Pruned,
+    #[error("its version of that time may no longer be kept, so it has the last earlier one")]
+    Thinned,
+    #[error("it changed during the restore")]
+    ChangedMeanwhile,
+    #[error("somebody else saved it afterwards, and that version stays")]
+    EditedByOthers,
+    #[error("it has this name because its own is taken")]
+    NameTaken,
+    #[error("it is locked, its name is taken, or you may not change it")]
+    Refused,
+}
+
+impl From<Problem> for Failure {
+    fn from(problem: Problem) -> Self {
+        match problem {
+            Problem::Erased => Self::Erased,
+            Problem::Thinned => Self::Thinned,
+            Problem::ChangedMeanwhile => Self::ChangedMeanwhile,
+            Problem::EditedByOthers => Self::EditedByOthers,
+            Problem::NameTaken => Self::NameTaken,
+            Problem::Refused => Self::Refused,
+        }
+    }
+}
+
+/// A change that a preview expects. A folder's path ends with a slash.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Foreseen {
+    /// `None` if it is deleted now.
+    pub from: Option<Vec<u8>>,
+    /// `None` if it goes to the trash.
+    pub to: Option<Vec<u8>>,
+    /// It gets other content, or comes back.
+    pub restores: bool,
+}
+
+/// A space's protection period and its changes.
+#[derive(Debug, Clone, Default)]
+pub struct Timeline {
+    pub name: String,
+    /// `None` without a period, and for guests.
+    pub status: Option<Status>,
+    pub chart: Chart,
+}
+
+/// A handle that can rewind a space, but cannot read its files.
+pub struct Rewinder {
     space: Space,
-    at_ms: u64,
-    phase: Phase,
-    _slot: Option<Seat<String>>,
+    /// An administrator acts in somebody else's space, so the space's permissions do not apply.
+    is_administrator: bool,
 }
 
-enum Phase {
-    /// The whole journal is read first: undoing appends to it, which drops its oldest records.
-    Reading {
-        scope: Scope,
-        before: Option<u64>,
-        pages_left: u64,
-    },
-    Undoing {
-        steps: std::vec::IntoIter<Step>,
-        astray: Astray,
-        /// Folders that were made after the moment. Their shares and links must not return around earlier files.
-        newer: BTreeSet<NodeId>,
-    },
-    Done,
-}
-
-impl NameRestore {
-    /// Works for about a second and reports what was done in that time.
+impl Files {
+    /// Opens a space for a rewind. An administrator with a browser session can open any.
     ///
     /// # Errors
-    /// If the caller loses access, or the directory moves meanwhile.
-    pub async fn step(&mut self) -> Result<Option<RestoreReport>> {
-        let mut report = RestoreReport::default();
-        let (mut steps, mut astray, mut newer) = match std::mem::replace(&mut self.phase, Phase::Done) {
-            Phase::Done => return Ok(None),
-            Phase::Reading { mut scope, before, pages_left } => {
-                if pages_left == 0 || self.space.gateway().is_before(Command::DATES_RENAMES_SINCE).await? {
-                    report.is_cut = true;
-                } else {
-                    let query =
-                        RenamesSince { bucket: self.space.bucket.bucket.id, since_ms: self.at_ms, before };
-                    let page = self.space.meta().ask(query).await?;
-                    let has_begun = page.renames.into_iter().any(|rename| scope.step_back(rename).is_break());
-                    if !has_begun && page.before.is_some() {
-                        self.phase =
-                            Phase::Reading { scope, before: page.before, pages_left: pages_left - 1 };
-                        return Ok(Some(report));
-                    }
-                    report.is_cut = page.is_cut && !has_begun;
-                }
-                (scope.into_steps().collect::<Vec<_>>().into_iter(), Astray::default(), BTreeSet::new())
-            }
-            Phase::Undoing { steps, astray, newer } => {
-                let space = self.space.reopen().await?;
-                if (space.bucket.bucket.id, &space.base) != (self.space.bucket.bucket.id, &self.space.base) {
-                    return fail(
-                        ErrorKind::Conflict,
-                        "the folder was moved during the restore: run the restore again",
-                    );
-                }
-                self.space = space;
-                (steps, astray, newer)
-            }
-        };
-        let started = Instant::now();
-        while let Some(step) = steps.next() {
-            if let Some(rename) = astray.admit(step) {
-                let is_changed = self.space.undo(rename, &mut astray, &mut newer, &mut report.taken).await?;
-                report.names += u32::from(is_changed);
-            }
-            if started.elapsed() > TOLD_EVERY && steps.len() > 0 {
-                self.phase = Phase::Undoing { steps, astray, newer };
-                break;
-            }
+    /// See [`open`](Self::open).
+    #[boxed]
+    pub async fn rewinder(&self, caller: &Caller, name: &str) -> Result<Rewinder> {
+        let opened = self.open(caller, name).await.map(Space::rewinder);
+        let is_member = opened.as_ref().is_ok_and(Rewinder::sees_log);
+        let account = self.accounts().account(caller).await;
+        if is_member
+            || !account.is_ok_and(|(all, _)| all.role_of(&caller.user) == Some(AdminRole::Administrator))
+        {
+            return opened;
         }
-        Ok(Some(report))
+        Ok(Rewinder { space: self.open_if(caller, name, |_| true).await?, is_administrator: true })
     }
 }
 
 impl Space {
-    /// Starts to undo the renames in a directory since `at_ms`. Run [`restore_files`](Self::restore_files) first.
+    pub fn rewinder(self) -> Rewinder {
+        Rewinder { space: self, is_administrator: false }
+    }
+}
+
+fn event_of(step: &RewindStep) -> FileEvent {
+    match &step.action {
+        RewindAction::Remove => event(FileAction::Delete, &step.key),
+        RewindAction::Move { from } => {
+            FileEvent { to: Some(step.key.clone()), ..event(FileAction::Move, from) }
+        }
+        RewindAction::RestoreFolder | RewindAction::RestoreFile { .. } => {
+            event(FileAction::Restore, &step.key)
+        }
+    }
+}
+
+/// Whether an error concerns one file, so that the rewind goes on with the others.
+fn is_about_file(error: &GatewayError) -> bool {
+    use ErrorKind::{Conflict, Denied, Invalid, Locked, NotFound, Quota};
+    matches!(error.kind(), Conflict | Denied | Invalid | Locked | NotFound | Quota)
+}
+
+impl Rewinder {
+    pub fn bucket_name(&self) -> &str {
+        &self.space.bucket.bucket.name
+    }
+
+    /// The log has purged files and the whole space's history, so guests restore from the versions that they can see.
+    fn sees_log(&self) -> bool {
+        let Space { auth, file, link, .. } = &self.space;
+        file.is_none()
+            && link.is_none()
+            && (self.is_administrator || !auth.is_cross_account() || auth.is_team_member())
+    }
+
+    fn require_history(&self) -> Result<()> {
+        if self.is_administrator { Ok(()) } else { self.space.require(Operation::ListHistory, None) }
+    }
+
+    async fn has_log(&self) -> Result<bool> {
+        Ok(self.sees_log() && !self.space.gateway().is_before(PROTECTION_PERIOD).await?)
+    }
+
+    async fn status(&self) -> Result<Option<Status>> {
+        if !self.has_log().await? {
+            return Ok(None);
+        }
+        let query = ProtectionOf { bucket: self.space.bucket.bucket.id, now_ms: unix_ms() };
+        Ok(self.space.meta().ask(query).await?.filter(|status| status.state.period.days > 0))
+    }
+
+    async fn start(&self, request: &Request) -> Result<Option<Cursor>> {
+        if !self.has_log().await? {
+            return Ok(None);
+        }
+        let mut path = self.space.checked_key(&self.space.resolve_in_history(&request.path).await?)?;
+        path.pop_if(|last| *last == b'/');
+        let (bucket, request) = (self.space.bucket.bucket.id, Request { path, ..request.clone() });
+        Ok(self.space.meta().ask(RewindStart { bucket, request, now_ms: unix_ms() }).await?)
+    }
+
+    pub(crate) async fn covers(&self, at_ms: u64) -> Result<bool> {
+        Ok(self.start(&Request { at_ms, ..Request::default() }).await?.is_some())
+    }
+
+    /// The changes from `start_ms` until now, in slots of `slot_ms`.
     ///
     /// # Errors
-    /// If the space kept no versions at that time, the caller may not write, or is restoring names already.
-    pub async fn restore_names(self, path: &[u8], at_ms: u64) -> Result<NameRestore> {
-        let path: &[u8] = &self.resolve_in_history(path).await?;
-        let mut key = self.restore_root(path, at_ms)?;
-        self.require_write_access()?;
-        self.require(Operation::ListHistory, None)?;
-        if !key.is_empty() {
-            key.push(b'/');
-        }
-        if self.directory_at(&key).await?.is_none() {
-            return Ok(NameRestore { space: self, at_ms, phase: Phase::Done, _slot: None });
-        }
-        let Some(slot) = self.files.0.name_restores.take(self.caller.user.clone()) else {
+    /// If that makes too many slots, or a policy denies listing versions.
+    #[boxed]
+    pub async fn timeline(&self, start_ms: u64, slot_ms: u64, authors: Option<Authors>) -> Result<Timeline> {
+        self.require_history()?;
+        let (view, now_ms) = (&self.space.bucket, unix_ms());
+        if now_ms.saturating_sub(start_ms).checked_div(slot_ms).is_none_or(|slots| slots > SLOTS_MAX) {
             return fail(
-                ErrorKind::Busy,
-                "another restore of yours is still running: try again when it has finished",
+                ErrorKind::Invalid,
+                format!("a chart can have at most {SLOTS_MAX} slots: make them longer"),
             );
+        }
+        let name = if self.sees_log() {
+            crate::display_name_of(&view.bucket.name, &view.config)
+        } else {
+            self.space.name.clone()
         };
-        let scope = Scope::new(self.share_around(&key), key);
-        let phase = Phase::Reading { scope, before: None, pages_left: JOURNAL_RECORDS_MAX.div_ceil(LINES) };
-        Ok(NameRestore { space: self, at_ms, phase, _slot: Some(slot) })
+        let mut timeline = Timeline { name, status: self.status().await?, chart: Chart::default() };
+        let range = chart::Range { start_ms: start_ms.min(now_ms), slot_ms, now_ms, authors };
+        let (mut from, mut has_more) = (None, timeline.status.is_some());
+        while has_more {
+            let (part, next) = self
+                .space
+                .meta()
+                .ask(ChangeChart { bucket: view.bucket.id, range: range.clone(), from })
+                .await?;
+            timeline.chart.merge(part);
+            (from, has_more) = (next, next.is_some());
+        }
+        Ok(timeline)
     }
 
-    /// Whether anything was changed for it. What cannot have its name back is added to `taken`.
-    async fn undo(
-        &self,
-        rename: Rename,
-        astray: &mut Astray,
-        newer: &mut BTreeSet<NodeId>,
-        taken: &mut Vec<Vec<u8>>,
-    ) -> Result<bool> {
-        match rename {
-            Rename::Made(path) => {
-                newer.extend(self.directory_at(&path).await?);
-                let is_gone = self.remove_if_empty(path.clone()).await?;
-                if !is_gone && self.directory_at(&path).await?.is_some() {
-                    astray.follow(&path, &path, false);
+    /// Does a part of a rewind. Call it on a newly opened handle with [`RestoreReport::after`], until that is `None`. Unless
+    /// the report is exact, [`Space::restore_names`] must follow.
+    ///
+    /// # Errors
+    /// If the caller may not write, the space has no history of that time, or nothing matches the request.
+    #[boxed]
+    pub async fn step(&self, request: &Request, after: Vec<u8>) -> Result<RestoreReport> {
+        self.require_history()?;
+        if !self.is_administrator {
+            self.space.require_write_access()?;
+        }
+        let cursor = match after.strip_prefix(CURSOR_MARK) {
+            Some(encoded) => match codec::decode("a rewind's position", encoded) {
+                Ok(cursor) if self.has_log().await? => Some(cursor),
+                Ok(_) | Err(_) => {
+                    return fail(ErrorKind::Invalid, "the restore cannot continue: start it again");
                 }
-                Ok(is_gone)
+            },
+            None if after.is_empty() => self.start(request).await?,
+            None => None,
+        };
+        let Some(mut cursor) = cursor else { return self.without_log(request, after).await };
+        if after.is_empty() && (!request.is_preview || self.is_administrator) {
+            self.audit(request).await?;
+        }
+        let (mut report, started) =
+            (RestoreReport { is_exact: true, ..RestoreReport::default() }, Instant::now());
+        while started.elapsed() < STEP_TIME && report.failures.is_empty() && report.foreseen.is_empty() {
+            let query = RewindPage { bucket: self.space.bucket.bucket.id, cursor };
+            let Some(page) = self.space.meta().ask(query).await? else {
+                return fail(
+                    ErrorKind::Invalid,
+                    "the protection period no longer reaches that time: choose a later one",
+                );
+            };
+            let is_whole = self.submit(page.steps, &mut report).await?;
+            for key in &page.unencrypted {
+                // The file is restored even if it cannot be encrypted, as from the trash.
+                self.space
+                    .rewrite_current(key)
+                    .await
+                    .err()
+                    .filter(|error| !is_about_file(error))
+                    .map_or(Ok(()), Err)?;
             }
-            Rename::Removed(path) => {
-                self.require(Operation::Write, Some(&path))?;
-                if self.has_restorable_deletes()
-                    && self.directory_at(&path).await?.is_none()
-                    && let Some(entry) = self.trash_entry(&path).await?
-                    && !newer.contains(&entry.node)
-                {
-                    return self.try_change(self.authorize_undelete(&entry)?).await;
+            page.differences
+                .into_iter()
+                .for_each(|difference| self.note(difference, request.is_preview, &mut report));
+            cursor = match (page.next, &request.authors) {
+                (Some(next), _) => next,
+                (None, _) if page.has_match => return Ok(report),
+                (None, None) => {
+                    return fail(
+                        ErrorKind::NotFound,
+                        "there are no files or earlier versions to restore at this path",
+                    );
                 }
-                self.try_change(TreeChange::MakeDirectory { path }).await
-            }
-            Rename::Moved { node, from, to } => {
-                // A directory that was deleted has come back with its files, possibly as another node.
-                let found = match to.ends_with(b"/") {
-                    true => self.directory_at(&to).await?,
-                    false => self.file_at(&to).await?.filter(|found| *found == node),
-                };
-                let Some(node) = found else { return Ok(false) };
-                let is_back = self.move_back(node, to.clone(), from.clone()).await?;
-                astray.follow(&from, &to, is_back);
-                taken.extend((!is_back).then(|| self.to_path(to)));
-                Ok(is_back)
-            }
+                (None, Some(_)) => {
+                    return fail(
+                        ErrorKind::NotFound,
+                        "that person or device has changed nothing here since that time: check the names",
+                    );
+                }
+            };
+            cursor.has_rejections |= !is_whole;
         }
+        Ok(RestoreReport { after: Some([CURSOR_MARK, &codec::encode(&cursor)].concat()), ..report })
     }
 
-    async fn move_back(&self, node: NodeId, from: Vec<u8>, to: Vec<u8>) -> Result<bool> {
-        match self.may_move(&from, &to).await {
-            Err(failure) if matches!(failure.kind(), ErrorKind::Denied | ErrorKind::Invalid) => {
-                return Ok(false);
-            }
-            judged => judged?,
+    async fn without_log(&self, request: &Request, after: Vec<u8>) -> Result<RestoreReport> {
+        if request.authors.is_none() && !request.is_preview && self.space.is_allowed(Operation::List, None) {
+            return self.space.restore_files(&request.path, request.at_ms, after).await;
         }
-        // Nobody has made a directory that S3's keys imply; it stays when they are gone.
-        let bare = to.strip_suffix(b"/").unwrap_or(&to);
-        self.remove_if_empty([bare, b"/"].concat()).await?;
-        self.try_change(TreeChange::Move { node, from, to }).await
+        let message = match self.status().await? {
+            Some(status) => {
+                let oldest = rfc3339_s(status.oldest_ms.next_multiple_of(1000));
+                format!("the protection period reaches back to {oldest}: choose that or a later time")
+            }
+            None if self.sees_log() => {
+                "this needs a protection period, and the space has none: ask an administrator".to_owned()
+            }
+            None => {
+                "only the owner or the team of a space can preview a restore or undo one person's changes"
+                    .to_owned()
+            }
+        };
+        fail(ErrorKind::Invalid, message)
     }
 
-    async fn remove_if_empty(&self, path: Vec<u8>) -> Result<bool> {
-        let Some(node) = self.directory_at(&path).await? else { return Ok(false) };
-        self.require_detach(&path)?;
-        self.try_change(TreeChange::RemoveDirectory { node, path }).await
+    async fn audit(&self, request: &Request) -> Result<()> {
+        let at = rfc3339_s(request.at_ms.min(unix_ms()));
+        let mut details = vec![("path", String::from_utf8_lossy(&request.path).into_owned()), ("at", at)];
+        if let Some(Authors { user, device }) = request.authors.clone() {
+            details.extend([("of_user", user)].into_iter().chain(device.map(|device| ("of_device", device))));
+        }
+        let action = if request.is_preview { "space.rewind-preview" } else { "space.rewind" };
+        self.space.audited(action, details, async { Ok(()) }).await
     }
 
-    async fn file_at(&self, path: &[u8]) -> Result<Option<NodeId>> {
-        match self.newest(path).await {
-            Ok(newest) => Ok((!newest.extra.marker).then_some(newest.version.node)),
-            Err(failure) if failure.kind() == ErrorKind::NotFound => Ok(None),
-            Err(refused) => Err(refused),
+    /// Adds a difference to the report: as a change to come, or as one that failed.
+    fn note(&self, difference: Difference, is_preview: bool, report: &mut RestoreReport) {
+        let Difference { key, wanted_key, needs_move, needs_restore, problem } = difference;
+        let [from, to] = [key, wanted_key]
+            .map(|key| key.map(|key| key.strip_prefix(&*self.space.base).unwrap_or(&key).to_vec()));
+        let path = to.clone().or(from.clone()).unwrap_or_default();
+        let is_pending = needs_move || needs_restore || to.is_none();
+        if is_preview && is_pending {
+            let (is_file, comes_or_goes) = (!path.ends_with(b"/"), needs_restore || to.is_none());
+            report.files += u32::from(is_file && comes_or_goes);
+            report.removed += u32::from(is_file && to.is_none());
+            report.names += u32::from(needs_move || !is_file);
+            report.foreseen.push(Foreseen { from, to, restores: needs_restore });
         }
+        let failure =
+            if is_pending && !is_preview { Some(Failure::Refused) } else { problem.map(Failure::from) };
+        report.failures.extend(failure.map(|failure| (path, failure)));
     }
 
-    /// Whether a change was made: something may be in its way.
-    async fn try_change(&self, change: TreeChange) -> Result<bool> {
-        match self.may_displace(&[&change]).await {
-            Err(failure) if matches!(failure.kind(), ErrorKind::Invalid | ErrorKind::Conflict) => {
-                return Ok(false);
+    async fn authorize(&self, Planned { step, moved, former_key, .. }: &Planned) -> Result<()> {
+        let (space, key) = (&self.space, step.key.as_slice());
+        match &step.action {
+            RewindAction::Remove => return space.require_detach(key),
+            RewindAction::Move { from } => {
+                space.may_move_key(from, key)?;
+                moved.iter().try_for_each(|extra| space.require_on_object(Operation::Read, from, extra))?;
             }
-            judged => judged?,
-        }
-        match self.restore_changes(vec![change]).await {
-            Ok(_) => Ok(true),
-            Err(error) if error.kind() == ErrorKind::Locked => Ok(false),
-            Err(error)
-                if matches!(error.rejection(), Some(Rejection::Overtaken { .. } | Rejection::BadKey)) =>
-            {
-                Ok(false)
+            RewindAction::RestoreFolder => space.require(Operation::Write, Some(key))?,
+            RewindAction::RestoreFile { extra, .. } => {
+                space.require(Operation::Write, Some(key))?;
+                for key in former_key.as_deref().filter(|former| *former != key).into_iter().chain([key]) {
+                    space.require(Operation::Read, Some(key))?;
+                    space.require_on_object(Operation::ReadVersion, key, extra)?;
+                }
+                if step.expected.is_some() {
+                    return Ok(());
+                }
             }
-            Err(error) => Err(error),
         }
+        // Taking a name moves what was deleted there, as a new folder does.
+        space.may_displace(&[&TreeChange::MakeDirectory { path: key.to_vec() }]).await
+    }
+
+    /// Completes the attributes of the version that a step may add.
+    async fn prepare(&self, RewindStep { key, action, .. }: &mut RewindStep) -> Result<()> {
+        let RewindAction::RestoreFile { extra, may_replace_original, .. } = action else { return Ok(()) };
+        let Space { bucket, auth, .. } = &self.space;
+        *may_replace_original = !extra.documents.contains_key(VERSION_NAME)
+            && (self.is_administrator || self.space.require_purge(key).is_ok());
+        let writer = Writer::Client { auth, operation: "Put", request_ids: None };
+        let new = Extra { owner: extra.owner.clone(), ..inherited(std::mem::take(extra)) };
+        let new = NewVersion { bucket, key, writer, extra: new, encryption: None, replica: None };
+        extra.clone_from(self.space.gateway().prepare_version(new).await?.extra());
+        Ok(())
+    }
+
+    /// Submits the steps that the caller may take. Returns whether all were applied.
+    async fn submit(&self, steps: Vec<Planned>, report: &mut RestoreReport) -> Result<bool> {
+        if steps.is_empty() {
+            return Ok(true);
+        }
+        let (space, planned_count, locks) = (&self.space, steps.len(), self.space.locks().await?);
+        let actor = Actor { author: space.auth.author().to_document(), action: None };
+        let (mut requests, mut events) = (Vec::new(), Vec::new());
+        for mut planned in steps {
+            let event = event_of(&planned.step);
+            match if self.is_administrator { Ok(()) } else { self.authorize(&planned).await } {
+                Err(error) if !is_about_file(&error) => return Err(error),
+                Ok(()) if locks.allow_key(&event.key) && locks.allow_key(&planned.step.key) => {}
+                Ok(()) | Err(_) => continue,
+            }
+            self.prepare(&mut planned.step).await?;
+            events.push((event, planned.is_aside));
+            let change = ProtectionChange::Rewind { actor: actor.clone(), step: Box::new(planned.step) };
+            requests.push(command::Request::idempotent(change.of(space.bucket.bucket.id)));
+        }
+        if requests.is_empty() {
+            return Ok(false);
+        }
+        let unconfirmed = space.recorder().pending(events.iter().map(|(event, _)| event.clone()).collect());
+        let (outcomes, mut applied) = (space.meta().submit(requests).await?, Vec::new());
+        for ((event, is_aside), outcome) in events.into_iter().zip(outcomes) {
+            match outcome.accepted() {
+                Err(rejection @ (Rejection::Full | Rejection::Superseded | Rejection::NoSuchBucket)) => {
+                    return Err(rejection.into());
+                }
+                Err(_) => continue,
+                Ok(_) if event.to.is_some() || event.key.ends_with(b"/") => {
+                    report.names += u32::from(!is_aside)
+                }
+                Ok(_) => {
+                    report.files += 1;
+                    report.removed += u32::from(event.action == FileAction::Delete);
+                }
+            }
+            applied.push(event);
+        }
+        unconfirmed.discard();
+        let is_whole = applied.len() == planned_count;
+        space.recorder().record(applied);
+        Ok(is_whole)
     }
 }

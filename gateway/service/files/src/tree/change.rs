@@ -232,6 +232,19 @@ impl Space {
     /// Refuses to move what the caller may not take from where it is and write to where it goes: of a directory, all that
     /// is, or might be, in it.
     pub(crate) async fn may_move(&self, from: &[u8], to: &[u8]) -> Result<()> {
+        self.may_move_key(from, to)?;
+        if from.ends_with(b"/") {
+            return Ok(());
+        }
+        match self.version(&self.to_path(from.to_vec()), None).await {
+            // Another change of the commit brings it there, which was judged as well.
+            Err(missing) if missing.kind() == ErrorKind::NotFound => Ok(()),
+            other => other.map(drop),
+        }
+    }
+
+    /// The part of [`may_move`](Self::may_move) that does not depend on a file's tags or owner.
+    pub(crate) fn may_move_key(&self, from: &[u8], to: &[u8]) -> Result<()> {
         self.require_detach(from)?;
         self.require(Operation::Write, Some(to))?;
         // It is read by another name, then.
@@ -239,14 +252,7 @@ impl Space {
         if self.is_allowed(Operation::ReadVersion, Some(to)) {
             self.require(Operation::ReadVersion, Some(from))?;
         }
-        if !from.ends_with(b"/") {
-            return match self.version(&self.to_path(from.to_vec()), None).await {
-                // Another change of the commit brings it there, which was judged as well.
-                Err(missing) if missing.kind() == ErrorKind::NotFound => Ok(()),
-                other => other.map(drop),
-            };
-        }
-        if [from, to].into_iter().any(|path| self.policies_vary_under(path)) {
+        if from.ends_with(b"/") && [from, to].into_iter().any(|path| self.policies_vary_under(path)) {
             let text = "access policies differ within this folder, so it cannot be moved as a whole: move \
                  its files one by one";
             return fail(ErrorKind::Invalid, text);

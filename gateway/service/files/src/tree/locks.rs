@@ -116,6 +116,11 @@ impl Locks {
         self.obstacle(&self.space.lock_prefix(path), deep, tokens).is_none()
     }
 
+    /// Whether a caller without tokens may change a key and everything below it.
+    pub(crate) fn allow_key(&self, key: &[u8]) -> bool {
+        self.obstacle(&prefix_of(key), true, &[]).is_none()
+    }
+
     /// The lock that keeps the caller from changing a prefix.
     fn obstacle(&self, prefix: &str, deep: bool, tokens: &[String]) -> Option<&Lock> {
         let caller = &self.space.caller;

@@ -193,15 +193,7 @@ pub(crate) fn explain(error: GatewayError) -> GatewayError {
 /// `a/report.pdf` becomes `a/report (LABEL).pdf`. A long name is shortened to make room.
 pub(crate) fn labelled(path: &[u8], label: impl std::fmt::Display, is_folder: bool) -> Vec<u8> {
     let (parent, name) = split(path);
-    let dot = name.iter().rposition(|byte| *byte == b'.').filter(|dot| *dot > 0 && !is_folder);
-    let (stem, extension) = name.split_at(dot.unwrap_or(name.len()));
-    let suffix = [format!(" ({label})").as_bytes(), extension].concat();
-    let mut end = stem.len().min(NAME_BYTES_MAX.saturating_sub(suffix.len()));
-    // Not inside a UTF-8 character.
-    while end > 0 && stem.get(end).is_some_and(|byte| byte & 0xc0 == 0x80) {
-        end -= 1;
-    }
-    join(parent, &[&stem[..end], &suffix].concat())
+    join(parent, &holdfast_core::file_names::labelled(name, label, is_folder))
 }
 
 impl Space {

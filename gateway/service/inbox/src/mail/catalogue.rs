@@ -70,6 +70,14 @@ fn headline(identities: &Identities, language: Language, event: &Event) -> Strin
                 "{visitor} hat {files} in „{name}“ hochgeladen"
             )
         }
+        Event::UnusualChanges { user, device, files, .. } => {
+            let user = identities.display_name(user);
+            say!(
+                language,
+                "At least {files} files in “{name}” were changed or deleted by {user} on “{device}”",
+                "Mindestens {files} Dateien in „{name}“ wurden von {user} auf „{device}“ geändert oder gelöscht"
+            )
+        }
         Event::QuotaNearlyFull { owner, target, used, quota } => {
             let percent = (u128::from(*used) * 100 / u128::from(*quota).max(1)).min(100);
             match (target, groups::name_of(owner)) {
@@ -127,6 +135,15 @@ pub(super) fn bundle(identities: &Identities, language: Language, events: &[Even
                 "Uploads fail when it is full. Delete files and empty the trash, or ask an administrator for more room.",
                 "Ohne freien Platz schlagen Uploads fehl. Löschen Sie Dateien und leeren Sie den Papierkorb, oder bitten Sie die Administration um mehr Platz."
             ))),
+            Event::UnusualChanges { user, device, target, since_ms, .. } => {
+                blocks.push(Block::Text(say!(
+                    language,
+                    "If that was not intended, sign this device out and undo its changes.",
+                    "Falls das keine Absicht war, melden Sie das Gerät ab und machen Sie seine Änderungen rückgängig."
+                )));
+                let [space, user, device] = [&target.bucket, user, device].map(|text| encoded(text));
+                path = format!("/rewind?space={space}&at={since_ms}&user={user}&device={device}");
+            }
             Event::Shared { .. } | Event::Uploaded { .. } => {}
         }
         blocks.push(Block::Link(open, path));

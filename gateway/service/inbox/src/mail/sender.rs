@@ -221,12 +221,13 @@ async fn send_forever(meta: &Meta) {
     }
 }
 
-/// Sends queued mail and warns of nearly full quotas until `stop` completes.
+/// Sends queued mail, and warns of nearly full quotas and unusual changes, until `stop` completes.
 pub async fn run_sender(meta: Meta, stop: impl Future<Output = ()> + Send) {
     tokio::select! {
         () = stop => {}
         () = send_forever(&meta) => {}
         () = quota::watch(&meta) => {}
+        () = crate::unusual::watch(&meta) => {}
     }
 }
 

@@ -1,0 +1,186 @@
+//! Starts and ends a [protection period](crate::protection), and releases what has outlived it.
+
+use super::{Step, Tx, undo_log::size_of_record};
+use crate::{
+    cluster_version::PROTECTION_PERIOD,
+    command::{Demand, Outcome, ProtectionChange, Rejection},
+    protection::{Section, last_number, owner_key, pin_key, segment_key},
+    records::{BucketConfig, DeletedBucket, HeldVersion, Period, Pin, Protection, Stamp, UNDELETES},
+};
+use holdfast_core::{
+    codec,
+    ids::BucketId,
+    kv::{View, scan_prefix},
+};
+
+/// The longest time between two looks at a log, because its stamps can turn out to be from a wrong clock.
+const TRIM_PAUSE_MAX_MS: u64 = 24 * 3_600_000;
+
+impl<V: View + ?Sized> Tx<'_, V> {
+    pub(super) fn stamp(&self) -> Stamp {
+        Stamp { wall_ms: self.wall_ms, clock_ms: self.now() }
+    }
+
+    pub(super) fn change_protection(&mut self, bucket: BucketId, change: ProtectionChange) -> Step<Outcome> {
+        match change {
+            ProtectionChange::Rewind { actor, step } => {
+                self.begin_action(bucket, actor)?;
+                self.rewind(bucket, *step)?;
+            }
+            ProtectionChange::Erase(versions) => {
+                let known = self.undo_log(bucket).state()?.ok_or(Rejection::NoSuchBucket)?;
+                let mut state = known.clone();
+                for (node, version) in versions {
+                    self.unpin(bucket, &mut state, pin_key(bucket, node, version), |pin| pin.held.is_some())?;
+                }
+                self.save_protection(bucket, &known, state)?;
+            }
+            ProtectionChange::DeleteVersion { key, version, precondition, bypass, author } => {
+                self.cause.author = Some(author);
+                let removed =
+                    self.delete_version(bucket, &key, version, precondition, bypass, Demand::None)?;
+                return Ok(Outcome::Removed(removed));
+            }
+        }
+        Ok(Outcome::Done)
+    }
+
+    /// Brings the state in line with the bucket's configuration.
+    pub(super) fn adopt_period(&mut self, bucket: BucketId) -> Step<()> {
+        let (config, known) = (self.config(bucket)?, self.undo_log(bucket).state()?);
+        let period = Period::of(&config).unwrap_or_default();
+        if self.header.cluster_version < PROTECTION_PERIOD || (known.is_none() && period.days == 0) {
+            return Ok(());
+        }
+        let known = known.unwrap_or_default();
+        let mut state = Protection { period, owner: config.owner, deleted: None, ..known.clone() };
+        if known.period.days == 0 {
+            (state.since, state.floor, state.last_wall_ms) = (self.stamp(), state.next, self.wall_ms);
+        }
+        if period != known.period {
+            state.due_ms = Some(0);
+        }
+        self.save_protection(bucket, &known, state)
+    }
+
+    pub(super) fn keep_deleted_bucket(&mut self, deleted: DeletedBucket) -> Step<()> {
+        let bucket = deleted.bucket.id;
+        let Some(known) = self.undo_log(bucket).state()? else { return Ok(()) };
+        let state = Protection { deleted: Some(Box::new(deleted)), due_ms: Some(0), ..known.clone() };
+        self.save_protection(bucket, &known, state)
+    }
+
+    /// The id and the journal position that a new bucket takes over from a deleted one, if it asks for that.
+    pub(super) fn undelete_bucket(&self, config: &mut Option<BucketConfig>) -> Step<Option<(BucketId, u64)>> {
+        let Some((bucket, config)) = config.as_ref().and_then(BucketConfig::undeletes).zip(config.as_mut())
+        else {
+            return Ok(None);
+        };
+        config.documents.remove(UNDELETES);
+        let deleted = self.undo_log(bucket).state()?.and_then(|state| state.deleted);
+        Ok(Some((bucket, deleted.ok_or(Rejection::NoSuchBucket)?.journal_next)))
+    }
+
+    /// Writes the state, its place in the queue and its owner's total.
+    pub(super) fn save_protection(
+        &mut self,
+        bucket: BucketId,
+        known: &Protection,
+        mut state: Protection,
+    ) -> Step<()> {
+        if state.due_ms.is_none() && state.first < state.next {
+            state.due_ms = Some(self.expiry_ms + TRIM_PAUSE_MAX_MS);
+        }
+        if state.due_ms != known.due_ms {
+            known.due_ms.into_iter().for_each(|due_ms| self.kv.delete(Section::Due.key(&[due_ms, bucket.0])));
+            state
+                .due_ms
+                .into_iter()
+                .for_each(|due_ms| self.kv.put(Section::Due.key(&[due_ms, bucket.0]), Vec::new()));
+        }
+        if state != *known {
+            self.add_to_counter(owner_key(&state.owner), state.bytes.cast_signed())?;
+            self.add_to_counter(owner_key(&known.owner), -known.bytes.cast_signed())?;
+            self.write(Section::State.key(&[bucket.0]), &state);
+        }
+        Ok(())
+    }
+
+    /// Counts one more held version, or with `-1` one fewer. Returns the bytes that no other held version shares.
+    pub(super) fn count_held(&mut self, bucket: BucketId, held: &HeldVersion, change: i64) -> Step<u64> {
+        let mut bytes = codec::encode(held).len() as u64;
+        for segment in held.segments() {
+            if self.add_to_counter(segment_key(bucket, segment.id), change)? == u64::from(change > 0) {
+                bytes += segment.bytes;
+            }
+        }
+        Ok(bytes)
+    }
+
+    fn unpin(
+        &mut self,
+        bucket: BucketId,
+        state: &mut Protection,
+        key: Vec<u8>,
+        is_due: impl Fn(&Pin) -> bool,
+    ) -> Step<()> {
+        let Some(pin) = self.read::<Pin>(&key)?.filter(is_due) else { return Ok(()) };
+        self.kv.delete(key);
+        if let Some(held) = pin.held {
+            self.release_later(held.segments());
+            state.bytes = state.bytes.saturating_sub(self.count_held(bucket, &held, -1)?);
+        }
+        Ok(())
+    }
+
+    /// Removes records that are older than their period, in about `limit` steps. Returns the steps taken.
+    pub(super) fn trim_undo_logs(&mut self, limit: u32) -> Step<u32> {
+        let (mut steps, not_due) = (0, Section::Due.key(&[self.expiry_ms + 1]));
+        for (key, _) in scan_prefix(&self.kv, &Section::Due.key(&[]), limit as usize)? {
+            if key >= not_due || steps >= limit {
+                break;
+            }
+            steps += 1 + self.trim_undo_log(BucketId(last_number(&key)), limit - steps)?;
+        }
+        Ok(steps)
+    }
+
+    fn trim_undo_log(&mut self, bucket: BucketId, limit: u32) -> Step<u32> {
+        let known = self.undo_log(bucket).state()?.unwrap_or_default();
+        let (mut state, mut steps) = (Protection { due_ms: None, ..known.clone() }, 0);
+        while state.first < state.next {
+            let (position, record) = (state.first, self.undo_log(bucket).record(state.first)?);
+            let is_needed = state.period.days > 0 && position >= state.floor;
+            let ends_ms =
+                if is_needed { state.time_of(record.stamp, self.stamp()) + state.period.millis() } else { 0 };
+            if ends_ms > self.expiry_ms || steps == limit {
+                state.due_ms = Some(ends_ms.min(self.expiry_ms + TRIM_PAUSE_MAX_MS));
+                break;
+            }
+            if let Some(version) = record.ended_version() {
+                self.unpin(bucket, &mut state, pin_key(bucket, record.node, version), |pin| {
+                    pin.position == position
+                })?;
+            }
+            self.kv.delete(Section::Log.key(&[bucket.0, position]));
+            self.kv.delete(Section::ByNode.key(&[bucket.0, record.node.0, position]));
+            state.bytes = state.bytes.saturating_sub(size_of_record(&record));
+            (state.first, steps) = (position + 1, steps + 1);
+            if state.first > state.floor {
+                (state.floor, state.since) = (state.first, record.stamp);
+            }
+        }
+        let mut has_ended = state.first == state.next && (state.period.days == 0 || state.deleted.is_some());
+        if has_ended {
+            let indexed = scan_prefix(&self.kv, &Section::Trash.key(&[bucket.0]), limit as usize)?;
+            has_ended = indexed.len() < limit as usize;
+            (state.due_ms, steps) = ((!has_ended).then_some(0), steps + indexed.len() as u32);
+            indexed.into_iter().for_each(|(key, _)| self.kv.delete(key));
+        }
+        self.save_protection(bucket, &known, state)?;
+        if has_ended {
+            self.kv.delete(Section::State.key(&[bucket.0]));
+        }
+        Ok(steps)
+    }
+}

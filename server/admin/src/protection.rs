@@ -1,0 +1,274 @@
+//! The protection period of spaces: its setting, its size, and what only administrators can do inside it.
+
+use crate::{
+    Admin, AdminError, Code,
+    buckets::{check_owner, find},
+    submit,
+};
+use holdfast_core::ids::{BucketId, PartitionId};
+use holdfast_gateway_bucket::create::{NewBucket, Sender, create_bucket};
+use holdfast_gateway_common::clock::unix_ms;
+use holdfast_gateway_files::is_space;
+use holdfast_gateway_identity::shown;
+use holdfast_meta_raft_machine::{
+    ask::{HeldVersions, ProtectedBuckets, ProtectionOf},
+    cluster_version::PROTECTION_PERIOD,
+    command::{Command, ConfigChange, ProtectionChange, Rejection},
+    protection::Status,
+    records::{BucketConfig, DeletedBucket, PROTECTION, Partition, Period, UNDELETES, Versioning},
+};
+use holdfast_meta_raft_server::Meta;
+use holdfast_server_health::{self as health, Reason, some_of};
+use serde::{Deserialize, Serialize};
+use std::{collections::BTreeMap, time::Duration};
+use utoipa::ToSchema;
+
+/// The status leaves out its advice if listing the spaces takes longer.
+const ADVICE_TIME: Duration = Duration::from_secs(1);
+
+#[derive(Serialize, ToSchema)]
+pub struct ProtectionShown {
+    /// `NAME@ID` for a deleted space.
+    pub bucket: String,
+    pub owner: String,
+    /// 0 without protection.
+    pub days: u32,
+    /// The earliest time that a rewind can reach.
+    pub oldest_ms: Option<u64>,
+    /// What the period keeps beyond the quota, before deduplication and compression.
+    pub held_bytes: u64,
+    /// Above this, the space accepts only deletions and rewinds.
+    pub limit_bytes: Option<u64>,
+    pub deleted: bool,
+    /// Somebody has chosen a period, or chosen to have none.
+    #[serde(skip)]
+    is_chosen: bool,
+}
+
+impl ProtectionShown {
+    fn new(bucket: String, config: &BucketConfig, status: Option<&Status>) -> Self {
+        let active = status.filter(|status| status.state.period.days > 0);
+        Self {
+            bucket,
+            owner: shown(&config.owner).to_owned(),
+            days: active.map_or(0, |status| status.state.period.days),
+            oldest_ms: active.map(|status| status.oldest_ms),
+            held_bytes: status.map_or(0, |status| status.state.bytes),
+            limit_bytes: active.and_then(|status| status.limit_bytes),
+            deleted: status.is_some_and(|status| status.state.deleted.is_some()),
+            is_chosen: Period::of(config).is_some(),
+        }
+    }
+}
+
+/// A field that is left out keeps its value.
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct PeriodChange {
+    /// Up to 3650. A shorter period erases what is older, and 0 all.
+    pub days: Option<u32>,
+    /// 0 returns to the limit that follows from the quota.
+    pub max_bytes: Option<u64>,
+}
+
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Erasure {
+    /// A file or folder. Empty for the whole space.
+    pub path: String,
+    /// Only versions that were saved at or after this time.
+    pub since_ms: Option<u64>,
+    /// Only counts.
+    #[serde(default)]
+    pub dry_run: bool,
+}
+
+#[derive(Default, Serialize, Deserialize, ToSchema)]
+pub struct Erased {
+    pub versions: u64,
+    pub bytes: u64,
+}
+
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Undeletion {
+    /// Needed if its old name is taken.
+    pub name: Option<String>,
+    /// Needed if its old owner is gone.
+    pub owner: Option<String>,
+}
+
+async fn require_version(meta: &Meta) -> Result<(), AdminError> {
+    if meta.has_version(PROTECTION_PERIOD).await? {
+        Ok(())
+    } else {
+        Err(Rejection::NeedsClusterVersion(PROTECTION_PERIOD).into())
+    }
+}
+
+async fn list(meta: &Meta) -> Result<Vec<ProtectionShown>, AdminError> {
+    require_version(meta).await?;
+    let mut statuses = BTreeMap::new();
+    for partition in [vec![PartitionId::ROOT], meta.other_partitions(Partition::is_ready)].concat() {
+        let mut next = Some(BucketId(0));
+        while let Some(from) = next {
+            let page = meta.ask_in(partition, ProtectedBuckets { from, now_ms: unix_ms() }).await?;
+            next = page.last().map(|(last, _)| BucketId(last.0 + 1));
+            statuses.extend(page);
+        }
+    }
+    let live = meta.buckets(None).await?.into_iter();
+    let live = live.filter(|(bucket, config)| is_space(config) || statuses.contains_key(&bucket.id));
+    let deleted = statuses.values().filter_map(|status| {
+        let DeletedBucket { bucket, config, .. } = status.state.deleted.as_deref()?;
+        Some(ProtectionShown::new(format!("{}@{}", bucket.name, bucket.id.0), config, Some(status)))
+    });
+    Ok(live
+        .map(|(bucket, config)| ProtectionShown::new(bucket.name, &config, statuses.get(&bucket.id)))
+        .chain(deleted)
+        .collect())
+}
+
+/// The advice for `holdfast status`.
+pub(crate) async fn advice(meta: &Meta) -> Vec<Reason> {
+    let Ok(Ok(all)) = tokio::time::timeout(ADVICE_TIME, list(meta)).await else { return Vec::new() };
+    let reason = |code, applies: fn(&ProtectionShown) -> bool, message: &str, action: &str| {
+        let names = some_of(
+            all.iter().filter(|space| !space.deleted && applies(space)).map(|space| space.bucket.clone()),
+        );
+        (!names.is_empty()).then(|| Reason::new(code, format!("{message}: {names}"), action))
+    };
+    let unprotected = reason(
+        health::Code::SpacesUnprotected,
+        |space| !space.is_chosen,
+        "one infected device could destroy the files of these spaces, which have no protection period",
+        "run `holdfast protection enable`",
+    );
+    let full = reason(
+        health::Code::ProtectionFull,
+        |space| space.limit_bytes.is_some_and(|limit| space.held_bytes > limit / 10 * 8),
+        "the protection period of these spaces holds over 80 % of its limit, beyond which they refuse new files",
+        "run `holdfast protection set SPACE --max-size SIZE`, or `holdfast protection erase`",
+    );
+    unprotected.into_iter().chain(full).collect()
+}
+
+async fn find_deleted(meta: &Meta, name: &str) -> Result<DeletedBucket, AdminError> {
+    if let Some((stem, Ok(id))) = name.split_once('@').map(|(stem, id)| (stem, id.parse()))
+        && let Some(status) = meta.ask(ProtectionOf { bucket: BucketId(id), now_ms: unix_ms() }).await?
+        && let Some(deleted) = status.state.deleted.filter(|deleted| deleted.bucket.name == stem)
+    {
+        return Ok(*deleted);
+    }
+    let text =
+        format!("there is no deleted space {name}: \"holdfast protection list\" shows them as NAME@ID");
+    Err(AdminError::new(Code::BucketNotFound, text))
+}
+
+async fn store(meta: &Meta, bucket: BucketId, period: Period) -> Result<(), AdminError> {
+    let change = ConfigChange::Document(PROTECTION.to_owned(), Some(period.to_document()));
+    submit(meta, Command::ConfigureBucket { bucket, change }).await
+}
+
+impl Admin {
+    /// All spaces, other protected buckets, and the deleted spaces that can still return.
+    pub async fn list_protection(&self) -> Result<Vec<ProtectionShown>, AdminError> {
+        list(&self.metadata()).await
+    }
+
+    /// One bucket's protection period.
+    pub async fn protection(&self, name: String) -> Result<ProtectionShown, AdminError> {
+        let meta = self.metadata();
+        require_version(&meta).await?;
+        let view = find(&meta, &name).await?;
+        let status = meta.ask(ProtectionOf { bucket: view.bucket.id, now_ms: unix_ms() }).await?;
+        Ok(ProtectionShown::new(name, &view.config, status.as_ref()))
+    }
+
+    /// Changes a bucket's protection period.
+    pub async fn set_protection(
+        &self,
+        name: String,
+        change: PeriodChange,
+    ) -> Result<ProtectionShown, AdminError> {
+        let meta = self.metadata();
+        require_version(&meta).await?;
+        let view = find(&meta, &name).await?;
+        let old = Period::of(&view.config).unwrap_or(Period::OF_NEW_SPACES);
+        let max_bytes = change.max_bytes.or(old.max_bytes).filter(|bytes| *bytes > 0);
+        let period = Period { days: change.days.unwrap_or(old.days), max_bytes };
+        if period.days > Period::DAYS_MAX {
+            return Err(AdminError::invalid(format!("the period must be 0 to {} days", Period::DAYS_MAX)));
+        }
+        if period.days > 0 && view.config.versioning == Versioning::Off {
+            return Err(AdminError::invalid(format!("{name} keeps no versions: turn versioning on first")));
+        }
+        store(&meta, view.bucket.id, period).await?;
+        self.protection(name).await
+    }
+
+    /// Gives the default period to every space for which none was chosen. Returns those spaces.
+    pub async fn enable_protection(&self) -> Result<Vec<ProtectionShown>, AdminError> {
+        let (meta, mut changed) = (self.metadata(), Vec::new());
+        require_version(&meta).await?;
+        for (bucket, config) in meta.buckets(None).await? {
+            if is_space(&config) && Period::of(&config).is_none() {
+                store(&meta, bucket.id, Period::OF_NEW_SPACES).await?;
+                changed.push(self.protection(bucket.name).await?);
+            }
+        }
+        Ok(changed)
+    }
+
+    /// Erases purged and pruned versions before their period ends.
+    pub async fn erase_protected(&self, name: String, erasure: Erasure) -> Result<Erased, AdminError> {
+        let meta = self.metadata();
+        require_version(&meta).await?;
+        let bucket = if name.contains('@') {
+            find_deleted(&meta, &name).await?.bucket.id
+        } else {
+            find(&meta, &name).await?.bucket.id
+        };
+        let (root, since_ms) = (erasure.path.trim_matches('/').as_bytes(), erasure.since_ms.unwrap_or(0));
+        let (mut erased, mut next) = (Erased::default(), Some(Vec::new()));
+        while let Some(after) = next {
+            let found;
+            (found, next) = meta.ask(HeldVersions { bucket, root: root.to_vec(), since_ms, after }).await?;
+            erased.versions += found.len() as u64;
+            erased.bytes += found.iter().map(|(_, _, bytes)| bytes).sum::<u64>();
+            if !found.is_empty() && !erasure.dry_run {
+                let versions = found.into_iter().map(|(node, version, _)| (node, version)).collect();
+                submit(&meta, ProtectionChange::Erase(versions).of(bucket)).await?;
+            }
+        }
+        if erased.versions == 0 {
+            let text = "no purged version matches: check the path, and remove the file from the trash first";
+            return Err(AdminError::new(Code::NotFound, text));
+        }
+        Ok(erased)
+    }
+
+    /// Creates a deleted space again. It is empty until it is rewound.
+    pub async fn undelete_space(
+        &self,
+        name: String,
+        wanted: Undeletion,
+    ) -> Result<ProtectionShown, AdminError> {
+        let meta = self.metadata();
+        require_version(&meta).await?;
+        let DeletedBucket { bucket, mut config, .. } = find_deleted(&meta, &name).await?;
+        config.owner = wanted.owner.unwrap_or(config.owner);
+        if !config.owner.is_empty() {
+            check_owner(&meta, &config.owner).await?;
+        }
+        config.documents.insert(UNDELETES.to_owned(), bucket.id.0.to_string());
+        let name = wanted.name.unwrap_or(bucket.name);
+        create_bucket(
+            &meta,
+            NewBucket { name: name.clone(), chunker: bucket.chunker, config },
+            Sender::Administrator,
+        )
+        .await?;
+        self.protection(name).await
+    }
+}
