@@ -194,6 +194,21 @@ export async function dropFromDisk(page: Page, files: string[]) {
     await session.send('Input.dispatchDragEvent', { type, ...drag });
 }
 
+/** Opens the bell's list, and returns the link of one notification. */
+export async function notification(page: Page, text: string) {
+  // The bell asks the server when the window gets the focus.
+  await expect(async () => {
+    await page.evaluate(() => dispatchEvent(new Event('focus')));
+    await expect(page.getByRole('button', { name: /^Notifications, \d+ unread/ })).toBeVisible({
+      timeout: 1000,
+    });
+  }).toPass({ timeout: 15_000 });
+  await page.getByRole('button', { name: /^Notifications/ }).click();
+  const link = page.getByRole('dialog', { name: 'Notifications' }).getByRole('link', { name: text });
+  await expect(link).toBeVisible();
+  return link;
+}
+
 /** Follows a link in the sidebar. */
 export async function goTo(page: Page, name: string | RegExp) {
   await (await sidebar(page)).getByRole('link', { name }).click();

@@ -68,8 +68,9 @@ test('a folder goes back to an earlier time @desktop', async ({ page, user }) =>
   await field(page, 'Date and time').fill(local.slice(0, 19).replace(/:00$/, ''));
   await checkScreen(page, 'rewind');
   await button(page, 'Restore').click();
-  await expect(page.getByRole('dialog')).toContainText('1 file restored.1 newer file moved to the trash.');
-  await button(page, 'Done').click();
+  await expect(page.getByRole('main')).toContainText('1 file restored.1 newer file moved to the trash.');
+  await page.getByRole('link', { name: 'Go to your files' }).click();
+  await expect(row(page, 'plan.txt')).toBeVisible();
   await expect(row(page, 'later.txt')).toBeHidden();
   expect(await user.api.read(user.space, 'plan.txt')).toBe('first');
 });
@@ -82,8 +83,9 @@ test.describe(() => {
       files: 3,
       removed: 0,
       names: 1,
-      unavailable: 2,
-      skipped: ['a.txt'],
+      complete: false,
+      failed: 1,
+      failures: [{ path: 'a.txt', reason: 'pruned' }],
       renames_incomplete: true,
     };
     await page.route('**/api/v1/rewind', (route) => route.fulfill({ json }));
@@ -91,8 +93,8 @@ test.describe(() => {
     await choose(page, 'Folder actions', 'Restore to earlier time');
     await button(page, '1 week ago').click();
     await button(page, 'Restore').click();
-    for (const text of ['For 2 files, the version', 'history of renames', '1 item could not be restored'])
-      await expect(page.getByRole('dialog')).toContainText(text);
+    for (const text of ['The restore is incomplete', 'a.txtThe version of that time', 'history of renames'])
+      await expect(page.getByRole('main')).toContainText(text);
     await checkScreen(page, 'rewind-report');
   });
 });

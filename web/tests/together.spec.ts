@@ -14,6 +14,7 @@ import {
   folderUrl,
   freshTest,
   isPhone,
+  notification,
   openRow,
   PASSWORD,
   row,
@@ -36,21 +37,6 @@ const ALICE = { display_name: 'Alice Owner', email: 'alice@example.org' };
 const BOB = { display_name: 'Bob Colleague', email: 'bob@example.org' };
 /** In natural order. */
 const PHOTOS = ['IMG 1.png', 'IMG 2.png', 'IMG 10.png'];
-
-/** Opens the bell's list, and returns the link of one notification. */
-async function notification(page: Page, text: string) {
-  // The bell asks the server when the window gets the focus.
-  await expect(async () => {
-    await page.evaluate(() => dispatchEvent(new Event('focus')));
-    await expect(page.getByRole('button', { name: /^Notifications, \d+ unread/ })).toBeVisible({
-      timeout: 1000,
-    });
-  }).toPass({ timeout: 15_000 });
-  await page.getByRole('button', { name: /^Notifications/ }).click();
-  const link = page.getByRole('dialog', { name: 'Notifications' }).getByRole('link', { name: text });
-  await expect(link).toBeVisible();
-  return link;
-}
 
 async function openLinks(page: Page, name: string) {
   await rowAction(page, name, 'Share');

@@ -16,6 +16,7 @@ import {
   ActivityPage,
   HomePage,
   OfflinePage,
+  RewindPage,
   SearchPage,
   SharedByMePage,
   ShareTargetPage,
@@ -154,6 +155,9 @@ export function Routes({ space }: { space?: Space }) {
       </Route>
       <Route path={routes.activityPath}>
         <SpacePage space={space} page={ActivityPage} live />
+      </Route>
+      <Route path={routes.rewindPath}>
+        <RewindPage space={space} />
       </Route>
       <Route path={routes.sharingPath}>
         <SpacePage space={space} page={SharedByMePage} live />

@@ -26,8 +26,8 @@ export const InvitationPage = lazy(async () => ({
 export const ActivityPage = lazy(async () => ({
   default: (await import('../features/history')).ActivityPage,
 }));
-export const RewindDialog = lazy(async () => ({
-  default: (await import('../features/history')).RewindDialog,
+export const RewindPage = lazy(async () => ({
+  default: (await import('../features/rewind/RewindPage')).RewindPage,
 }));
 export const TrashPage = lazy(async () => ({ default: (await import('../features/history')).TrashPage }));
 export const VersionsDialog = lazy(async () => ({

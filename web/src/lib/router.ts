@@ -24,6 +24,9 @@ export const routes = {
   search: (params: Record<string, string | undefined>) => `${BASE}/search${queryString(params)}`,
   trash: (space: SpaceRef) => `${BASE}/trash${queryString({ space: space.id })}`,
   activity: (space: SpaceRef) => `${BASE}/activity${queryString({ space: space.id })}`,
+  /** `at` is in milliseconds. The server's alert mail links here too. */
+  rewind: (space: SpaceRef, path = '', undo: { at?: number; user?: string; device?: string } = {}) =>
+    `${BASE}/rewind${queryString({ space: space.id, path: path || undefined, ...undo })}`,
   sharedByMe: (space: SpaceRef) => `${BASE}/sharing${queryString({ space: space.id })}`,
   storage: (space: SpaceRef) => `${BASE}/storage${queryString({ space: space.id })}`,
   // The paths of the pages above, for `<Route>`.
@@ -31,6 +34,7 @@ export const routes = {
   searchPath: withBase('/search'),
   trashPath: withBase('/trash'),
   activityPath: withBase('/activity'),
+  rewindPath: withBase('/rewind'),
   sharingPath: withBase('/sharing'),
   storagePath: withBase('/storage'),
   /** Recent files, favourites and recent shares. `home` is the app's root, which leads to the first space. */

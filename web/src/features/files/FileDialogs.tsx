@@ -2,7 +2,6 @@ import type { Entry, EntryKind } from '../../api';
 import {
   ConflictDialog,
   ContentSearchDialog,
-  RewindDialog,
   ShareDialog,
   TransferDialog,
   VersionsDialog,
@@ -20,7 +19,7 @@ export type OpenDialog =
   | { type: 'rename' | 'resolve' | 'lock'; entry: Entry }
   | { type: 'move' | 'copy'; entries: Entry[] }
   | { type: 'delete' | 'delete-shared'; entries: Entry[]; sharing: string }
-  | { type: 'versions' | 'rewind'; path: string }
+  | { type: 'versions'; path: string }
   | { type: 'share'; path: string; kind: EntryKind };
 
 export function FileDialogs({
@@ -117,8 +116,6 @@ export function FileDialogs({
       return <ShareDialog space={space} path={dialog.path} kind={dialog.kind} onClose={onClose} />;
     case 'versions':
       return <VersionsDialog space={space} path={dialog.path} onClose={onClose} />;
-    case 'rewind':
-      return <RewindDialog space={space} path={dialog.path} onClose={onClose} />;
     case 'decline':
       return <DeclineShareDialog space={space} onClose={onClose} />;
     case 'remove-space':

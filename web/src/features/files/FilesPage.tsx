@@ -133,6 +133,7 @@ export function FilesPage({ space, path }: { space: Space; path: string }) {
       selection.clear();
       askOrDelete(targets).catch(toastError);
     } else if (id === 'address') void copyAddress(entry);
+    else if (id === 'rewind') navigate(routes.rewind(space, joinPath(path, entry.name)));
     else if (id === 'move' || id === 'copy') setDialog({ type: id, entries: targets });
     else if (id === 'rename' || id === 'resolve' || id === 'lock') setDialog({ type: id, entry });
     else setDialog({ type: id, path: joinPath(path, entry.name), kind: entry.kind });

@@ -25,6 +25,7 @@ import {
 import { canWrite, startDownload, zipUrl } from '../../api';
 import { useIsPhone } from '../../lib/hooks';
 import { t } from '../../lib/i18n';
+import { navigate, routes } from '../../lib/router';
 import { usePreference } from '../../lib/preference';
 import { Button, Checkbox, IconButton, Menu, MenuChoice, MenuItem, MenuSeparator } from '../../ui';
 import { copyAddress } from '../sharing/copy';
@@ -160,7 +161,7 @@ export function FolderToolbar({ place, id, onDialog, ...details }: FolderToolbar
               </MenuItem>
             )}
             {isFolder && canWrite(space) && (
-              <MenuItem icon={RotateCcw} onAction={() => onDialog({ type: 'rewind', path })}>
+              <MenuItem icon={RotateCcw} onAction={() => navigate(routes.rewind(space, path))}>
                 {t('Restore to earlier time')}
               </MenuItem>
             )}

@@ -141,7 +141,7 @@ function PurgeDialog({ space, item, onClose }: { space: Space; item?: Item; onCl
         (item
           ? t('This is a team space, so your colleagues lose it too.')
           : t('This is a team space, so what your colleagues deleted is removed too.'))}{' '}
-      {t('It cannot be undone.')}
+      {t('It can be undone only within the space’s protection period, if it has one.')}
     </ConfirmDialog>
   );
 }

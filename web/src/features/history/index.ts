@@ -1,4 +1,3 @@
 export { ActivityPage } from './ActivityPage';
-export { RewindDialog } from './RewindDialog';
 export { TrashPage } from './TrashPage';
 export { VersionsDialog } from './VersionsDialog';

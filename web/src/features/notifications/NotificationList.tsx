@@ -7,6 +7,7 @@ import {
   CheckCheck,
   MessageSquare,
   Settings,
+  ShieldAlert,
   Upload,
   UserPlus,
   X,
@@ -35,6 +36,7 @@ const ICONS = {
   commented: MessageSquare,
   uploaded: Upload,
   quota: ChartPie,
+  unusual_changes: ShieldAlert,
 };
 
 export function NotificationList({ onClose }: { onClose: () => void }) {
@@ -94,6 +96,7 @@ function Row({ item, onOpen }: { item: Notification; onOpen: () => void }) {
   const spaces = useQuery({ ...spacesQuery, enabled: item.team !== undefined }).data;
   const teamSpace = spaces?.find((space) => isTeamSpace(space) && groupOf(space.owner) === item.team);
   const Icon = ICONS[item.kind];
+  const isAlert = item.kind === 'unusual_changes';
   function open() {
     // If this fails, the notification stays unread, and its target still opens.
     if (!item.read) markRead([item.id]).catch(() => undefined);
@@ -102,7 +105,7 @@ function Row({ item, onOpen }: { item: Notification; onOpen: () => void }) {
   return (
     <li className="notification" data-unread={!item.read || undefined}>
       <Link className="notification-link grow" href={destination(item, teamSpace?.id)} onPress={open}>
-        <span className={`avatar ${item.kind === 'quota' ? 'tone-warning' : 'tone-accent'}`}>
+        <span className={`avatar ${isAlert || item.kind === 'quota' ? 'tone-warning' : 'tone-accent'}`}>
           <Icon size={16} aria-hidden />
         </span>
         <span className="grow notification-text">
@@ -112,6 +115,9 @@ function Row({ item, onOpen }: { item: Notification; onOpen: () => void }) {
             <span className="notification-excerpt muted">
               {displayName(item.excerpt.replace(/\s+/g, ' '))}
             </span>
+          )}
+          {isAlert && (
+            <span className="notification-action">{t('Sign this device out and undo its changes')}</span>
           )}
           <span className="small muted">{formatWhen(item.at_ms)}</span>
         </span>

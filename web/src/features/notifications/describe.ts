@@ -31,6 +31,11 @@ export function describe(item: Notification): string {
           )
         : t('A visitor uploaded {count, plural, one {# file} other {# files}} to “{name}”.', upload);
     }
+    case 'unusual_changes':
+      return t(
+        'Unusual changes in “{name}”: {person} changed, renamed or deleted at least {count, number} files using “{device}”.',
+        { ...values, count: item.files ?? 0, device: displayName(item.device ?? '') },
+      );
     case 'quota': {
       const usage = {
         ...values,
@@ -47,7 +52,11 @@ export function describe(item: Notification): string {
 }
 
 /** `teamSpace` is the id of a space of the notification's team, if the user has one. */
-export function destination({ kind, target, comment }: Notification, teamSpace?: string): string {
+export function destination(item: Notification, teamSpace?: string): string {
+  const { kind, target, comment } = item;
+  if (kind === 'unusual_changes' && target?.space) {
+    return routes.rewind({ id: target.space }, '', { at: item.since_ms, user: item.by, device: item.device });
+  }
   if (target?.id) return routes.byId(target.id) + (comment ? `&comment=${encodeURIComponent(comment)}` : '');
   const id = target?.space ?? teamSpace;
   if (id === undefined) return routes.account;

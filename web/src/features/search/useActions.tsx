@@ -71,7 +71,8 @@ export function useActions() {
     else if (id === 'details') setDetails(target);
     else if (id === 'comments') setDetails({ ...target, tab: id });
     else if (id === 'address') void copyAddress(entry);
-    else if (id === 'versions' || id === 'rewind') ask({ type: id, path });
+    else if (id === 'rewind') navigate(routes.rewind(place.space, path));
+    else if (id === 'versions') ask({ type: id, path });
     else if (id === 'share') ask({ type: id, path, kind: entry.kind });
     else if (id === 'copy') ask({ type: id, entries: [entry] });
     else {

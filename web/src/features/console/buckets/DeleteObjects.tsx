@@ -20,7 +20,7 @@ function effectOf(bucket: Bucket, objects: StoredObject[]): { isPermanent: boole
     return {
       isPermanent: true,
       text: t(
-        'A deleted version cannot be restored. If it was the latest, the previous version becomes current.',
+        'Without a protection period, a deleted version cannot be restored. If it was the latest, the previous version becomes current.',
       ),
     };
   }

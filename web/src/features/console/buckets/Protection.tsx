@@ -4,6 +4,7 @@ import { ChangeButton, ConfirmChange, Section, Status } from '../shared';
 import type { Bucket } from './bucket';
 import { Encryption } from './Encryption';
 import { ObjectLock } from './ObjectLock';
+import { ProtectionPeriod } from './ProtectionPeriod';
 import { PurgePolicy } from './PurgePolicy';
 import { saveSetting } from './settings';
 import { toXml } from './xml';
@@ -66,6 +67,7 @@ export function Protection({ bucket }: { bucket: Bucket }) {
       <ObjectLock bucket={bucket} />
       <Encryption bucket={bucket} />
       <PurgePolicy bucket={bucket} />
+      <ProtectionPeriod bucket={bucket} />
     </div>
   );
 }

@@ -23,7 +23,8 @@ function linkOf({ code, host, device }: Reason, disks: Device[]): [label: string
   }
   if (host != null) return [t('Show {host}', { host }), routes.topology + queryString({ host })];
   if (code.startsWith('backup_')) return [t('Show backup'), routes.backup];
-  if (/^(replication_|events_|delivery_)/.test(code)) return [t('Show buckets'), routes.buckets];
+  if (/^(replication_|events_|delivery_|protection_|spaces_)/.test(code))
+    return [t('Show buckets'), routes.buckets];
   if (/^(data_lost$|groups_|packs_|job_|pool_changing$)/.test(code)) return [t('Show jobs'), routes.jobs];
   return /^(layout_|partition_)/.test(code) ? [t('Show topology'), routes.topology] : undefined;
 }
@@ -78,7 +79,7 @@ export function HealthCard({ health, isOutage }: { health: Health; isOutage: boo
       {advice.length > 0 && (
         <details className="disclosure">
           <summary>
-            {t('{count, plural, one {# suggestion} other {# suggestions}} for the layout', {
+            {t('{count, plural, one {# suggestion} other {# suggestions}}', {
               count: advice.length,
             })}
           </summary>
