@@ -7,6 +7,7 @@ pub mod bucket_names;
 pub mod buffer;
 pub mod chunker;
 pub mod codec;
+pub mod file_changes;
 pub mod file_names;
 pub mod ids;
 pub mod kv;

@@ -1,6 +1,6 @@
 //! People's devices: `hf` and its daemon, each with a directory of its own, against a real server.
 
-use super::{Client, Server, eventually, succeeds};
+use super::{Client, Server, eventually, harness::clock::Clock, succeeds};
 use std::{
     fs,
     io::Write,
@@ -21,6 +21,8 @@ pub fn hf() -> PathBuf {
 pub struct World {
     pub server: Option<Server>,
     pub sync: String,
+    /// The clock of the server and its operator, from the next start on.
+    pub clock: Option<Clock>,
     options: &'static [&'static str],
     /// Last, so that it is removed after the processes that write to it have ended.
     pub dir: tempfile::TempDir,
@@ -50,7 +52,7 @@ impl World {
         prepare(&data);
         // A port of its own, which it has again when it is started again.
         let sync = super::free_address();
-        let mut world = Self { dir, server: None, sync, options };
+        let mut world = Self { dir, server: None, sync, clock: None, options };
         world.start();
         world.operate(&["user", "create", "alice", "--password-stdin"]);
         world
@@ -59,7 +61,11 @@ impl World {
     /// What an operator does.
     pub fn operate(&self, args: &[&str]) {
         let mut command = Command::new(super::holdfast());
-        command.args(args).arg("--data").arg(self.data());
+        command
+            .args(args)
+            .arg("--data")
+            .arg(self.data())
+            .envs(self.clock.iter().flat_map(Clock::environment));
         let output = feed(command, PASSWORD);
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     }
@@ -70,11 +76,24 @@ impl World {
 
     pub fn start(&mut self) {
         let options = [&["--ec", "2+1", "--devices", "3", "--sync", &self.sync], self.options].concat();
-        self.server = Some(Server::start(&self.data(), &options));
+        let mut command = super::command(&self.data(), &options);
+        command.envs(self.clock.iter().flat_map(Clock::environment));
+        self.server = Some(Server::spawn(command, &self.data()));
     }
 
     pub fn client(&self) -> Client {
-        self.server.as_ref().expect("it runs").client()
+        let offset = self.clock.as_ref().map(|clock| clock.offset.clone());
+        self.server.as_ref().expect("it runs").client().with_clock(offset.unwrap_or_default())
+    }
+
+    /// A time on the server's clock, in milliseconds, that is after all earlier changes and before all later ones.
+    pub fn moment(&self) -> u64 {
+        let now_ms = || UNIX_EPOCH.elapsed().expect("a time after 1970").as_millis() as u64;
+        let moment_ms = now_ms() + 2;
+        eventually("the moment passes", || now_ms() > moment_ms + 2);
+        let offset =
+            self.clock.as_ref().map_or(0, |clock| clock.offset.load(std::sync::atomic::Ordering::Relaxed));
+        moment_ms.saturating_add_signed(offset * 1000)
     }
 
     /// The address of the web port.

@@ -250,3 +250,13 @@ fn assemble(range: &Range<u64>, spans: &[Span], chunks: &[Bytes]) -> Bytes {
         all => Bytes::from(all.concat()),
     }
 }
+
+/// Whether the disk has any of the file's data. Blocks to read its manifest.
+pub fn has_cached_part(cache: &ChunkCache, file: FileVersion) -> bool {
+    manifest::page_numbers(&(0..file.bytes)).any(|number| {
+        let page = cache.peek(manifest::page_key(file, number));
+        page.is_some_and(|data| {
+            Page(data).spans().any(|span| span.is_hole() || cache.is_stored(span.key(file)))
+        })
+    })
+}

@@ -1,6 +1,8 @@
 //! Saves the cached files that a restored server no longer has. The cache may hold their only copy.
 
 use crate::{
+    content::has_cached_part,
+    draft::Drafts,
     store::{Entry, Space},
     tree::{Tree, block},
     unsent::{self, Which},
@@ -18,18 +20,28 @@ use std::collections::HashMap;
 /// The server's limit on the files in one `FindVersions` call.
 const BATCH_MAX: usize = 1000;
 
-/// Copies the space's wholly cached files that are in none of the server's versions to the folder for unsent files.
+/// The setting that is `yes` while the cache may hold files that a restored server lacks.
+pub const HAS_LOST_FILES: &str = "has_lost_files";
+
+/// The space's unedited files of which the cache has at least a part.
+pub fn cached_files(drafts: &Drafts, space: u64) -> Result<Vec<Entry>> {
+    let (mut cached, mut after) = (Vec::new(), 0);
+    loop {
+        let mut files = drafts.store.read(|store| store.unedited_files(space, after, BATCH_MAX))?;
+        let Some(last) = files.last() else { return Ok(cached) };
+        after = last.id;
+        block(|| files.retain(|entry| entry.file().is_some_and(|file| has_cached_part(&drafts.cache, file))));
+        cached.extend(files);
+    }
+}
+
+/// Copies the space's cached files that are in none of the server's versions to the folder for unsent files.
 pub async fn save_lost_files(tree: &Tree, space: u64) -> Result<()> {
     let Some(space) = tree.store.read(|store| store.space(space))? else { return Ok(()) };
-    let (mut lost, mut after) = (Vec::new(), 0);
-    loop {
-        let mut files = tree.store.read(|store| store.unedited_files(space.id, after, BATCH_MAX))?;
-        let Some(last) = files.last() else { break };
-        after = last.id;
-        block(|| files.retain(|entry| entry.file().is_some_and(|file| tree.contents.is_cached(file))));
-        if !files.is_empty() {
-            lost.extend(missing_on_server(tree, &space, files).await?);
-        }
+    tree.store.write(|store| store.set_setting(HAS_LOST_FILES, "yes"))?;
+    let mut lost = Vec::new();
+    for files in cached_files(&tree.drafts, space.id)?.chunks(BATCH_MAX) {
+        lost.extend(missing_on_server(tree, &space, files.to_vec()).await?);
     }
     if let Some(folder) = unsent::save(&tree.drafts, &lost, Which::All, &tree.unsent).await? {
         tree.uploads.report(format!(
@@ -37,7 +49,7 @@ pub async fn save_lost_files(tree: &Tree, space: u64) -> Result<()> {
             folder.display()
         ));
     }
-    Ok(())
+    tree.store.write(|store| store.set_setting(HAS_LOST_FILES, "no"))
 }
 
 async fn missing_on_server(tree: &Tree, space: &Space, files: Vec<Entry>) -> Result<Vec<Entry>> {

@@ -11,6 +11,7 @@ use crate::{
     EXIT_WAIT, blocking,
     cache::ChunkCache,
     draft::Drafts,
+    restore,
     shared_store::SharedStore,
     store::{Invalidation, Store},
     unsent,
@@ -137,11 +138,18 @@ pub async fn save_unsent(state: &Path, unsent: &Path) -> Result<Option<PathBuf>>
             state.open(u64::MAX, &target, None).map(|drafts| (state, drafts))
         })
         .await?;
-        let mut entries = Vec::new();
+        // The server cannot be asked any more, so an interrupted save after a restore takes all cached files.
+        let has_lost_files =
+            drafts.store.read(|store| store.setting(restore::HAS_LOST_FILES))?.is_some_and(|it| it == "yes");
+        let (mut entries, mut cached) = (Vec::new(), Vec::new());
         for space in drafts.store.read(Store::spaces)? {
             entries.extend(drafts.store.read(|store| store.unsent(space.id))?);
+            if has_lost_files {
+                cached.extend(restore::cached_files(&drafts, space.id)?);
+            }
         }
-        folder = unsent::save(&drafts, &entries, unsent::Which::Edited, unsent).await?.or(damaged);
+        let lost = unsent::save(&drafts, &cached, unsent::Which::All, unsent).await?;
+        folder = unsent::save(&drafts, &entries, unsent::Which::Edited, unsent).await?.or(lost).or(damaged);
     }
     match fs::remove_file(state.join(WRITABLE)) {
         Err(error) if error.kind() != ErrorKind::NotFound => Err(at(state)(error)),

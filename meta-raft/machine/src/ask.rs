@@ -628,8 +628,8 @@ questions! {
     false ProtectedBuckets { from: BucketId, now_ms: u64 } => Vec<(BucketId, protection::Status)>:
         |question, view| protection::statuses(view, question.from, question.now_ms);
     /// See [`protection::held`].
-    false HeldVersions { bucket: BucketId, root: Vec<u8>, since_ms: u64, after: Vec<u8> } => protection::HeldPage:
-        |question, view| protection::held(view, question.bucket, &question.root, question.since_ms, &question.after);
+    false HeldVersions { bucket: BucketId, root: Vec<u8>, saved_ms: std::ops::Range<u64>, after: Vec<u8> } => protection::HeldPage:
+        |question, view| protection::held(view, question.bucket, &question.root, &question.saved_ms, &question.after);
     /// See [`rewind::start`].
     false RewindStart { bucket: BucketId, request: rewind::Request, now_ms: u64 } => Option<rewind::Cursor>:
         |question, view| rewind::start(view, question.bucket, &question.request, question.now_ms);

@@ -276,10 +276,18 @@ pub fn statuses(view: &dyn View, from: BucketId, now_ms: u64) -> Result<Vec<(Buc
     Ok(found)
 }
 
-/// Versions with their sizes, and the `after` of the next page.
-pub type HeldPage = (Vec<(NodeId, VersionId, u64)>, Option<Vec<u8>>);
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Held {
+    pub node: NodeId,
+    pub version: VersionId,
+    pub bytes: u64,
+    pub key: Vec<u8>,
+}
 
-/// The held versions from `since_ms` on whose file was at or below `root`, when they ended or when it last changed.
+/// Versions, and the `after` of the next page.
+pub type HeldPage = (Vec<Held>, Option<Vec<u8>>);
+
+/// The held versions that were saved in `saved_ms` and whose file was at or below `root`, when they ended or when it last changed.
 ///
 /// # Errors
 /// If the state cannot be read.
@@ -287,7 +295,7 @@ pub fn held(
     view: &dyn View,
     bucket: BucketId,
     root: &[u8],
-    since_ms: u64,
+    saved_ms: &Range<u64>,
     after: &[u8],
 ) -> Result<HeldPage, KvError> {
     let (log, prefix) = (Log { view, bucket }, Section::Pin.key(&[bucket.0]));
@@ -296,16 +304,17 @@ pub fn held(
     let next = pins.get(PAGE - 1).map(|(key, _)| key[prefix.len()..].to_vec());
     let mut found = Vec::new();
     for (_, Pin { position, held, .. }) in pins {
-        let Some(HeldVersion { version, .. }) = held.filter(|held| held.version.modified_ms >= since_ms)
+        let Some(HeldVersion { version, .. }) =
+            held.filter(|held| saved_ms.contains(&held.version.modified_ms))
         else {
             continue;
         };
         let newest = scan::<Pin>(view, &Section::Pin.key(&[bucket.0, version.node.0])[..]..&end[..], 1)?;
-        for position in newest.iter().map(|(_, pin)| pin.position).chain([position, u64::MAX - 1]) {
-            if root.is_empty()
-                || log.path_at(version.node, position)?.is_some_and(|path| is_within(&path, root))
-            {
-                found.push((version.node, version.id, version.bytes));
+        for position in [position, u64::MAX - 1].into_iter().chain(newest.iter().map(|(_, pin)| pin.position))
+        {
+            let key = log.path_at(version.node, position)?.unwrap_or_default();
+            if is_within(&key, root) {
+                found.push(Held { node: version.node, version: version.id, bytes: version.bytes, key });
                 break;
             }
         }

@@ -92,8 +92,8 @@ pub use layout::{Layout, Retired};
 pub use partition::{Allowance, BucketRoute, Mirror, OwnerUse, Partition, PartitionPhase, Presence};
 pub use people::{Account, DatedShares, FileShare, IssuedFileShare, IssuedShares, Link, Share, Shares};
 pub use protection::{
-    DeletedBucket, FileImage, HeldVersion, Location, NodeImage, PROTECTION, Period, Pin, Protection, Stamp,
-    UNDELETES, UndoRecord,
+    Authors, DeletedBucket, FileImage, HeldVersion, Location, NodeImage, PROTECTION, Period, Pin, Protection,
+    Stamp, UNDELETES, UndoRecord,
 };
 pub use quotas::{BucketCounts, BucketQuota, CUSTOM_PROPERTIES, Caps, OwnerCounts, QUOTA};
 pub use settings::{AdminToken, Job, Maintenance, Settings};

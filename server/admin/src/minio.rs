@@ -283,6 +283,10 @@ impl Service {
         call.root_keys.extend(founding.into_iter().map(|key| key.access));
         call.root_keys.extend(rotated.into_iter().map(|key| key.access));
         change(&self.meta, |records: &mut Records| -> Outcome {
+            // A key that was revoked while the request waited must not leave a successor.
+            if root_key::is_revoked(records, &call.root) {
+                return Err(Error::new(StatusCode::FORBIDDEN, "AccessDenied", "this root key was replaced"));
+            }
             let bytes_before = records.iam_bytes(OWNER_ACCOUNT);
             let value = edit(&call, records)?;
             match records.iam_bytes(OWNER_ACCOUNT) <= IAM_BYTES_MAX.max(bytes_before) {

@@ -233,11 +233,13 @@ impl Admin {
         let (mut erased, mut next) = (Erased::default(), Some(Vec::new()));
         while let Some(after) = next {
             let found;
-            (found, next) = meta.ask(HeldVersions { bucket, root: root.to_vec(), since_ms, after }).await?;
+            (found, next) = meta
+                .ask(HeldVersions { bucket, root: root.to_vec(), saved_ms: since_ms..u64::MAX, after })
+                .await?;
             erased.versions += found.len() as u64;
-            erased.bytes += found.iter().map(|(_, _, bytes)| bytes).sum::<u64>();
+            erased.bytes += found.iter().map(|held| held.bytes).sum::<u64>();
             if !found.is_empty() && !erasure.dry_run {
-                let versions = found.into_iter().map(|(node, version, _)| (node, version)).collect();
+                let versions = found.into_iter().map(|held| (held.node, held.version)).collect();
                 submit(&meta, ProtectionChange::Erase(versions).of(bucket)).await?;
             }
         }

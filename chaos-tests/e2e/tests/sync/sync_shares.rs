@@ -363,8 +363,8 @@ async fn neither_a_restore_to_a_moment_nor_the_end_of_a_page_tells_a_guest_of_wh
     }
     let then = humantime::format_rfc3339_millis(then).to_string();
     for place in ["docs/team", "docs/team:deal"] {
-        let said = bob.run(&["restore", place, "--at", &then]);
-        assert!(said.contains("1 other file could not be restored"), "{said}");
+        let said = bob.refused(&["restore", place, "--at", &then]);
+        assert!(said.contains("1 file could not be restored"), "{said}");
     }
     bob.wait();
     assert_eq!(bob.tree(), ["deal/", "deal/offer=what we ask", "plan=stays"]);

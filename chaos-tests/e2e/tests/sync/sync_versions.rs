@@ -25,6 +25,11 @@ fn a_space_in(world: World, policy: &[&str]) -> (World, Device) {
     (world, device)
 }
 
+/// Makes restores use only the versions and the trash.
+fn end_protection(world: &World) {
+    world.operate(&["protection", "set", "docs", "--days", "0"]);
+}
+
 fn save(device: &Device, texts: &[&str]) {
     for text in texts {
         device.write("file", text);
@@ -73,6 +78,7 @@ fn thirty_versions_are_listed_however_young_the_others_are() {
 #[test]
 fn nothing_is_taken_away_where_nobody_knows_what_there_was() {
     let (world, a) = a_space(&[]);
+    end_protection(&world);
     let keys = ["--access-key", "ALICEALICEALICE1", "--secret-key", "alices-secret-key"];
     world.operate(&[&["key", "create", "--user", "alice"][..], &keys].concat());
     let server = &world.server.as_ref().expect("it runs").s3;
@@ -88,8 +94,8 @@ fn nothing_is_taken_away_where_nobody_knows_what_there_was() {
     let refused = a.refused(&["restore", "docs", "--at", &moment]);
     assert!(refused.contains("keeps no versions"), "{refused}");
     keep_versions("Enabled");
-    let said = a.run(&["restore", "docs", "--at", &moment]);
-    assert!(said.contains("1 other file could not be restored"), "{said}");
+    let said = a.refused(&["restore", "docs", "--at", &moment]);
+    assert!(said.contains("1 file could not be restored"), "{said}");
     a.wait();
     assert_eq!(a.read("file"), "replaces it");
     assert!(a.refused(&["restore", "docs/file"]).contains("choose the version"));
@@ -97,14 +103,15 @@ fn nothing_is_taken_away_where_nobody_knows_what_there_was() {
 
 #[test]
 fn what_was_saved_so_often_that_nobody_knows_what_it_was_is_not_taken_away() {
-    let (_world, a) = a_space(&["--versions", "2", "--spacing", "0"]);
+    let (world, a) = a_space(&["--versions", "2", "--spacing", "0"]);
+    end_protection(&world);
     save(&a, &["1"]);
     let moment = a_moment_between();
     save(&a, &["2", "3", "4"]);
     eventually("two are left", || versions(&a).len() == 2);
-    let said = a.run(&["restore", "docs", "--at", &moment]);
+    let said = a.refused(&["restore", "docs", "--at", &moment]);
     assert!(
-        said.starts_with("Restored 0 files") && said.contains("1 other file could not be restored"),
+        said.contains("file is not as it was") && said.contains("1 file could not be restored"),
         "{said}"
     );
     a.wait();
@@ -155,6 +162,7 @@ fn what_was_deleted_comes_back_where_there_is_no_room_for_more() {
 #[test]
 fn a_name_that_something_else_has_keeps_no_others_from_coming_back() {
     let (world, a) = a_space_in(World::new(), &[]);
+    end_protection(&world);
     a.write("notes", "a file");
     a.write("other", "as it was");
     a.wait();
@@ -165,8 +173,8 @@ fn a_name_that_something_else_has_keeps_no_others_from_coming_back() {
     assert_eq!(world.client().request("PUT", "/docs/notes/new", &[], b"in a directory").status, 200);
     a.write("other", "as it is");
     a.wait();
-    let said = a.run(&["restore", "docs", "--at", &moment]);
-    assert!(said.contains("notes was not restored"), "{said}");
+    let said = a.refused(&["restore", "docs", "--at", &moment]);
+    assert!(said.contains("notes is not as it was"), "{said}");
     a.wait();
     assert_eq!(a.read("other"), "as it was");
 }
@@ -234,6 +242,7 @@ fn tick() {
 fn a_directory_and_a_space_become_what_they_were() {
     let world = World::new();
     let [a, b] = world.devices(["laptop", "desk"]);
+    end_protection(&world);
     a.write("team/plan", "good");
     a.write("team/gone", "to be deleted");
     a.write("team/deep/er", "deep");
@@ -305,6 +314,7 @@ fn what_was_deleted_is_restored_to_where_its_directory_is_now() {
 fn names_and_empty_directories_become_what_they_were() {
     let world = World::new();
     let [a, b] = world.devices(["laptop", "desk"]);
+    end_protection(&world);
     let mut files = ["one", "two", "team/plan", "team/deep/er", "gone/file"].map(str::to_owned).to_vec();
     files.extend((0..600).map(|n| format!("many/{n}")));
     files.iter().for_each(|name| a.write(name, name));
@@ -373,6 +383,7 @@ fn a_directory_alone_gets_back_what_changed_places_in_it_and_shares_none_of_it()
 fn what_another_takes_the_place_of_is_found_by_its_name() {
     let world = World::new();
     let [a, b] = world.devices(["laptop", "desk"]);
+    end_protection(&world);
     for name in ["conf", "next", "dir/file", "page"] {
         a.write(name, name);
     }
@@ -414,6 +425,9 @@ fn whatever_was_done_since_a_space_becomes_what_it_was() {
     for seed in start..start + number("HOLDFAST_RESTORE_SEEDS").unwrap_or(6) {
         let world = World::new();
         let [a] = world.devices(["laptop"]);
+        if seed % 2 == 1 {
+            end_protection(&world);
+        }
         a.write("stays", "to empty a space is asked about");
         let mut chance = common::noise(seed + 1, 4096).into_iter().map(usize::from);
         let mut log = Vec::new();
@@ -454,7 +468,8 @@ fn do_something(root: &Path, chance: &mut impl Iterator<Item = usize>) -> Option
 
 #[test]
 fn who_restores_a_file_whose_name_a_directory_has_is_told_where_it_is() {
-    let (_world, a) = a_space_in(World::new(), &[]);
+    let (world, a) = a_space_in(World::new(), &[]);
+    end_protection(&world);
     a.write("notes", "a file");
     a.wait();
     let moment = a_moment_between();

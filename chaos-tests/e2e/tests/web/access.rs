@@ -88,6 +88,7 @@ fn every_route_refuses_who_has_no_right() {
         "/files/move/undo id": "1", "/trash/restore id": "1", "/trash/purge id": "1", "location": "eA",
         "/files/by-id id": ok(alice.get("/files/entry", &[("space", "docs"), ("path", "plans/a.png")]))["id"],
         "address": "new@example.org", "/account/iam/{kind} kind": "users", "disabled": true, "flow": "0-guess",
+        "start_ms": 0, "slot_ms": 1_u64 << 40, "device": "laptop",
         "at_ms": ok(alice.get("/versions", &[("space", "docs"), ("path", "plans/a.png")]))[1]["modified_ms"],
     }));
     let document = ok(alice.get("/openapi.json", &[]));
@@ -180,6 +181,7 @@ fn every_route_refuses_who_has_no_right() {
         "GET /trash/items",
         "POST /files/sharing-counts",
         "GET /activity",
+        "GET /changes",
     ];
     assert_eq!(open_to(&outsider, &[403, 404]), set(&[own_account]));
     assert_eq!(open_to(&former, &[403, 404]), set(&[own_account]));

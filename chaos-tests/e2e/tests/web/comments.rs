@@ -118,3 +118,23 @@ fn comments_follow_the_file_and_obey_its_access() {
     let found = ok(bob.get("/files/by-id", &[("id", id.as_str().expect("an id"))]));
     assert_eq!(texts(&bob, found["space"].as_str().expect("a space"), "copy.txt"), ["Later"]);
 }
+
+#[test]
+fn a_file_that_is_moved_over_another_neither_replaces_nor_repeats_comments() {
+    let world = World::new();
+    let alice = Web::alice(&world);
+    for path in ["invoice", "lunch"] {
+        alice.put("docs", path, path.as_bytes());
+        ok(alice.json(
+            "POST",
+            "/comments",
+            json!({ "space": "docs", "path": path, "text": path, "id": "same" }),
+        ));
+    }
+    for _twice in 0..2 {
+        let replace = json!({ "space": "docs", "from": "lunch", "to": "invoice", "on_conflict": "replace" });
+        ok(alice.json("POST", "/files/move", replace));
+        assert_eq!(texts(&alice, "docs", "invoice"), ["invoice", "lunch"]);
+        ok(alice.json("POST", "/files/undelete", json!({ "space": "docs", "paths": ["lunch"] })));
+    }
+}

@@ -1,21 +1,24 @@
 //! Each action through each front end that has it, checked through all the others.
 //!
-//! One server and one daemon serve the whole table. Each row has a folder of its own in the space `docs`:
+//! One server, one daemon and one mount serve the whole table. Each row has a folder of its own in the space `docs`:
 //! `work/plan.txt` with two versions, and a `keep.txt` in each of `work`, `done` and `sibling`. The file is shared with
 //! bob and `work` with carol, and both have a link. A version of N bytes holds the digit N, N times.
 
 mod actions;
 mod checks;
+mod random;
 
 use crate::{
     client::{Web, ok},
     nextcloud::personal_space,
 };
-use actions::Front::{self, Apps, Commands, Dav, Folder, S3, WebApi};
+use actions::Front::{self, Apps, Commands, Dav, Folder, Mount, S3, WebApi};
 use checks::Tags;
 use holdfast_e2e::{
     Client,
     devices::{Device, World},
+    eventually,
+    mounted::has_fuse,
 };
 use serde_json::{Value, json};
 use std::thread;
@@ -109,19 +112,19 @@ fn table() -> Vec<Row> {
         let row = |&front: &Front| Row { is_locked, actions: vec![Action { front, steps, expected }] };
         rows.extend(fronts.iter().map(row));
     };
-    add(false, &[WebApi, Dav, Apps, Folder, Commands, S3], SAVE, SAVED);
+    add(false, &[WebApi, Dav, Apps, Folder, Mount, Commands, S3], SAVE, SAVED);
     for steps in SAVES_BY_RENAME {
-        add(false, &[WebApi, Dav, Folder], steps, SAVED);
+        add(false, &[WebApi, Dav, Apps, Folder, Mount], steps, SAVED);
     }
     for (steps, expected) in
         [(RENAME, RENAMED), ("mv work/plan.txt done/plan.txt", MOVED), ("mv work done/old", FOLDER_MOVED)]
     {
-        add(false, &[WebApi, Dav, Apps, Folder, Commands], steps, expected);
+        add(false, &[WebApi, Dav, Apps, Folder, Mount, Commands], steps, expected);
     }
     add(false, &[WebApi, Commands, S3], "revert work/plan.txt", REVERTED);
     for (steps, in_folder) in [(SAVE, CONFLICTED), (RENAME, UNDONE), (DELETE, UNDONE)] {
         add(true, &[WebApi, Dav, Apps, Commands], steps, REFUSED);
-        add(true, &[Folder], steps, in_folder);
+        add(true, &[Folder, Mount], steps, in_folder);
     }
     // S3 ignores locks.
     add(true, &[S3], SAVE, SAVED);
@@ -129,7 +132,14 @@ fn table() -> Vec<Row> {
     // The first front end deletes, and the second one restores.
     let file = (DELETE, DELETED, "restore work/plan.txt");
     let folder = ("rm work", FOLDER_DELETED, "restore work");
-    let pairs = [(WebApi, Commands), (Dav, WebApi), (Apps, WebApi), (Folder, Commands), (Commands, WebApi)];
+    let pairs = [
+        (WebApi, Commands),
+        (Dav, WebApi),
+        (Apps, WebApi),
+        (Folder, Commands),
+        (Mount, WebApi),
+        (Commands, WebApi),
+    ];
     let cases = pairs.into_iter().flat_map(|pair| [(pair, file), (pair, folder)]);
     for ((front, restorer), (steps, expected, restore)) in
         cases.chain([((S3, WebApi), file), ((WebApi, S3), file)])
@@ -146,6 +156,8 @@ struct Clients {
     dav: Web,
     s3: Client,
     device: Device,
+    /// Its root is a mount.
+    mounted: Device,
     bob: Web,
     carol: Web,
     visitor: Web,
@@ -189,7 +201,40 @@ fn in_parallel<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R + Sync) -> 
     })
 }
 
+impl Drop for Clients {
+    fn drop(&mut self) {
+        self.mounted.output(&["unmount", "--force", &self.mounted.path("")]);
+    }
+}
+
 impl Clients {
+    fn new(world: &World) -> Self {
+        personal_space(&Web::sign_in(world.web(), "alice"));
+        let web = Web::alice(world);
+        Self {
+            dav: web.program("alice"),
+            web,
+            s3: world.client(),
+            device: world.device("laptop"),
+            mounted: world.device("desk"),
+            bob: Web::new_user(world, "bob"),
+            carol: Web::new_user(world, "carol"),
+            visitor: Web::stranger(world.web()),
+        }
+    }
+
+    fn start_devices(&mut self) {
+        self.device.run(&["sync", "add", "docs", &self.device.path("")]);
+        self.device.start();
+        self.mounted.run(&["mount", &self.mounted.path(""), "docs"]);
+    }
+
+    fn wait_for_mount(&self) {
+        eventually("the mount uploads its changes", || {
+            self.mounted.json(&["mount"])[0]["pending_changes"] == 0
+        });
+    }
+
     /// Creates a row's files, and returns the shared file and the shared folder.
     fn prepare(&self, root: &str) -> [Original; 2] {
         for folder in ["work", "done", "sibling"] {
@@ -211,6 +256,7 @@ impl Clients {
 
     /// The second wait covers what the first one caused, such as a conflicted copy.
     fn settle(&self) -> Option<String> {
+        self.wait_for_mount();
         let wait = || self.hf(&["sync", "wait", "--timeout", "60"]);
         wait().and_then(|_| wait()).err().map(|error| format!("the daemon is not in sync: {error}"))
     }
@@ -248,18 +294,11 @@ impl Clients {
 
 #[test]
 fn every_action_has_the_same_result_through_every_front_end() {
+    if !has_fuse() {
+        return;
+    }
     let world = World::new();
-    personal_space(&Web::sign_in(world.web(), "alice"));
-    let web = Web::alice(&world);
-    let mut clients = Clients {
-        dav: web.program("alice"),
-        web,
-        s3: world.client(),
-        device: world.device("laptop"),
-        bob: Web::new_user(&world, "bob"),
-        carol: Web::new_user(&world, "carol"),
-        visitor: Web::stranger(world.web()),
-    };
+    let mut clients = Clients::new(&world);
     let rows = table();
     let roots: Vec<String> = (0..rows.len()).map(|number| format!("row-{number:02}")).collect();
     let originals = in_parallel(&roots, |root| clients.prepare(root));
@@ -267,8 +306,7 @@ fn every_action_has_the_same_result_through_every_front_end() {
     let cases: Vec<Case> =
         cases.map(|((row, root), [file, folder])| Case { row, root, file, folder }).collect();
 
-    clients.device.run(&["sync", "add", "docs", &clients.device.root.display().to_string()]);
-    clients.device.start();
+    clients.start_devices();
     assert_eq!(clients.settle(), None);
     for case in cases.iter().filter(|case| case.row.is_locked) {
         clients.lock(&case.path(PLAN));

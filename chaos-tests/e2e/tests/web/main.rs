@@ -33,6 +33,7 @@ mod nextcloud;
 mod notifications;
 mod people;
 mod previews;
+mod protection;
 mod revocation;
 mod safeguards;
 mod scim;

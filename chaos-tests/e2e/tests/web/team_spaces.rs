@@ -175,3 +175,28 @@ fn shares_and_links_end_when_their_deleted_folder_expires() {
     eventually("the trash expires", || trash(&alice, "docs")["items"] == json!([]));
     eventually("the suspended shares and links end", || listed() == [["kept/"]; 2]);
 }
+
+#[test]
+fn the_end_of_a_share_cancels_the_uploads_that_needed_it() {
+    let world = World::new();
+    let (alice, bob) = (Web::alice(&world), Web::new_user(&world, "bob"));
+    let share = |path: &str, role: &str| {
+        ok(alice.json(
+            "PUT",
+            "/shares",
+            json!({ "space": "docs", "path": path, "user": "bob", "role": role }),
+        ))
+    };
+    for folder in ["ended", "kept", "viewed"] {
+        ok(alice.json("POST", "/files/folder", json!({ "space": "docs", "path": folder })));
+        share(folder, "editor");
+        ok(bob.json(
+            "POST",
+            "/uploads",
+            json!({ "space": format!("docs/{folder}"), "path": "big", "bytes": 5 }),
+        ));
+    }
+    ok(alice.send("DELETE", "/shares?space=docs&path=ended&user=bob", b""));
+    share("viewed", "viewer");
+    assert_eq!(world.client().request("GET", "/docs", &[("uploads", "")], b"").elements("Key"), ["kept/big"]);
+}

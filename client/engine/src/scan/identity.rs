@@ -9,6 +9,7 @@ use crate::{
     system::{Class, Names, Stat},
 };
 use holdfast_client_sync::{Base, Id, Kind, Place};
+use holdfast_core::file_changes::is_save_over;
 use holdfast_core::file_names::{SAVE_WITHIN_MS, is_temporary};
 use std::io;
 
@@ -163,7 +164,10 @@ impl Scan<'_> {
     /// Whether a file was written to be moved over one of the server's, it seems. That it was seen by its first name is chance:
     /// the node that has the history and the links stays, and this one's is deleted.
     fn is_save(&self, Contested { place, stat, owner, .. }: &Contested) -> Result<bool> {
-        if owner.is_none() || stat.class != Class::File || stat.ctime_ns.abs_diff(stat.mtime_ns) >= SAVED_NS {
+        let Some(owner) = owner.filter(|_| stat.class == Class::File) else { return Ok(false) };
+        let from = self.store.local(owner)?.map(|local| local.place.name).filter(|name| *name != place.name);
+        let is_fresh = stat.ctime_ns.abs_diff(stat.mtime_ns) < SAVED_NS;
+        if !is_save_over(&from.unwrap_or_default(), &place.name, is_fresh) {
             return Ok(false);
         }
         match self.store.local_at(place)? {

@@ -6,19 +6,31 @@ use super::{DELETED, Entry, Store, change};
 use holdfast_client_engine::{error::Result, params};
 
 impl Store {
-    /// An unsent file in another space that has the size of a deleted one, and its name or its time.
+    /// An unsent file in another space that has the size of a deleted one, and its name or its time. Of several,
+    /// it is the best match that no other deletion waits for.
     fn find_copy(&self, deleted: &Entry) -> Result<Option<Entry>> {
         let Some(space) = deleted.space.filter(|_| deleted.kind.has_content() && deleted.bytes > 0) else {
             return Ok(None);
         };
         let (bytes, space) = (deleted.bytes as i64, space as i64);
-        let by_time =
-            "INDEXED BY unsent_by_time WHERE changes & 2 AND mtime_ns = ? AND bytes = ? AND space <> ?";
-        let by_name = "INDEXED BY unsent_by_name WHERE changes & 2 AND name = ? AND bytes = ? AND space <> ?";
-        match self.first(by_time, params![deleted.mtime_ns, bytes, space])? {
-            None => self.first(by_name, params![deleted.name, bytes, space]),
-            copy => Ok(copy),
+        let matches = [
+            ("name", "name = ?3 AND mtime_ns = ?4"),
+            ("time", "mtime_ns = ?4"),
+            ("name", "name = ?3 AND ?4 = ?4"),
+        ];
+        for unclaimed in ["AND id NOT IN (SELECT copy FROM moves)", ""] {
+            for (index, same) in matches {
+                let find = format!(
+                    "INDEXED BY unsent_by_{index} WHERE changes & 2 AND bytes = ?1 AND space <> ?2 AND {same} {unclaimed}"
+                );
+                if let Some(copy) =
+                    self.first(&find, params![bytes, space, deleted.name, deleted.mtime_ns])?
+                {
+                    return Ok(Some(copy));
+                }
+            }
         }
+        Ok(None)
     }
 
     /// Call it when a program has deleted a file.

@@ -2,7 +2,10 @@
 
 use super::{DELETED, Entry, Store, change, now_ns};
 use holdfast_client_engine::{error::Result, params};
-use holdfast_core::file_names::{RECREATE_WITHIN_MS, SAVE_WITHIN_MS, extends_name, is_temporary};
+use holdfast_core::{
+    file_changes::{is_save_over, makes_backup},
+    file_names::{RECREATE_WITHIN_MS, SAVE_WITHIN_MS, is_temporary},
+};
 
 const NS_PER_MS: u64 = 1_000_000;
 
@@ -12,8 +15,7 @@ impl Entry {
         self.kind.has_content()
             && self.has(change::PLACE)
             && !self.is_deleted()
-            && is_temporary(&self.name)
-            && self.server.as_ref().is_some_and(|server| !is_temporary(&server.name))
+            && self.server.as_ref().is_some_and(|server| makes_backup(&server.name, &self.name))
     }
 
     /// Whether it is a backup so recent that the new content may still come. Changes up to `hurried_ns` do not wait.
@@ -26,11 +28,7 @@ impl Entry {
     pub(super) fn is_new_content(&self) -> bool {
         let Some(server) = &self.server else { return true };
         let age_ns = self.posix.ctime_ns.unwrap_or_else(now_ns).abs_diff(self.mtime_ns);
-        // rsync writes `.NAME.Ab12Cd`, and gives it the time of its source.
-        let is_hidden_copy =
-            server.name.strip_prefix(b".").is_some_and(|name| extends_name(name, &self.name));
-        let is_named_so = is_temporary(&server.name) || is_hidden_copy;
-        !self.is_backup() && (is_named_so || age_ns < SAVE_WITHIN_MS * NS_PER_MS)
+        !self.is_backup() && is_save_over(&server.name, &self.name, age_ns < SAVE_WITHIN_MS * NS_PER_MS)
     }
 
     /// Whether its unchanged parts are read from another file on the server.

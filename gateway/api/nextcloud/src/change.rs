@@ -65,7 +65,10 @@ impl FileHeaders {
         if expected.is_none() {
             require_same_spelling(place, None).await?;
         }
-        let must_be_new = request.header("if-none-match") == Some("*") || forbids_overwriting(request);
+        // The sync engine states no condition for a file that it takes to be new. After a 412 it sees the conflict.
+        let must_be_new = request.header("if-none-match") == Some("*")
+            || forbids_overwriting(request)
+            || (expected.is_none() && request.is_sync_engine());
         let placement = Placement {
             on_conflict: if must_be_new { OnConflict::Fail } else { OnConflict::Replace },
             create_parents: is_set(request, "x-nc-webdav-auto-mkcol")
@@ -192,9 +195,10 @@ pub(crate) async fn copy_or_move(session: &Session, path: &str) -> Answer {
     from.space().require_unambiguous(&from.path).await?;
     require_same_spelling(&to, is_move.then_some(item.entry.node)).await?;
     let existing = to.item().await?;
-    // The desktop app sends no header, and does not mean to replace a folder that a colleague has just made.
+    // The desktop app sends no header, and does not mean to replace what a colleague has just made.
     let keeps_existing = forbids_overwriting(&session.request)
-        || session.request.header("overwrite").is_none() && existing.as_ref().is_some_and(Item::is_folder);
+        || session.request.header("overwrite").is_none()
+            && (session.request.is_sync_engine() || existing.as_ref().is_some_and(Item::is_folder));
     let on_conflict = if keeps_existing { OnConflict::Fail } else { OnConflict::Replace };
     let placement = Placement { on_conflict, ..Placement::default() };
     let placed = match is_move {

@@ -26,6 +26,9 @@ pub(crate) async fn answer(session: &Session, names: &[&str], upload: s3s::Body)
         set_header(&mut response, "allow", METHODS);
         return Ok(response);
     }
+    if let Some(page) = crate::paging::kept_page(session) {
+        return Ok(page);
+    }
     match names {
         ["dav"] => match method {
             "SEARCH" => search::basic(session).await,

@@ -14,6 +14,7 @@ mod login;
 mod mounts;
 mod multistatus;
 mod ocs;
+mod paging;
 mod previews;
 mod propfind;
 mod proppatch;
@@ -69,6 +70,7 @@ pub struct Nextcloud {
     files: Files,
     previews: Previews,
     search: Search,
+    pages: paging::Pages,
 }
 
 /// An authenticated request.
@@ -76,6 +78,7 @@ pub(crate) struct Session {
     pub files: Files,
     pub previews: Previews,
     pub search: Search,
+    pub pages: paging::Pages,
     pub caller: Caller,
     pub request: Incoming,
 }
@@ -93,7 +96,7 @@ impl Session {
 
 impl Nextcloud {
     pub fn new(files: Files, previews: Previews, search: Search) -> Self {
-        Self { files, previews, search }
+        Self { files, previews, search, pages: paging::Pages::default() }
     }
 
     /// `base` comes before the path in the client's URLs. The request's URI does not have it.
@@ -150,8 +153,8 @@ impl Nextcloud {
                 self.authenticate(&request).await?;
             }
         }
-        let Self { files, previews, search } = self.clone();
-        let session = Session { files, previews, search, caller, request };
+        let Self { files, previews, search, pages } = self.clone();
+        let session = Session { files, previews, search, pages, caller, request };
         match names.as_slice() {
             ["remote.php", rest @ ..] => dav::answer(&session, rest, upload).await,
             ["ocs", "v1.php" | "v2.php", rest @ ..] => ocs::answer(&session, rest).await,

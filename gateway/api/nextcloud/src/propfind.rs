@@ -9,7 +9,8 @@ use crate::{
     item::{FOLDER_TYPE, Item, hash, unique_id, web_app_path},
     listing::list_whole_folder,
     mounts::{Mount, MountKind},
-    multistatus::{Wanted, escape, http_date, multistatus, seconds, wants_children},
+    multistatus::{Wanted, escape, http_date, seconds, wants_children},
+    paging::respond,
     request::encode_path,
     tree::{Branch, Place, Tree, try_again},
 };
@@ -81,7 +82,7 @@ pub(crate) async fn answer(session: &Session, path: &str) -> Answer {
     if description.wanted.has("oc:data-fingerprint") {
         description.fingerprint = Some(fingerprint(session, Some(&place.branch)).await?);
     }
-    Ok(multistatus(items.into_iter().map(move |item| description.response(&item))))
+    respond(session, items.into_iter().map(move |item| description.response(&item))).await
 }
 
 /// When this changes, the desktop app uploads what the server lacks instead of deleting it, and keeps what it would
@@ -166,13 +167,13 @@ async fn root(session: &Session, mut tree: Tree, wanted: Wanted, is_listing: boo
     });
     let closed: Vec<String> = closed.iter().map(|mount| description.closed_response(mount)).collect();
     let rest = items.into_iter().map(move |item| description.response(&item));
-    Ok(multistatus([first].into_iter().chain(rest).chain(closed)))
+    respond(session, [first].into_iter().chain(rest).chain(closed)).await
 }
 
 /// A 207 response with these properties of the items.
 pub(crate) async fn describe(session: &Session, wanted: Wanted, items: Vec<Item>) -> Answer {
     let description = Description::new(session, wanted, &items).await?;
-    Ok(multistatus(items.into_iter().map(move |item| description.response(&item))))
+    respond(session, items.into_iter().map(move |item| description.response(&item))).await
 }
 
 /// Everything besides an item that its properties need.

@@ -116,6 +116,11 @@ impl Incoming {
         self.header("user-agent").is_some_and(|agent| agent.contains("mirall/"))
     }
 
+    /// Whether the desktop app's sync engine sends the request. Its files on demand on macOS send no request id.
+    pub fn is_sync_engine(&self) -> bool {
+        self.is_desktop() && self.header("x-request-id").is_some()
+    }
+
     pub fn is_android(&self) -> bool {
         self.header("user-agent").is_some_and(|agent| agent.contains("Nextcloud-android"))
     }

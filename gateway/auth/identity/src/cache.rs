@@ -26,7 +26,7 @@ pub(crate) struct Cache {
     /// Requests that need the same change share one read.
     reading: Arc<Mutex<()>>,
     /// Changes from this process take turns, so that they do not conflict with each other.
-    pub changing: Mutex<()>,
+    pub changing: Mutex<crate::change::Turn>,
     file: std::sync::OnceLock<Arc<PageFile>>,
     /// Set if the host has settings for an external key service.
     pub external_keys: std::sync::OnceLock<Arc<crate::external_keys::ExternalKeys>>,

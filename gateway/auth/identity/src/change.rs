@@ -17,11 +17,15 @@ use holdfast_meta_raft_machine::{
     command::{Command, Rejection, Request},
 };
 use holdfast_meta_raft_server::{Meta, MetaError, audit_log::add_detail};
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, time::Duration};
 use thiserror::Error;
+use tokio::time::Instant;
 
 /// Times that a change is tried which raced with others.
-const TRIES: usize = 20;
+const TRIES: usize = 200;
+
+/// After so many changes a process pauses, so that a stream of them cannot starve those of other processes.
+const CHANGES_PER_PAUSE: u32 = 32;
 
 /// Records of all kinds together, from which on no user is created. Each gateway reads all of them when it starts.
 const IDENTITIES_MAX: usize = 5_000_000;
@@ -31,6 +35,12 @@ const OLD_BYTES_MAX: usize = 8 << 20;
 
 /// Bytes of one change, which is one commit.
 const CHANGE_BYTES_MAX: usize = 256 << 10;
+
+#[derive(Default)]
+pub(crate) struct Turn {
+    changes: u32,
+    pause_until: Option<Instant>,
+}
 
 /// Why nothing was changed.
 #[derive(Debug, Error)]
@@ -97,13 +107,20 @@ pub(super) async fn change_indexed<T, E: From<IdentityError>>(
     mut edit: impl FnMut(&mut Records, &Identities) -> Result<T, E>,
 ) -> Result<T, E> {
     let cache = meta.shared::<Cache>();
-    let _turn = cache.changing.lock().await;
+    let mut turn = cache.changing.lock().await;
+    if let Some(end) = turn.pause_until {
+        tokio::time::sleep_until(end).await;
+    }
     for _ in 0..TRIES {
+        let started = Instant::now();
         let before = cache.at_least(meta, u64::MAX).await.map_err(IdentityError::from)?;
         let mut after = before.records.clone();
         let result = edit(&mut after, &before)?;
         revocation::keep_sessions_ended(&before, &mut after);
         if commit(meta, &before, after).await? {
+            turn.changes = (turn.changes + 1) % CHANGES_PER_PAUSE;
+            let pause = (started.elapsed() * 3).clamp(Duration::from_millis(30), Duration::from_secs(1));
+            turn.pause_until = (turn.changes == 0).then(|| Instant::now() + pause);
             return Ok(result);
         }
     }
@@ -128,7 +145,7 @@ async fn commit(meta: &Meta, before: &Identities, mut after: Records) -> Result<
     match meta.request(Request::idempotent(command)).await?.accepted() {
         Ok(_) => Ok(true),
         Err(Rejection::IdentitiesChanged) => {
-            tokio::time::sleep(std::time::Duration::from_millis(rand::random_range(0..20))).await;
+            tokio::time::sleep(Duration::from_millis(rand::random_range(0..20))).await;
             Ok(false)
         }
         Err(rejection) => invalid(rejection.to_string()),

@@ -49,6 +49,11 @@ pub(crate) fn parse(records: &Records) -> Option<Vec<RootKey>> {
     }))
 }
 
+/// Whether a rotation has ended a key that was a root key.
+pub fn is_revoked(records: &Records, access: &str) -> bool {
+    parse(records).is_some_and(|keys| !keys.iter().any(|key| key.access == access && key.is_valid(unix_ms())))
+}
+
 async fn founding_keys(meta: &Meta) -> Result<Vec<RootKey>, IdentityError> {
     let keys = meta.ask(AccessKeys {}).await?.into_iter();
     Ok(keys

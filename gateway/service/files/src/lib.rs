@@ -52,7 +52,7 @@ pub use link::{CreatedLink, LinkInfo, LinkKind, NewLink, stored_links};
 pub use operation::Operation;
 pub use search::search_roots::SearchRoot;
 pub use search::{Candidate, SearchResults};
-pub use share::collaboration::{COMMENT_PREFIX, ReceivedShare, StoredComment, VisibleShare};
+pub use share::collaboration::{COMMENT_PREFIX, COMMENTS_MAX, ReceivedShare, StoredComment, VisibleShare};
 pub use share::sharing_counts::SharingCounts;
 pub use share::{Role, ShareInfo, parse_pinned};
 pub use space::Space;

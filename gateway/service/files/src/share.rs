@@ -243,7 +243,11 @@ impl Space {
 
     async fn set_file_share(&self, path: Vec<u8>, user: &str, writes: Option<bool>) -> Result<()> {
         let command = self.share_command(path, user, writes).await?;
-        match self.gateway().engine.run(command).await {
+        let result = self.gateway().engine.run(command).await;
+        if result.is_ok() && writes != Some(true) {
+            self.cancel_lapsed_uploads(user).await;
+        }
+        match result {
             Err(EngineError::Rejected(Rejection::NoSuchKey)) => {
                 fail(ErrorKind::NotFound, "the file was just moved or deleted")
             }
@@ -357,7 +361,11 @@ impl Space {
 
     async fn set_share(&self, key: Vec<u8>, user: &str, writes: Option<bool>) -> Result<()> {
         let command = self.share_command(key, user, writes).await?;
-        match self.gateway().engine.run(command).await {
+        let result = self.gateway().engine.run(command).await;
+        if result.is_ok() && writes != Some(true) {
+            self.cancel_lapsed_uploads(user).await;
+        }
+        match result {
             Err(EngineError::Rejected(Rejection::NoSuchKey)) => {
                 let or = if writes.is_some() { "" } else { ", or is not shared with that user" };
                 fail(ErrorKind::NotFound, format!("the folder does not exist{or}"))

@@ -53,6 +53,9 @@ impl NewUpload {
 #[derive(Serialize, Deserialize)]
 struct Plan {
     user: String,
+    /// The name by which the user opened the space. Empty in the uploads of older gateways.
+    #[serde(default)]
+    space: String,
     piece_bytes: u64,
     file: NewUpload,
     /// Whether the visitor of an upload link sends it in the user's name.
@@ -85,9 +88,10 @@ pub(crate) fn format_id(id: UploadId, space: &str, path: &[u8]) -> String {
     BASE64_URL_SAFE_NO_PAD.encode(parts.concat())
 }
 
-/// The user who started a resumable upload.
-pub(crate) fn user_of(extra: &Extra) -> Option<String> {
-    serde_json::from_str::<Plan>(extra.documents.get(RESUMABLE_UPLOAD)?).ok().map(|plan| plan.user)
+impl Plan {
+    fn of(extra: &Extra) -> Option<Self> {
+        serde_json::from_str(extra.documents.get(RESUMABLE_UPLOAD)?).ok()
+    }
 }
 
 /// The multipart upload, the space and the path that an id names. An id is no secret and grants nothing.
@@ -124,6 +128,7 @@ impl Space {
         let encryption = self.encryption_over(replaced).await?;
         let plan = Plan {
             user: self.caller.user.clone(),
+            space: self.name.clone(),
             piece_bytes,
             file,
             through_link: self.link.is_some(),
@@ -164,9 +169,8 @@ impl Space {
         let key = self.entry_key(&path)?;
         let query = UploadWith { bucket: self.bucket.bucket.id, key: key.clone(), id };
         let (_, extra) = self.meta().ask(query).await?.ok_or_else(missing)?;
-        let plan = extra.documents.get(RESUMABLE_UPLOAD).and_then(|text| serde_json::from_str(text).ok());
         let is_own = |plan: &Plan| plan.user == self.caller.user && plan.through_link == self.link.is_some();
-        let plan = plan.filter(is_own).ok_or_else(missing)?;
+        let plan = Plan::of(&extra).filter(is_own).ok_or_else(missing)?;
         self.require(Operation::Write, Some(&key))?;
         let encryption = Encryption::opened(self.gateway(), Some(&self.auth), None, &extra).await?;
         Ok(Upload { space: self, path, key, id, plan, encryption })

@@ -10,7 +10,7 @@ use holdfast_boxed::boxed;
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_files::{
-    COMMENT_PREFIX, Caller, ErrorKind, Files, GatewayError, Result, Space, StoredComment,
+    COMMENT_PREFIX, COMMENTS_MAX, Caller, ErrorKind, Files, GatewayError, Result, Space, StoredComment,
 };
 use holdfast_gateway_identity::{
     Identities,
@@ -25,9 +25,6 @@ const TEXT_MAX: usize = 4000;
 
 /// Mentions in a comment. Each costs a permission check.
 const MENTIONS_MAX: usize = 20;
-
-/// Comments on a file. They are listed in one response.
-const COMMENTS_MAX: u32 = 1000;
 
 /// Comments by one author at once, and the pause between further ones. All comments in a space share one budget of bytes.
 const COMMENTS_AT_ONCE: u32 = 100;

@@ -314,7 +314,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         }
         // What is locked stays where it is known.
         let config = self.config(bucket)?;
-        if config.object_lock {
+        if config.object_lock && !self.cause.is_privileged {
             return Err(Rejection::BucketState.into());
         }
         let found = self.entry_in(Tree::Live, bucket, from)?;
@@ -513,7 +513,8 @@ impl<V: View + ?Sized> Tx<'_, V> {
         let minds = self.header.cluster_version >= cluster_version::TREE_CHANGE_GUARDS;
         let follow = self.header.cluster_version >= cluster_version::LINKS_FOLLOW_DELETED;
         // What is locked stays where it is known.
-        let stays = config.versioning == Versioning::Off || minds && config.object_lock;
+        let stays =
+            config.versioning == Versioning::Off || minds && config.object_lock && !self.cause.is_privileged;
         let hidden = if stays { None } else { self.entry_in(Tree::Hidden, bucket, path)? };
         let Some((name, entry)) = hidden else {
             // Links to what is gone for good lead to nothing else.
@@ -538,6 +539,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
             && slash == b"/"
             && aside.len() > path.len()
             && *looks > 0
+            && !self.cause.is_privileged
             && !self.fits_below(Tree::Hidden, bucket, entry.node(), aside.len(), looks)?
         {
             // They stay, and what is deleted later joins them.

@@ -23,7 +23,8 @@ impl<V: View + ?Sized> Tx<'_, V> {
 
     pub(super) fn change_protection(&mut self, bucket: BucketId, change: ProtectionChange) -> Step<Outcome> {
         match change {
-            ProtectionChange::Rewind { actor, step } => {
+            ProtectionChange::Rewind { actor, step, undoes, is_privileged } => {
+                (self.cause.undoes, self.cause.is_privileged) = (undoes, is_privileged);
                 self.begin_action(bucket, actor)?;
                 self.rewind(bucket, *step)?;
             }

@@ -9,8 +9,8 @@ use crate::{
     protection::{Log, Section, THINNING_MS, pin_key},
     quotas::Limit,
     records::{
-        AUTHOR, DirEntry, Extra, FileImage, HeldVersion, Location, NodeImage, Pin, Protection, Record, Stamp,
-        UndoRecord, Version,
+        AUTHOR, Authors, DirEntry, Extra, FileImage, HeldVersion, Location, NodeImage, Pin, Protection,
+        Record, Stamp, UndoRecord, Version,
     },
     time::AGREEMENT_MS,
 };
@@ -39,6 +39,9 @@ pub(super) struct Cause {
     pub author: Option<String>,
     /// The node that a rewind changes. A purged file gets this id again, and quotas do not apply.
     pub rewound: Option<NodeId>,
+    /// See [`ProtectionChange::Rewind`](crate::command::ProtectionChange::Rewind).
+    pub undoes: Option<Authors>,
+    pub is_privileged: bool,
     pub is_pruning: bool,
     /// The keys of the directory entries of files whose properties may have changed.
     pub described: Vec<Vec<u8>>,
@@ -88,9 +91,15 @@ impl<V: View + ?Sized> Tx<'_, V> {
             let exists = sides[1].is_some();
             adds |= self.log_node(bucket, &mut state, &old, node, sides)? && exists;
         }
+        // Rewinds go on above the limit, until the records' index alone takes twice as much.
+        let counted = if self.cause.rewound.is_some() {
+            (known.next - known.first) * INDEX_BYTES / 2
+        } else {
+            known.bytes
+        };
         if adds
-            && self.cause.rewound.is_none()
-            && let Some(limit) = self.undo_log(bucket).limit(&known)?.filter(|limit| known.bytes > *limit)
+            && !self.cause.is_privileged
+            && let Some(limit) = self.undo_log(bucket).limit(&known)?.filter(|limit| counted > *limit)
         {
             return Err(Rejection::OverLimit(Limit::ProtectedBytes(limit)).into());
         }
@@ -172,7 +181,8 @@ impl<V: View + ?Sized> Tx<'_, V> {
         let is_follow_up =
             own_save_ms.is_some_and(|saved_ms| saved_ms.abs_diff(stamp.wall_ms) < FOLLOW_UP_MS);
         let (position, is_rewind) = (state.next, self.cause.rewound.is_some());
-        let record = UndoRecord { node, stamp, author, is_rewind, is_follow_up, before, after };
+        let undoes = self.cause.undoes.clone();
+        let record = UndoRecord { node, stamp, author, is_rewind, undoes, is_follow_up, before, after };
         if let Some(version) = record.ended_version() {
             let key = pin_key(bucket, node, version);
             let may_be_thinned = is_follow_up

@@ -178,6 +178,9 @@ impl Command {
             Self::Attached(_) => cluster_version::ATTACHED_RECORDS,
             Self::EditLink(_) => cluster_version::LINK_SETTINGS,
             Self::Backup(change) => change.since_version(),
+            Self::Directory(change) if matches!(**change, super::DirectoryChange::ReserveIn { .. }) => {
+                cluster_version::PROTECTION_PERIOD
+            }
             Self::Directory(_) | Self::Partition(_) => cluster_version::PARTITIONS,
             Self::ConfirmTime { .. } | Self::SettleTime => cluster_version::TRUSTED_TIME,
             Self::BeginKeyRotation | Self::ReplaceAuthority(_) => cluster_version::KEY_ROTATION,

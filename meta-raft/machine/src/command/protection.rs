@@ -1,7 +1,7 @@
 //! The commands of the [protection period](crate::protection).
 
 use super::{Actor, Command, Precondition};
-use crate::records::{Extra, NodeImage, VersionName};
+use crate::records::{Authors, Extra, NodeImage, VersionName};
 use holdfast_core::ids::{BucketId, NodeId, VersionId};
 use serde::{Deserialize, Serialize};
 
@@ -11,6 +11,10 @@ pub enum ProtectionChange {
     Rewind {
         actor: Actor,
         step: Box<RewindStep>,
+        /// The rewind undoes only their changes.
+        undoes: Option<Authors>,
+        /// An administrator's rewind passes the size limit, and undoes moves from before Object Lock was turned on.
+        is_privileged: bool,
     },
     /// Removes held versions before their time.
     Erase(Vec<(NodeId, VersionId)>),

@@ -59,6 +59,7 @@ impl Log<'_> {
         };
         let Some(goal) = goal else { return Ok(None) };
         let Some(mut goal) = self.confine(cursor, node, goal)? else { return Ok(None) };
+        self.use_new_folder(cursor, &mut goal.image)?;
         if let Some(NodeImage { file: Some(wanted), location }) = &goal.image
             && self.content(node, wanted.version)?.is_none()
         {
@@ -99,6 +100,22 @@ impl Log<'_> {
             image.file = at_start.file;
         }
         Ok(Some(goal))
+    }
+
+    /// If a folder above the chosen path was deleted and created again, what returns goes into the new one.
+    pub(super) fn use_new_folder(
+        self,
+        cursor: &Cursor,
+        image: &mut Option<NodeImage>,
+    ) -> Result<(), KvError> {
+        if let (Some(root), Some(NodeImage { location, .. })) = (&cursor.root, image)
+            && !root.new_folders.is_empty()
+            && self.location(location.parent)?.is_none()
+            && let Some(path) = self.path_at(location.parent, cursor.from)?
+        {
+            location.parent = root.new_folders.get(&path).copied().unwrap_or(location.parent);
+        }
+        Ok(())
     }
 
     /// Whether a node was in the chosen folder at the chosen time. A newer node belongs to the folder that it is in.
@@ -148,7 +165,9 @@ impl Log<'_> {
             (Replay { image: first.before.clone(), ..Replay::default() }, false);
         for position in positions.into_iter().filter(|position| *position < cursor.end) {
             let record = self.record(position)?;
-            if authors.includes(&record.author) {
+            // An earlier attempt with another time must not affect the result.
+            let is_attempt = record.undoes.as_ref().is_some_and(|undone| authors.covers(undone));
+            if is_attempt || authors.includes(&record.author) {
                 is_touched = true;
                 replay.skip(record);
             } else {

@@ -4,6 +4,7 @@
 //! compares every node with its goal. A preview is that pass alone.
 
 use super::{Log, goal::Goal, path_of};
+pub use crate::records::Authors;
 use crate::{
     command::{RewindAction, RewindStep},
     nodes, query,
@@ -21,20 +22,6 @@ const RECORDS: usize = 1000;
 
 /// A page ends once it has so many steps, because other writes wait while they are applied.
 const STEPS: usize = 250;
-
-/// One person, on one device or on all.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Authors {
-    pub user: String,
-    pub device: Option<String>,
-}
-
-impl Authors {
-    pub(super) fn includes(&self, author: &str) -> bool {
-        let (user, device) = author.split_once('\n').unwrap_or_default();
-        user == self.user && self.device.as_ref().is_none_or(|wanted| wanted == device)
-    }
-}
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Request {
@@ -62,6 +49,8 @@ pub(super) struct Root {
     pub node: Option<NodeId>,
     /// The paths that the name and the node had at the chosen time.
     pub paths: Vec<Vec<u8>>,
+    /// The folders above it that are newer than the chosen time, by the paths that their names had then.
+    pub new_folders: BTreeMap<Vec<u8>, NodeId>,
 }
 
 /// The progress of a rewind.
@@ -112,6 +101,8 @@ pub struct Planned {
     pub moved: Option<Extra>,
     /// For a restore of a file, its key at the chosen time.
     pub former_key: Option<Vec<u8>>,
+    /// Where the history of a deleted file is, which returns with it.
+    pub trash_key: Option<Vec<u8>>,
     /// The step only frees a name.
     pub is_aside: bool,
 }
@@ -158,17 +149,22 @@ pub fn start(
 
 fn root_at(log: Log<'_>, path: &[u8], from: u64) -> Result<Root, KvError> {
     let (mut node, mut by_name, mut by_node) = (Some(NodeId::ROOT), Vec::new(), Vec::new());
+    let (mut new_folders, mut is_new_folder) = (BTreeMap::new(), false);
     for name in path.split(|byte| *byte == b'/') {
+        new_folders.extend(node.filter(|_| is_new_folder).map(|node| (by_node.clone(), node)));
         let folder = [name, b"/"].concat();
         let find = |name: &[u8]| {
             node.map_or(Ok(None), |parent| log.entry(&Location { parent, name: name.to_vec() }))
         };
-        node = find(&folder)?.or(find(name)?).map(|entry| entry.node());
+        let entry = find(&folder)?.or(find(name)?);
+        node = entry.as_ref().map(DirEntry::node);
+        let former = node.map_or(Ok(None), |node| log.path_at(node, from))?;
+        is_new_folder = former.is_none() && entry.is_some_and(|entry| entry.is_directory());
         by_name = [by_node, folder].concat();
-        by_node = node.map_or(Ok(None), |node| log.path_at(node, from))?.unwrap_or_else(|| by_name.clone());
+        by_node = former.unwrap_or_else(|| by_name.clone());
     }
     let paths = [by_name, by_node].map(|path| path.strip_suffix(b"/").unwrap_or(&path).to_vec());
-    Ok(Root { node, paths: paths.into() })
+    Ok(Root { node, paths: paths.into(), new_folders })
 }
 
 /// `None` if the undo log no longer reaches back to the cursor's time.
@@ -245,7 +241,9 @@ impl Planner<'_> {
             return Ok(());
         }
         self.former.insert(node, record.before.as_ref().map(|image| image.location.clone()));
-        let Some(goal) = self.log.goal_from(self.cursor, record)? else { return Ok(()) };
+        let Some(goal) = self.log.goal_from(self.cursor, record)? else {
+            return if pass == Pass::Compare { self.compare_ancestor(node) } else { Ok(()) };
+        };
         self.page.has_match = true;
         match goal.image {
             _ if pass == Pass::Compare => self.compare(node, goal),
@@ -298,7 +296,13 @@ impl Planner<'_> {
         self.occupants.extend(after.iter().map(|image| (image.location.clone(), Some(node))));
         self.images.insert(node, after);
         let step = RewindStep { node, expected, planned_at: self.planned_at, key, parent, action };
-        self.page.steps.push(Planned { step, moved: None, former_key: None, is_aside: false });
+        self.page.steps.push(Planned {
+            step,
+            moved: None,
+            former_key: None,
+            trash_key: None,
+            is_aside: false,
+        });
         Ok(self.page.steps.last_mut())
     }
 
@@ -340,7 +344,10 @@ impl Planner<'_> {
         let wanted = self.log.goal(self.cursor, node)?.and_then(|goal| goal.image).or(self.image(node)?);
         match self.log.positions_of(node, self.cursor.from, 1)?.pop() {
             Some(first) if wanted.is_none() => {
-                self.log.record(first).map(|record| record.before.or(record.after))
+                let record = self.log.record(first)?;
+                let mut image = record.before.or(record.after);
+                self.log.use_new_folder(self.cursor, &mut image)?;
+                Ok(image)
             }
             Some(_) | None => Ok(wanted),
         }
@@ -395,7 +402,7 @@ impl Planner<'_> {
         wanted: &Location,
     ) -> Result<Option<Vec<(NodeId, Location)>>, KvError> {
         let (bare, mut found) = (wanted.name.strip_suffix(b"/").unwrap_or(&wanted.name), Vec::new());
-        for name in [bare.to_vec(), [bare, b"/"].concat()] {
+        for name in [bare.to_vec(), [bare, b"/"].concat()].into_iter().filter(|name| !name.is_empty()) {
             let location = Location { parent: wanted.parent, name };
             let Some(other) = self.occupant(&location)?.filter(|other| *other != node) else { continue };
             let was_there = self.former_location(other)?.as_ref() == Some(&location);
@@ -437,8 +444,9 @@ impl Planner<'_> {
         extra.documents.extend(file.properties.clone().map(|text| (FILE.to_owned(), text)));
         let action = RewindAction::RestoreFile { version: file.version, extra, may_replace_original: false };
         let former_key = path_of(node, |node| self.former_location(node))?;
+        let trash_key = if self.image(node)?.is_none() { self.log.trash_key(node)? } else { None };
         if let Some(planned) = self.push(node, action, Some(wanted))? {
-            planned.former_key = former_key;
+            (planned.former_key, planned.trash_key) = (former_key, trash_key);
         }
         Ok(())
     }
@@ -486,6 +494,36 @@ impl Planner<'_> {
                 .is_some_and(|wanted| current.is_none_or(|current| current.file != wanted.file)),
             problem,
         });
+        Ok(())
+    }
+
+    /// Names a folder that was above the chosen path, if it exists and something newer has its name. The files of the
+    /// chosen time are then in it, and not at the chosen path.
+    fn compare_ancestor(&mut self, node: NodeId) -> Result<(), KvError> {
+        let (Some(root), Some(former)) = (&self.cursor.root, self.former_location(node)?) else {
+            return Ok(());
+        };
+        if !former.name.ends_with(b"/") {
+            return Ok(());
+        }
+        let (Some(path), Some(current)) =
+            (path_of(node, |node| self.former_location(node))?, self.image(node)?)
+        else {
+            return Ok(());
+        };
+        let is_labelled = current.location.name == former.labelled("restored", node).name
+            && self.log.image_at(node, self.cursor.end)?.is_none();
+        if is_labelled || root.new_folders.contains_key(&path) {
+            let (key, problem) = (self.key(node)?, Some(Problem::NameTaken));
+            let wanted_key = key.clone();
+            self.page.differences.push(Difference {
+                key,
+                wanted_key,
+                needs_move: false,
+                needs_restore: false,
+                problem,
+            });
+        }
         Ok(())
     }
 

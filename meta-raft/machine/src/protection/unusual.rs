@@ -6,7 +6,8 @@ use crate::{
     records::{Location, NodeImage, UndoRecord},
 };
 use holdfast_core::{
-    file_names::{extends_name, is_program_litter, is_temporary},
+    file_changes::{MASS_FILES_MIN, is_litter, is_unusual},
+    file_names::extends_name,
     ids::{BucketId, NodeId},
     kv::{KvError, View},
 };
@@ -15,11 +16,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// An author's changes belong to one burst until they pause for this long.
 pub const PAUSE_MS: u64 = 10 * 60_000;
-
-/// A burst is unusual if it affects this part of the files. Fewer than the minimum never are, and the maximum always is.
-const PERCENT: u64 = 30;
-const FILES_MIN: u64 = 50;
-const FILES_MAX: u64 = 1000;
 
 /// Records that one query examines. Half of them were examined before, so that no burst falls between two queries.
 const RECORDS: u64 = 10_000;
@@ -64,7 +60,7 @@ pub fn find(
     let from = examined.unwrap_or(0).min(state.next).saturating_sub(RECORDS / 2).max(recent);
     let end = state.next.min(from + RECORDS);
     let mut findings = Findings { bursts: Vec::new(), examined: Some(end), has_more: end < state.next };
-    if end - from < FILES_MIN || examined == Some(end) {
+    if end - from < MASS_FILES_MIN || examined == Some(end) {
         return Ok(findings);
     }
     let mut records = log.records(from..end, RECORDS as usize)?;
@@ -117,12 +113,7 @@ fn affected_files(log: Log<'_>, burst: &[(u64, UndoRecord)]) -> Result<Option<u6
                     || after.file.as_ref().is_some_and(|new| new.digest != file.digest)
             }
         };
-        if !is_affected
-            || record.is_follow_up
-            || file.bytes == 0
-            || is_temporary(name)
-            || is_program_litter(name)
-        {
+        if !is_affected || record.is_follow_up || file.bytes == 0 || is_litter(name) {
             continue;
         }
         // A checkout appends nothing to names. A marker that the burst itself created covers only the burst's own files.
@@ -133,8 +124,7 @@ fn affected_files(log: Log<'_>, burst: &[(u64, UndoRecord)]) -> Result<Option<u6
             affected.insert(record.node);
         }
     }
-    Ok(Some(affected.len() as u64)
-        .filter(|count| *count >= (files * PERCENT / 100).clamp(FILES_MIN, FILES_MAX)))
+    Ok(Some(affected.len() as u64).filter(|count| is_unusual(*count, files)))
 }
 
 /// If the folder was in a working tree at `position`, whether that tree existed at `start`.

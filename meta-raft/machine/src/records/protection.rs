@@ -158,6 +158,24 @@ pub struct NodeImage {
     pub file: Option<FileImage>,
 }
 
+/// One person, on one device or on all.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Authors {
+    pub user: String,
+    pub device: Option<String>,
+}
+
+impl Authors {
+    pub(crate) fn includes(&self, author: &str) -> bool {
+        let (user, device) = author.split_once('\n').unwrap_or_default();
+        user == self.user && self.device.as_ref().is_none_or(|wanted| wanted == device)
+    }
+
+    pub(crate) fn covers(&self, other: &Self) -> bool {
+        self == other || (self.user == other.user && self.device.is_none())
+    }
+}
+
 /// What one command did to one file or folder.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UndoRecord {
@@ -166,6 +184,8 @@ pub struct UndoRecord {
     /// An [`AUTHOR`](super::AUTHOR) document. Empty for the server's own changes.
     pub author: String,
     pub is_rewind: bool,
+    /// The rewind undid only their changes.
+    pub undoes: Option<Authors>,
     /// The same author saved the version in `before` less than a minute earlier.
     pub is_follow_up: bool,
     pub before: Option<NodeImage>,

@@ -18,7 +18,9 @@ const REASONS = {
   changed_meanwhile: t('It changed during the restore, and was left alone.'),
   edited_by_others: t('Someone else saved it afterwards. Their version stays.'),
   name_taken: t('It gets this name, because something else has its earlier one.'),
-  refused: t('It is locked, or you may not change it.'),
+  refused: t('It is locked, or you may not change it. An administrator can restore it.'),
+  before_period: t('It was purged, and returns only for a time within the protection period.'),
+  unencrypted: t('It is restored, but is not encrypted until it is saved again.'),
   pruned: t('The version of that time is no longer kept.'),
 };
 

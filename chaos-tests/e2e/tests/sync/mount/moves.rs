@@ -66,3 +66,25 @@ fn a_moved_file_stays_on_the_server_until_its_copy_is_stored() {
     mount.wait_until_uploaded();
     assert_eq!(s3.get("/docs/file"), b"second");
 }
+
+#[test]
+fn moved_files_of_one_size_and_time_each_wait_for_their_own_copy() {
+    if !has_fuse() {
+        return;
+    }
+    let world = World::new();
+    let (s3, laptop) = (world.client(), world.device("laptop"));
+    ["docs", "team"].iter().for_each(|name| drop(laptop.run(&["spaces", "create", name])));
+    let policy = br#"{"Statement": [
+        {"Effect": "Deny", "Principal": "*", "Action": "s3:PutObject", "Resource": "arn:aws:s3:::team/b"}]}"#;
+    assert_eq!(s3.request("PUT", "/team", &[("policy", "")], policy).status, 204);
+    let mount = Mount::at(&laptop, "cloud");
+    mount.start(&[]);
+    mount.shell("for name in a b c; do echo $name > docs/$name; touch -d 2020-01-01 docs/$name; done");
+    mount.wait_until_uploaded();
+    laptop.run(&["sync", "pause"]);
+    mount.shell("mv docs/a docs/b docs/c team/");
+    laptop.run(&["sync", "resume"]);
+    eventually("only the refused move waits", || mount.status()["pending_changes"].as_u64() <= Some(2));
+    assert_eq!(s3.list("docs", ""), ["b"]);
+}

@@ -41,7 +41,9 @@ fn cached_files_that_a_restored_server_lacks_are_saved() {
     (known.transport, newer.transport) = (Some("tcp"), Some("tcp"));
     known.run(&["spaces", "create", "later"]);
     let (mount, second) = (Mount::at(&known, "cloud"), Mount::at(&newer, "second"));
+    world.client().put("/docs/film", &common::noise(1, 40 << 20));
     mount.start(&[]);
+    mount.shell("head -c 1 docs/film");
     mount.shell("cat docs/old; printf friday > docs/plan; printf new > docs/new; printf more > later/notes");
     mount.wait_until_uploaded();
     second.start(&["docs"]);
@@ -56,7 +58,9 @@ fn cached_files_that_a_restored_server_lacks_are_saved() {
     for (path, text) in [("docs/plan", "friday"), ("docs/new", "new"), ("later/notes", "more")] {
         assert_eq!(unsent(&known, path).as_deref(), Some(text), "{path}");
     }
-    assert_eq!(common::files(&known.home.join("unsent")).len(), 3, "what the server has is not saved");
+    let saved = common::files(&known.home.join("unsent"));
+    assert!(saved.iter().any(|path| path.ends_with("docs/film (incomplete)")), "{saved:?}");
+    assert_eq!(saved.len(), 4, "what the server has is not saved");
 
     eventually("the newer device is told", || {
         second.status()["problem"].to_string().contains("was restored")
@@ -83,6 +87,13 @@ fn a_rollback_of_the_servers_disks_counts_as_a_restore_and_a_failed_save_keeps_t
     mount.start(&["docs"]);
     mount.write("sketch", "drawn");
     mount.wait_until_uploaded();
+    let mut tablet = world.device("tablet");
+    tablet.transport = Some("tcp");
+    let forced = Mount::at(&tablet, "second");
+    forced.start(&["docs"]);
+    forced.write("notes", "typed");
+    forced.wait_until_uploaded();
+    fs::write(tablet.home.join("unsent"), "").expect("a file takes the folder's name");
     let obstacle = laptop.home.join("unsent");
     fs::write(&obstacle, "").expect("a file takes the folder's name");
 
@@ -95,4 +106,9 @@ fn a_rollback_of_the_servers_disks_counts_as_a_restore_and_a_failed_save_keeps_t
     fs::remove_file(obstacle).expect("the name is freed");
     eventually("the cache is emptied", || mount.status()["cached_bytes"] == 0);
     assert_eq!(unsent(&laptop, "sketch").as_deref(), Some("drawn"));
+
+    assert!(tablet.refused(&["unmount", "--force", &forced.top]).contains("is kept"));
+    fs::remove_file(tablet.home.join("unsent")).expect("the name is freed");
+    tablet.run(&["unmount", "--force", &forced.top]);
+    assert_eq!(unsent(&tablet, "notes").as_deref(), Some("typed"));
 }

@@ -2,7 +2,7 @@
 
 use super::{APP_ROOT, Case, Clients, content, text};
 use crate::client::url;
-use holdfast_e2e::client::Response;
+use holdfast_e2e::{client::Response, devices::Device};
 use serde_json::json;
 use std::{fs, path::Path};
 
@@ -17,9 +17,18 @@ pub enum Front {
     Apps,
     /// The folder that the daemon syncs.
     Folder,
+    Mount,
     /// `hf cp`, `hf mv` and so on.
     Commands,
     S3,
+}
+
+#[derive(Clone, Copy)]
+pub struct Step<'a> {
+    pub verb: &'a str,
+    pub path: &'a str,
+    pub to: &'a str,
+    pub content: &'a [u8],
 }
 
 /// The error holds what the front end said.
@@ -42,15 +51,20 @@ impl Clients {
             let verb = words.next().expect("a verb");
             let path = case.path(words.next().expect("a path"));
             let to = case.path(words.next().unwrap_or_default());
-            match front {
-                Front::WebApi => accepted(self.by_web(verb, &path, &to)),
-                Front::Dav => accepted(self.by_dav("/dav/docs", verb, &path, &to)),
-                Front::Apps => accepted(self.by_dav(APP_ROOT, verb, &path, &to)),
-                Front::Folder => self.in_folder(verb, &path, &to),
-                Front::Commands => self.by_command(verb, &path, &to),
-                Front::S3 => accepted(self.by_s3(verb, &path)),
-            }
+            self.step(front, Step { verb, path: &path, to: &to, content: content(4).as_bytes() })
         })
+    }
+
+    pub(super) fn step(&self, front: Front, step: Step<'_>) -> Outcome {
+        match front {
+            Front::WebApi => accepted(self.by_web(step)),
+            Front::Dav => accepted(self.by_dav("/dav/docs", step)),
+            Front::Apps => accepted(self.by_dav(APP_ROOT, step)),
+            Front::Folder => Self::in_folder(&self.device, step),
+            Front::Mount => Self::in_folder(&self.mounted, step),
+            Front::Commands => self.by_command(step),
+            Front::S3 => accepted(self.by_s3(step)),
+        }
     }
 
     pub(super) fn lock(&self, path: &str) {
@@ -72,12 +86,12 @@ impl Clients {
         text(&self.versions(path)[1]["id"])
     }
 
-    fn by_web(&self, verb: &str, path: &str, to: &str) -> Response {
+    fn by_web(&self, Step { verb, path, to, content }: Step<'_>) -> Response {
         let post = |route, body| self.web.json("POST", route, body);
         match verb {
             "put" => {
                 let query = [("space", "docs"), ("path", path), ("on_conflict", "replace")];
-                self.web.send("PUT", &url("/content", &query), content(4).as_bytes())
+                self.web.send("PUT", &url("/content", &query), content)
             }
             "mv" => post(
                 "/files/move",
@@ -99,10 +113,10 @@ impl Clients {
         }
     }
 
-    fn by_dav(&self, root: &str, verb: &str, path: &str, to: &str) -> Response {
+    fn by_dav(&self, root: &str, Step { verb, path, to, content }: Step<'_>) -> Response {
         let target = format!("{root}/{path}");
         match verb {
-            "put" => self.dav.raw("PUT", &target, content(4).as_bytes()),
+            "put" => self.dav.raw("PUT", &target, content),
             "mv" => {
                 let destination = format!("http://{}{root}/{to}", self.dav.address);
                 self.dav.with("destination", &destination).with("overwrite", "T").raw("MOVE", &target, b"")
@@ -112,11 +126,11 @@ impl Clients {
         }
     }
 
-    fn in_folder(&self, verb: &str, path: &str, to: &str) -> Outcome {
-        let path = self.device.path(path);
+    fn in_folder(device: &Device, Step { verb, path, to, content }: Step<'_>) -> Outcome {
+        let path = device.path(path);
         let result = match verb {
-            "put" => fs::write(path, content(4)),
-            "mv" => fs::rename(path, self.device.path(to)),
+            "put" => fs::write(path, content),
+            "mv" => fs::rename(path, device.path(to)),
             "rm" if Path::new(&path).is_dir() => fs::remove_dir_all(path),
             "rm" => fs::remove_file(path),
             _ => panic!("a synced folder has no {verb}"),
@@ -124,12 +138,12 @@ impl Clients {
         result.map_err(|error| error.to_string())
     }
 
-    fn by_command(&self, verb: &str, path: &str, to: &str) -> Outcome {
+    fn by_command(&self, Step { verb, path, to, content }: Step<'_>) -> Outcome {
         let place = format!("docs/{path}");
         let result = match verb {
             "put" => {
                 let source = self.device.root.with_file_name("upload.txt");
-                fs::write(&source, content(4)).expect("the file is written");
+                fs::write(&source, content).expect("the file is written");
                 self.hf(&["cp", &source.display().to_string(), &format!("docs:{path}")])
             }
             "mv" => self.hf(&["mv", &place, &format!("docs/{to}")]),
@@ -141,12 +155,12 @@ impl Clients {
         result.map(drop)
     }
 
-    fn by_s3(&self, verb: &str, path: &str) -> Response {
+    fn by_s3(&self, Step { verb, path, content, .. }: Step<'_>) -> Response {
         let key = format!("/docs/{path}");
         // Newest first.
         let ids = || self.s3_versions(path).elements("VersionId");
         match verb {
-            "put" => self.s3.request("PUT", &key, &[], content(4).as_bytes()),
+            "put" => self.s3.request("PUT", &key, &[], content),
             "rm" => self.s3.request("DELETE", &key, &[], b""),
             "restore" => {
                 let marker = ids().into_iter().next().unwrap_or_default();

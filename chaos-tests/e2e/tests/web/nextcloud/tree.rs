@@ -585,3 +585,50 @@ fn apps_work_under_a_path() {
     let link = expect(302, stranger.raw("GET", &format!("/cloud/index.php/f/{id}"), b""));
     assert_eq!(link.headers["location"], format!("/cloud/files?id={id}"));
 }
+
+#[test]
+fn the_sync_engine_replaces_no_file_that_it_has_not_seen() {
+    let world = World::new();
+    let app = App::new(&Web::sign_in(world.web(), "alice"), "alice");
+    ["minutes", "other"].iter().for_each(|name| drop(app.put(name, b"theirs")));
+    let [agent, id] = [("user-agent", "Mozilla/5.0 (Linux) mirall/3.16.7"), ("x-request-id", "1")];
+    expect(412, app.file("PUT", "minutes", &[agent, id], b"mine"));
+    expect(
+        412,
+        app.file("MOVE", "other", &[agent, id, ("destination", &app.target("files", "minutes"))], b""),
+    );
+    expect(
+        204,
+        app.file(
+            "PUT",
+            "minutes",
+            &[agent, id, ("if-match", &app.stat("minutes").text("d:getetag"))],
+            b"mine",
+        ),
+    );
+}
+
+#[test]
+fn the_pages_of_a_listing_are_complete_or_fail() {
+    let world = World::new();
+    let app = App::new(&Web::sign_in(world.web(), "alice"), "alice");
+    ["a", "b", "c", "d"].iter().for_each(|name| drop(app.put(name, b"text")));
+    // Another body misses the kept pages, as a request to another gateway does.
+    let page = |offset: &str, token: &str, body: &[u8]| {
+        let position = [("x-nc-paginate-offset", offset), ("x-nc-paginate-token", token)];
+        app.file(
+            "PROPFIND",
+            "",
+            &[[("x-nc-paginate", "true"), ("x-nc-paginate-count", "2")], position].concat(),
+            body,
+        )
+    };
+    let names = |page: Response| entries(&page).iter().map(Entry::name).collect::<Vec<_>>().join(" ");
+    let first = page("0", "", b"");
+    let token = first.headers["x-nc-paginate-token"].clone();
+    assert_eq!(first.headers["x-nc-paginate-total"], "5");
+    assert_eq!([first, page("2", &token, b" "), page("9", &token, b"")].map(names), ["alice a", "b c", ""]);
+    expect(204, app.file("DELETE", "a", &[], b""));
+    assert_eq!(names(page("4", &token, b"")), "d");
+    expect(503, page("4", &token, b"  "));
+}

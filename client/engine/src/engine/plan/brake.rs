@@ -8,17 +8,11 @@ use crate::{
 };
 use futures::future::select;
 use holdfast_client_sync::{Id, Side};
+use holdfast_core::file_changes::{DELETIONS_MIN, is_mass_deletion};
 use std::pin::pin;
 
-/// More deletions than this, and more than this share of all, are asked about before they are carried out.
-const BRAKE_FILES: i64 = 50;
-const BRAKE_SHARE: i64 = 2;
-
-/// More are asked about, whatever share they are.
-const BRAKE_MOST: i64 = 10_000;
-
-/// As many as this are asked about where they are all there is, though they went one by one, or with one directory.
-const BRAKE_ALL: i64 = 10;
+/// The most confirmed deletions that may stay undone without another question.
+const LEFTOVERS_MAX: i64 = 10_000;
 
 impl Engine {
     /// Holds all deletions until the user confirms them, if many or all files would be deleted, at once or gradually.
@@ -89,7 +83,7 @@ impl Engine {
         let before = if side == Side::Remote { there } else { here };
         let count = now + before;
         // To count all takes time where there is much.
-        if count < BRAKE_ALL && !in_any_case {
+        if count.unsigned_abs() < DELETIONS_MIN && !in_any_case {
             return Ok(None);
         }
         let (all, place) = match side {
@@ -97,8 +91,7 @@ impl Engine {
             Side::Remote => (count + self.files() as i64, "on the server"),
             Side::Local => (before + self.store.count(side)?, "on this computer"),
         };
-        let is_much = count >= all || count > BRAKE_MOST || count > BRAKE_FILES && count * BRAKE_SHARE > all;
-        if !in_any_case && !is_much {
+        if !in_any_case && !is_mass_deletion(count.unsigned_abs(), all.unsigned_abs()) {
             return Ok(None);
         }
         let folders = match self.store.deleted_directories(side)?.as_slice() {
@@ -117,6 +110,9 @@ impl Engine {
             }
         };
         let advice = match before {
+            0 if side == Side::Local && self.versioned => format!(
+                "{answers}. If the space was just restored to an earlier time, they are the newer files: confirm"
+            ),
             0 => answers.to_owned(),
             _ => format!(
                 "{answers}. {before} more were already deleted in the last ten minutes, and --undo will not restore \
@@ -140,7 +136,7 @@ impl Engine {
         }
         // Of what was confirmed nobody asks again: nor of directories that stay for what is not synced, and are all there is.
         for (side, left) in [(Side::Remote, left_there), (Side::Local, left_here)] {
-            self.store.set_brake(side, Brake { leftovers: left.min(BRAKE_MOST), holds: false })?;
+            self.store.set_brake(side, Brake { leftovers: left.min(LEFTOVERS_MAX), holds: false })?;
         }
         self.store.forget_deleted()
     }

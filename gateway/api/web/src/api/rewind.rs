@@ -53,6 +53,8 @@ enum RewindReason {
     EditedByOthers,
     NameTaken,
     Refused,
+    BeforePeriod,
+    Unencrypted,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -71,6 +73,8 @@ impl From<(Vec<u8>, Failure)> for RewindFailure {
             Failure::EditedByOthers => RewindReason::EditedByOthers,
             Failure::NameTaken => RewindReason::NameTaken,
             Failure::Refused => RewindReason::Refused,
+            Failure::BeforePeriod => RewindReason::BeforePeriod,
+            Failure::Unencrypted => RewindReason::Unencrypted,
         };
         Self { path: path_text(path), reason }
     }
@@ -111,6 +115,8 @@ impl From<Foreseen> for RewindChange {
 struct Rewound {
     /// Nothing failed, and all renames are undone.
     complete: bool,
+    /// The protection period covers the time. Otherwise only versions and the trash were searched.
+    exact: bool,
     /// Files that were changed.
     files: u64,
     /// Of these, files that did not exist at that time, and went to the trash.
@@ -154,13 +160,13 @@ async fn run(user: User, given: Rewind, is_preview: bool) -> ApiResult<Json<Rewo
     let authors = authors(given.user, given.device)?;
     let request = RewindRequest { at_ms: given.at_ms, path: given.path.into_bytes(), authors, is_preview };
     let mut result = Rewound { started_ms: unix_ms().saturating_sub(1), ..Rewound::default() };
-    let (mut next, mut is_exact) = (Some(Vec::new()), false);
+    let mut next = Some(Vec::new());
     while let Some(after) = next {
         let mut report = user.rewinder(&given.space).await?.step(&request, after).await?;
-        (next, is_exact) = (report.after.take(), report.is_exact);
+        (next, result.exact) = (report.after.take(), report.is_exact);
         result.add(report);
     }
-    if !is_exact {
+    if !result.exact {
         let mut names = user.open(&given.space).await?.restore_names(&request.path, request.at_ms).await?;
         while let Some(report) = names.step().await? {
             result.add(report);
@@ -225,7 +231,7 @@ struct ChangeAuthor {
 }
 
 #[derive(Serialize, ToSchema)]
-struct Changes {
+struct ChangeChart {
     /// The space's display name.
     name: String,
     /// False without a protection period, and for guests. The lists are then empty.
@@ -246,8 +252,8 @@ struct Changes {
 }
 
 /// Count a space's changes by time and by author
-#[utoipa::path(get, path = "/changes", params(ChangesQuery), responses((status = 200, body = Changes)))]
-async fn chart_changes(user: User, Query(query): Query<ChangesQuery>) -> ApiResult<Json<Changes>> {
+#[utoipa::path(get, path = "/changes", params(ChangesQuery), responses((status = 200, body = ChangeChart)))]
+async fn chart_changes(user: User, Query(query): Query<ChangesQuery>) -> ApiResult<Json<ChangeChart>> {
     let rewinder = user.rewinder(&query.space).await?;
     let Timeline { name, status, chart } =
         rewinder.timeline(query.start_ms, query.slot_ms, authors(query.user, query.device)?).await?;
@@ -266,7 +272,7 @@ async fn chart_changes(user: User, Query(query): Query<ChangesQuery>) -> ApiResu
         let can_sign_out = user.files.accounts().devices_named(&user.caller, &name, &device).is_ok();
         Some(ChangeAuthor { name: identities.display_name(&name), user: name, device, changes, can_sign_out })
     });
-    Ok(Json(Changes {
+    Ok(Json(ChangeChart {
         name,
         protected: status.is_some(),
         days: status.as_ref().map_or(0, |status| status.state.period.days),

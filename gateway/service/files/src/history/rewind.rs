@@ -2,7 +2,7 @@
 //! protection period. This module authorizes and submits them.
 
 use crate::{
-    AdminRole, Caller, Files, Operation, RestoreReport, Space, activity::file_events::event, fail,
+    AdminRole, Caller, Files, Locks, Operation, RestoreReport, Space, activity::file_events::event, fail,
     history::restore::inherited,
 };
 use holdfast_boxed::boxed;
@@ -14,7 +14,7 @@ use holdfast_gateway_bucket::{
 };
 use holdfast_gateway_common::clock::{rfc3339_s, unix_ms};
 use holdfast_meta_raft_machine::{
-    ask::{ChangeChart, ProtectionOf, RewindPage, RewindStart},
+    ask::{ChangeChart, HeldVersions, ProtectionOf, RewindPage, RewindStart},
     cluster_version::PROTECTION_PERIOD,
     command::{self, Actor, ProtectionChange, Rejection, RewindAction, RewindStep, TreeChange},
     protection::{
@@ -24,7 +24,10 @@ use holdfast_meta_raft_machine::{
     },
     records::{Extra, FileAction, FileEvent},
 };
-use std::time::{Duration, Instant};
+use std::{
+    collections::BTreeSet,
+    time::{Duration, Instant},
+};
 
 /// Begins an encoded cursor. A restore from versions continues at a key instead.
 const CURSOR_MARK: &[u8] = b"\xff\0rewind";
@@ -33,6 +36,9 @@ const CURSOR_MARK: &[u8] = b"\xff\0rewind";
 const STEP_TIME: Duration = Duration::from_millis(500);
 
 const SLOTS_MAX: u64 = 1000;
+
+/// Purged files that a restore to a time before the period names.
+const NAMED_MAX: usize = 500;
 
 /// Why a file or folder is not as it was at the chosen time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -51,8 +57,12 @@ pub enum Failure {
     EditedByOthers,
     #[error("it has this name because its own is taken")]
     NameTaken,
-    #[error("it is locked, its name is taken, or you may not change it")]
+    #[error("it is locked, its name is taken, or you may not change it: try later, or ask an administrator")]
     Refused,
+    #[error("its version of that time was purged, and returns only for a time within the protection period")]
+    BeforePeriod,
+    #[error("it is restored, but is not encrypted until it is saved again")]
+    Unencrypted,
 }
 
 impl From<Problem> for Failure {
@@ -91,7 +101,7 @@ pub struct Timeline {
 /// A handle that can rewind a space, but cannot read its files.
 pub struct Rewinder {
     space: Space,
-    /// An administrator acts in somebody else's space, so the space's permissions do not apply.
+    /// Neither policies nor locks bind an administrator, because a hostile device can set both.
     is_administrator: bool,
 }
 
@@ -103,14 +113,15 @@ impl Files {
     #[boxed]
     pub async fn rewinder(&self, caller: &Caller, name: &str) -> Result<Rewinder> {
         let opened = self.open(caller, name).await.map(Space::rewinder);
-        let is_member = opened.as_ref().is_ok_and(Rewinder::sees_log);
         let account = self.accounts().account(caller).await;
-        if is_member
-            || !account.is_ok_and(|(all, _)| all.role_of(&caller.user) == Some(AdminRole::Administrator))
-        {
+        if !account.is_ok_and(|(all, _)| all.role_of(&caller.user) == Some(AdminRole::Administrator)) {
             return opened;
         }
-        Ok(Rewinder { space: self.open_if(caller, name, |_| true).await?, is_administrator: true })
+        let space = match opened {
+            Ok(own) if own.sees_log() => own.space,
+            Ok(_) | Err(_) => self.open_if(caller, name, |_| true).await?,
+        };
+        Ok(Rewinder { space, is_administrator: true })
     }
 }
 
@@ -167,12 +178,27 @@ impl Rewinder {
         Ok(self.space.meta().ask(query).await?.filter(|status| status.state.period.days > 0))
     }
 
+    async fn root_key(&self, request: &Request) -> Result<Vec<u8>> {
+        let mut key = self.space.checked_key(&self.space.resolve_in_history(&request.path).await?)?;
+        key.pop_if(|last| *last == b'/');
+        Ok(key)
+    }
+
+    fn path_of(&self, key: &[u8]) -> Vec<u8> {
+        key.strip_prefix(&*self.space.base).unwrap_or(key).to_vec()
+    }
+
+    /// The locks that bind a rewind. Those of the person whose changes it undoes do not.
+    async fn locks(&self, request: &Request) -> Result<Locks> {
+        let undone = request.authors.as_ref().map(|authors| authors.user.as_str());
+        Ok(self.space.locks().await?.of_users(|user| !self.is_administrator && undone != Some(user)))
+    }
+
     async fn start(&self, request: &Request) -> Result<Option<Cursor>> {
         if !self.has_log().await? {
             return Ok(None);
         }
-        let mut path = self.space.checked_key(&self.space.resolve_in_history(&request.path).await?)?;
-        path.pop_if(|last| *last == b'/');
+        let path = self.root_key(request).await?;
         let (bucket, request) = (self.space.bucket.bucket.id, Request { path, ..request.clone() });
         Ok(self.space.meta().ask(RewindStart { bucket, request, now_ms: unix_ms() }).await?)
     }
@@ -237,7 +263,7 @@ impl Rewinder {
             None => None,
         };
         let Some(mut cursor) = cursor else { return self.without_log(request, after).await };
-        if after.is_empty() && (!request.is_preview || self.is_administrator) {
+        if after.is_empty() && (!request.is_preview || !self.space.is_allowed(Operation::ListHistory, None)) {
             self.audit(request).await?;
         }
         let (mut report, started) =
@@ -250,19 +276,22 @@ impl Rewinder {
                     "the protection period no longer reaches that time: choose a later one",
                 );
             };
-            let is_whole = self.submit(page.steps, &mut report).await?;
+            let locks = self.locks(request).await?;
+            let is_whole = self.submit(page.steps, request, &locks, &mut report).await?;
             for key in &page.unencrypted {
-                // The file is restored even if it cannot be encrypted, as from the trash.
-                self.space
-                    .rewrite_current(key)
-                    .await
-                    .err()
-                    .filter(|error| !is_about_file(error))
-                    .map_or(Ok(()), Err)?;
+                match self.space.rewrite_current(key).await {
+                    Err(error) if is_about_file(&error) => {
+                        report.failures.push((self.path_of(key), Failure::Unencrypted))
+                    }
+                    rewritten => rewritten.map(drop)?,
+                }
             }
-            page.differences
-                .into_iter()
-                .for_each(|difference| self.note(difference, request.is_preview, &mut report));
+            for mut difference in page.differences {
+                if request.is_preview && !self.may_apply(&difference, &locks) {
+                    difference.problem = Some(Problem::Refused);
+                }
+                self.note(difference, request.is_preview, &mut report);
+            }
             cursor = match (page.next, &request.authors) {
                 (Some(next), _) => next,
                 (None, _) if page.has_match => return Ok(report),
@@ -286,7 +315,16 @@ impl Rewinder {
 
     async fn without_log(&self, request: &Request, after: Vec<u8>) -> Result<RestoreReport> {
         if request.authors.is_none() && !request.is_preview && self.space.is_allowed(Operation::List, None) {
-            return self.space.restore_files(&request.path, request.at_ms, after).await;
+            let purged = if after.is_empty() { self.purged_since(request).await? } else { BTreeSet::new() };
+            let mut report = match self.space.restore_files(&request.path, request.at_ms, after).await {
+                Err(error) if error.kind() == ErrorKind::NotFound && !purged.is_empty() => {
+                    RestoreReport::default()
+                }
+                report => report?,
+            };
+            report.failures.retain(|(path, _)| !purged.contains(path));
+            report.failures.extend(purged.into_iter().map(|path| (path, Failure::BeforePeriod)));
+            return Ok(report);
         }
         let message = match self.status().await? {
             Some(status) => {
@@ -304,6 +342,42 @@ impl Rewinder {
         fail(ErrorKind::Invalid, message)
     }
 
+    /// The files whose version of a time before the period is left only in the period.
+    async fn purged_since(&self, request: &Request) -> Result<BTreeSet<Vec<u8>>> {
+        let (mut paths, mut next) = (BTreeSet::new(), self.status().await?.map(|_| Vec::new()));
+        while let Some(after) = next.take().filter(|_| paths.len() < NAMED_MAX) {
+            let (bucket, root) = (self.space.bucket.bucket.id, self.root_key(request).await?);
+            let query = HeldVersions { bucket, root, saved_ms: 0..request.at_ms.saturating_add(1), after };
+            let (found, rest) = self.space.meta().ask(query).await?;
+            paths.extend(found.iter().take(NAMED_MAX - paths.len()).map(|held| self.path_of(&held.key)));
+            next = rest;
+        }
+        Ok(paths)
+    }
+
+    /// What a preview can tell of [`authorize`](Self::authorize) without the versions' attributes.
+    fn may_apply(
+        &self,
+        Difference { key, wanted_key, needs_move, needs_restore, .. }: &Difference,
+        locks: &Locks,
+    ) -> bool {
+        let space = &self.space;
+        let may_restore = |key: &[u8]| {
+            [Operation::Write, Operation::Read, Operation::ReadVersion]
+                .into_iter()
+                .all(|it| space.is_allowed(it, Some(key)))
+        };
+        let is_allowed = match (key, wanted_key) {
+            (Some(key), None) => space.require_detach(key).is_ok(),
+            (_, Some(to)) if *needs_restore && !may_restore(to) => false,
+            (Some(from), Some(to)) if *needs_move => {
+                !space.bucket.config.object_lock && space.may_move_key(from, to).is_ok()
+            }
+            _ => true,
+        };
+        self.is_administrator || (is_allowed && key.iter().chain(wanted_key).all(|key| locks.allow_key(key)))
+    }
+
     async fn audit(&self, request: &Request) -> Result<()> {
         let at = rfc3339_s(request.at_ms.min(unix_ms()));
         let mut details = vec![("path", String::from_utf8_lossy(&request.path).into_owned()), ("at", at)];
@@ -317,8 +391,7 @@ impl Rewinder {
     /// Adds a difference to the report: as a change to come, or as one that failed.
     fn note(&self, difference: Difference, is_preview: bool, report: &mut RestoreReport) {
         let Difference { key, wanted_key, needs_move, needs_restore, problem } = difference;
-        let [from, to] = [key, wanted_key]
-            .map(|key| key.map(|key| key.strip_prefix(&*self.space.base).unwrap_or(&key).to_vec()));
+        let [from, to] = [key, wanted_key].map(|key| key.map(|key| self.path_of(&key)));
         let path = to.clone().or(from.clone()).unwrap_or_default();
         let is_pending = needs_move || needs_restore || to.is_none();
         if is_preview && is_pending {
@@ -333,7 +406,7 @@ impl Rewinder {
         report.failures.extend(failure.map(|failure| (path, failure)));
     }
 
-    async fn authorize(&self, Planned { step, moved, former_key, .. }: &Planned) -> Result<()> {
+    async fn authorize(&self, Planned { step, moved, former_key, trash_key, .. }: &Planned) -> Result<()> {
         let (space, key) = (&self.space, step.key.as_slice());
         match &step.action {
             RewindAction::Remove => return space.require_detach(key),
@@ -347,6 +420,9 @@ impl Rewinder {
                 for key in former_key.as_deref().filter(|former| *former != key).into_iter().chain([key]) {
                     space.require(Operation::Read, Some(key))?;
                     space.require_on_object(Operation::ReadVersion, key, extra)?;
+                }
+                if let Some(from) = trash_key.as_deref().filter(|from| *from != key) {
+                    space.may_move_key(from, key)?;
                 }
                 if step.expected.is_some() {
                     return Ok(());
@@ -371,11 +447,17 @@ impl Rewinder {
     }
 
     /// Submits the steps that the caller may take. Returns whether all were applied.
-    async fn submit(&self, steps: Vec<Planned>, report: &mut RestoreReport) -> Result<bool> {
+    async fn submit(
+        &self,
+        steps: Vec<Planned>,
+        request: &Request,
+        locks: &Locks,
+        report: &mut RestoreReport,
+    ) -> Result<bool> {
         if steps.is_empty() {
             return Ok(true);
         }
-        let (space, planned_count, locks) = (&self.space, steps.len(), self.space.locks().await?);
+        let (space, planned_count) = (&self.space, steps.len());
         let actor = Actor { author: space.auth.author().to_document(), action: None };
         let (mut requests, mut events) = (Vec::new(), Vec::new());
         for mut planned in steps {
@@ -387,7 +469,12 @@ impl Rewinder {
             }
             self.prepare(&mut planned.step).await?;
             events.push((event, planned.is_aside));
-            let change = ProtectionChange::Rewind { actor: actor.clone(), step: Box::new(planned.step) };
+            let change = ProtectionChange::Rewind {
+                actor: actor.clone(),
+                step: Box::new(planned.step),
+                undoes: request.authors.clone(),
+                is_privileged: self.is_administrator,
+            };
             requests.push(command::Request::idempotent(change.of(space.bucket.bucket.id)));
         }
         if requests.is_empty() {

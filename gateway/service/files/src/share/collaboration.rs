@@ -1,13 +1,13 @@
 //! The parts of comments, details and the home page that need the inside of a space.
 
 use crate::{
-    ActivityPage, Caller, Files, Role, Space,
+    ActivityPage, Caller, Files, Role, Space, fail,
     share::issuer::is_active,
     tree::paths::{Node, join, not_found, with_slash},
 };
 use holdfast_boxed::boxed;
 use holdfast_core::ids::{NodeId, VersionId};
-use holdfast_gateway_bucket::Result;
+use holdfast_gateway_bucket::{ErrorKind, Result};
 use holdfast_gateway_identity::attached::{self, Attached, Edit, Expect, Holder};
 pub use holdfast_gateway_inbox::COMMENT_PREFIX;
 use holdfast_meta_raft_machine::{
@@ -15,6 +15,9 @@ use holdfast_meta_raft_machine::{
 };
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
+
+/// Comments on one file.
+pub const COMMENTS_MAX: u32 = 1000;
 
 /// Comments that one command carries to another space. The largest ones must fit.
 const CARRIED_AT_ONCE: u32 = 32;
@@ -122,9 +125,8 @@ impl Space {
         Ok(())
     }
 
-    /// The comments on the present file at `key`, with the names of their records.
-    #[boxed]
-    pub(crate) async fn comments_of(&self, key: &[u8], node: NodeId) -> Result<Vec<(String, StoredComment)>> {
+    /// All comments of a node, with the names of their records.
+    async fn stored_comments(&self, node: NodeId) -> Result<Vec<(String, StoredComment)>> {
         let (records, mut all, mut after) =
             (Attached::new(self.gateway().meta(), self.holder_of(node)), Vec::new(), None);
         loop {
@@ -132,30 +134,63 @@ impl Space {
             all.extend(page.records);
             after = page.next;
             if after.is_none() {
-                break;
+                return Ok(all);
             }
         }
+    }
+
+    /// The comments on the present file at `key`.
+    #[boxed]
+    pub(crate) async fn comments_of(&self, key: &[u8], node: NodeId) -> Result<Vec<(String, StoredComment)>> {
+        let mut all = self.stored_comments(node).await?;
         let since = if all.is_empty() { 0 } else { self.comments_since(key, node).await? };
         all.retain(|(_, comment)| comment.version >= since);
         Ok(all)
     }
 
+    /// Adds the comments that the file lacks. Clients choose the ids, so one that is taken is changed.
     #[boxed]
     async fn attach_comments(&self, key: Vec<u8>, comments: Vec<(String, StoredComment)>) -> Result<()> {
         if comments.is_empty() {
             return Ok(());
         }
-        let (_, found) = self.gateway().lookup(&self.bucket.bucket.name, Some((key, None))).await?;
+        let (_, found) = self.gateway().lookup(&self.bucket.bucket.name, Some((key.clone(), None))).await?;
         let LookedUp::Found(file) = found else { return Ok(()) };
-        let VersionId(version) = file.version.id;
-        let records = Attached::new(self.gateway().meta(), self.holder_of(file.version.node));
-        for some in comments.chunks(CARRIED_AT_ONCE as usize) {
-            let mut edits = Vec::new();
-            for (name, comment) in some {
-                let value = Some(attached::to_text(&StoredComment { version, ..comment.clone() })?);
-                edits.push(Edit { name: name.clone(), expect: Expect::Any, value });
+        let (node, VersionId(version)) = (file.version.node, file.version.id);
+        let (known, since) = (self.stored_comments(node).await?, self.comments_since(&key, node).await?);
+        let mut edits = Vec::new();
+        for (mut name, comment) in comments {
+            let is_same = |old: &StoredComment| {
+                (&old.author, old.created_ms) == (&comment.author, comment.created_ms)
+                    && (old.text == comment.text || old.edited_ms != comment.edited_ms)
+            };
+            let mut expect = Expect::Value(None);
+            match known.iter().find(|(_, old)| is_same(old)) {
+                Some((_, old)) if old.version >= since && old.edited_ms >= comment.edited_ms => continue,
+                Some((own, _)) => (name, expect) = (own.clone(), Expect::Any),
+                None if known.iter().any(|(taken, _)| *taken == name) => {
+                    name = format!("{COMMENT_PREFIX}{:032x}", rand::random::<u128>());
+                }
+                None => {}
             }
-            records.edit(edits).await?;
+            edits.push(Edit {
+                name,
+                expect,
+                value: Some(attached::to_text(&StoredComment { version, ..comment })?),
+            });
+        }
+        let shown = known.iter().filter(|(_, old)| old.version >= since).count();
+        if shown + edits.len() > COMMENTS_MAX as usize {
+            return fail(
+                ErrorKind::Invalid,
+                format!("a file can have at most {COMMENTS_MAX} comments: delete some"),
+            );
+        }
+        let records = Attached::new(self.gateway().meta(), self.holder_of(node));
+        for some in edits.chunks(CARRIED_AT_ONCE as usize) {
+            if !records.edit(some.to_vec()).await? {
+                return fail(ErrorKind::Busy, "the file's comments changed during the move: try again");
+            }
         }
         Ok(())
     }

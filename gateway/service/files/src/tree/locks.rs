@@ -5,11 +5,9 @@
 
 use crate::{
     Caller, Operation, Placed, Space, Via, check_path, fail,
-    tree::{
-        paths::{Node, quoted},
-        save::makes_backup,
-    },
+    tree::paths::{Node, quoted},
 };
+use holdfast_core::file_changes::makes_backup;
 use holdfast_gateway_bucket::{ErrorKind, GatewayError, Result};
 use holdfast_gateway_common::clock::{is_from_future, unix_ms};
 use holdfast_meta_raft_machine::{
@@ -114,6 +112,11 @@ impl Locks {
     /// Whether the caller, who presents `tokens`, may change a path, and with `deep` everything below it.
     pub fn allow(&self, path: &[u8], deep: bool, tokens: &[String]) -> bool {
         self.obstacle(&self.space.lock_prefix(path), deep, tokens).is_none()
+    }
+
+    pub(crate) fn of_users(mut self, counts: impl Fn(&str) -> bool) -> Self {
+        self.all.retain(|lock| counts(&lock.user));
+        self
     }
 
     /// Whether a caller without tokens may change a key and everything below it.

@@ -15,7 +15,8 @@ use crate::{
 };
 use holdfast_boxed::boxed;
 use holdfast_core::{
-    file_names::{self, is_chosen_by_people, is_safe_save, is_temporary},
+    file_changes::{is_temporary_path, makes_backup},
+    file_names::{self, is_chosen_by_people, is_safe_save},
     ids::NodeId,
 };
 use holdfast_gateway_bucket::{ErrorKind, GatewayError, Result, encryption::Encryption};
@@ -68,30 +69,14 @@ struct SetAside {
     until_ms: u64,
 }
 
-fn is_temporary_path(path: &[u8]) -> bool {
-    let (folder, name) = split(path);
-    is_temporary(name) || is_safe_save(split(folder).1)
-}
-
-/// Whether renaming or copying a file from `from` to `to` makes a backup.
-pub(crate) fn makes_backup(from: &[u8], to: &[u8]) -> bool {
-    is_temporary_path(to) && !is_temporary_path(from)
-}
-
 /// Whether somebody may have kept this backup on purpose. Deleting it must then be undoable.
 pub(crate) fn is_kept_backup(key: &[u8], modified_ms: u64) -> bool {
     is_chosen_by_people(split(key).1) && !is_recent(modified_ms, BACKUP_DELETED_WITHIN_MS)
 }
 
-/// Whether moving the file at `from` over another saves that one. Otherwise the moved file replaces it.
-pub(crate) fn is_save_over(from: &[u8], modified_ms: u64) -> bool {
-    is_temporary_path(from) || is_recent(modified_ms, STEP_WITHIN_MS)
-}
-
-/// Whether the file at `from` only carries new content for `to`. Some programs add a random ending to the name.
-pub(crate) fn is_new_content(from: &[u8], file: &Object, to: &[u8]) -> bool {
-    let is_fresh = is_recent(file.version.modified_ms, STEP_WITHIN_MS);
-    is_temporary_path(from) || is_fresh && file_names::extends_name(split(from).1, split(to).1)
+/// Whether a file was written so recently that moving it can be a step of a save.
+pub(crate) fn is_fresh(modified_ms: u64) -> bool {
+    is_recent(modified_ms, STEP_WITHIN_MS)
 }
 
 /// Gives new content the custom properties and the executable bit of the file that it replaces.
@@ -333,11 +318,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_temporary_or_fresh_file_saves_the_one_that_it_is_moved_over() {
-        assert!(is_save_over(b"f/x.tmp", 0));
-        assert!(is_save_over(b"f/b", unix_ms()));
-        assert!(!is_save_over(b"f/b", unix_ms() + 86_400_000));
-        assert!(!is_save_over(b"f/b", unix_ms() - STEP_WITHIN_MS));
+    fn neither_an_old_file_nor_one_from_the_future_is_fresh() {
+        assert!(is_fresh(unix_ms()));
+        assert!(!is_fresh(unix_ms() + 86_400_000));
+        assert!(!is_fresh(unix_ms() - STEP_WITHIN_MS));
     }
 
     #[test]

@@ -11,14 +11,13 @@ use crate::{
         paths::{
             ATTEMPTS, Destination, Node, explain, kept_changing, lost_race, not_found, quoted, with_slash,
         },
-        save::{
-            Arrival, inherit, is_new_content, is_only_about_save, is_save_over, makes_backup, mark_backup,
-        },
+        save::{Arrival, inherit, is_fresh, is_only_about_save, mark_backup},
         walk::{Step, Walk},
     },
 };
 use holdfast_boxed::boxed;
 use holdfast_core::{
+    file_changes::{is_new_content, is_save_over, makes_backup},
     ids::{NodeId, PoolId},
     limits::{KEY_BYTES_MAX, OBJECT_BYTES_MAX},
 };
@@ -161,7 +160,7 @@ impl Transfer<'_> {
                 }
                 (Node::File(file), Some(Node::File(old)))
                     if renames
-                        && !is_save_over(&key, file.version.modified_ms)
+                        && !is_save_over(&key, &destination.key, is_fresh(file.version.modified_ms))
                         && self.source.has_restorable_deletes() =>
                 {
                     self.rename_over(&key, file, &destination.key, old).await
@@ -292,7 +291,7 @@ impl Transfer<'_> {
 
     /// Makes a temporary file the next version of the file that the caller has just taken from the destination, if any.
     async fn complete_save(&self, key: &[u8], file: &Object, destination: &Destination) -> Result<bool> {
-        if !is_new_content(key, file, &destination.key) {
+        if !is_new_content(key, &destination.key, is_fresh(file.version.modified_ms)) {
             return Ok(false);
         }
         let original = self.target.original_at(destination, Arrival::Rename).await?;
@@ -324,8 +323,11 @@ impl Transfer<'_> {
         let mut original = self.source.for_copy(key, (file.version.clone(), file.extra.clone()));
         let replaced = destination.replaced_file()?;
         let may_be_save = self.is_same_bucket() && self.target.recognizes_saves().await?;
-        let saved =
-            replaced.filter(|_| may_be_save && self.is_move && is_new_content(key, file, &destination.key));
+        let saved = replaced.filter(|_| {
+            may_be_save
+                && self.is_move
+                && is_new_content(key, &destination.key, is_fresh(file.version.modified_ms))
+        });
         if let Some(replaced) = replaced.filter(|_| may_be_save && self.is_move) {
             inherit(&mut original.1, &replaced.extra);
         }

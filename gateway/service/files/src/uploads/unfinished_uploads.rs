@@ -1,14 +1,14 @@
 //! Lets the owner of a space see and cancel all unfinished uploads in it, because they count towards the quota.
 
 use crate::{
-    Caller, Files, Operation, Space, fail,
+    Caller, Files, Operation, Space, Via, fail,
     tree::paths::explain,
-    uploads::{format_id, parse_id, user_of},
+    uploads::{Plan, format_id, parse_id},
 };
 use holdfast_gateway_bucket::{Action, ErrorKind, Result};
 use holdfast_meta_raft_machine::{
     ask::{PartsOf, UploadWith, UploadsAfter},
-    command::Command,
+    command::{Command, Request},
     records::INITIATOR,
 };
 
@@ -61,13 +61,57 @@ impl Space {
         let (bucket, mut uploads) = (self.bucket.bucket.id, Vec::new());
         for (key, id, upload) in self.meta().ask(UploadsAfter { bucket, after, limit: PAGE }).await? {
             let found = self.meta().ask(UploadWith { bucket, key: key.clone(), id }).await?;
-            let user = found
-                .and_then(|(_, extra)| user_of(&extra).or_else(|| extra.documents.get(INITIATOR).cloned()));
+            let user = found.and_then(|(_, extra)| {
+                Plan::of(&extra).map(|plan| plan.user).or_else(|| extra.documents.get(INITIATOR).cloned())
+            });
             let bytes = self.meta().ask(PartsOf { id }).await?.iter().map(|(_, part)| part.bytes).sum();
             let id = format_id(id, &self.name, &key);
             uploads.push(UnfinishedUpload { id, path: key, user, created_ms: upload.created_ms, bytes });
         }
         Ok(uploads)
+    }
+
+    /// Cancels the uploads that a user, or a group's members, may no longer finish. The share has changed by then, so a
+    /// failure is only logged.
+    #[holdfast_boxed::boxed]
+    pub(crate) async fn cancel_lapsed_uploads(&self, guest: &str) {
+        let (bucket, identities) = (self.bucket.bucket.id, self.gateway().identities.directory.now());
+        let is_of_guest = |plan: &Plan| {
+            !plan.space.is_empty()
+                && identities.subjects_of(&plan.user).iter().any(|subject| subject == guest)
+        };
+        let work = async {
+            let mut after = None;
+            loop {
+                let page = self.meta().ask(UploadsAfter { bucket, after, limit: PAGE }).await?;
+                let Some((key, id, _)) = page.last() else { return Result::<()>::Ok(()) };
+                after = Some((key.clone(), *id));
+                for (key, id, _) in page {
+                    let found = self.meta().ask(UploadWith { bucket, key: key.clone(), id }).await?;
+                    if let Some(plan) = found.and_then(|(_, extra)| Plan::of(&extra)).filter(is_of_guest)
+                        && self.has_lapsed(plan, &key).await
+                    {
+                        self.meta()
+                            .request(Request::idempotent(Command::AbortUpload { bucket, key, id }))
+                            .await?;
+                    }
+                }
+            }
+        };
+        if let Err(error) = work.await {
+            tracing::warn!(%error, "cannot cancel the uploads of a former guest, so they remain until they expire");
+        }
+    }
+
+    async fn has_lapsed(&self, Plan { user, space, .. }: Plan, key: &[u8]) -> bool {
+        match self
+            .files
+            .open(&Caller { user, device: None, peer: self.caller.peer, via: Via::WebDav }, &space)
+            .await
+        {
+            Ok(space) => !space.is_allowed(Operation::Write, Some(key)),
+            Err(error) => matches!(error.kind(), ErrorKind::NotFound | ErrorKind::Unauthenticated),
+        }
     }
 }
 

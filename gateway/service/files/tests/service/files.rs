@@ -122,13 +122,8 @@ async fn a_directory_is_restored_to_a_point_in_time() {
         .await
         .expect("it moves");
 
-    let report = docs.restore_files(b"work", then, Vec::new()).await.expect("the files are restored");
-    assert_eq!((report.files, report.removed, report.after), (2, 1, None));
-    let (mut restore, mut renamed) = (docs.clone().restore_names(b"work", then).await.expect("it starts"), 0);
-    while let Some(report) = restore.step().await.expect("the names are restored") {
-        renamed += report.names;
-    }
-    assert_eq!((renamed, names(&docs, "work").await), (1, vec!["a".to_owned()]));
+    assert_eq!(crate::support::rewind(&docs, "work", then).await, [2, 1, 1]);
+    assert_eq!(names(&docs, "work").await, ["a"]);
     assert_eq!(read(&docs, "work/a").await.expect("its content"), "old");
 }
 

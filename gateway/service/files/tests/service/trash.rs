@@ -317,9 +317,7 @@ async fn a_restore_to_a_point_in_time_brings_back_the_same_folder() {
     write(&docs, "team/a", "later").await.expect("a write");
     delete(&docs, "team").await;
 
-    assert_eq!(docs.restore_files(b"", then, Vec::new()).await.expect("the files are restored").files, 2);
-    let mut restore = docs.clone().restore_names(b"", then).await.expect("it starts");
-    while restore.step().await.expect("the names are restored").is_some() {}
+    assert_eq!(crate::support::rewind(&docs, "", then).await[0], 2);
     assert_eq!(futures::future::join_all(paths.map(|path| id(&docs, path))).await, before);
     assert_eq!(sharing(&docs).await, (1, 1));
     assert_eq!(read(&docs, "team/a").await.expect("its content"), "two");

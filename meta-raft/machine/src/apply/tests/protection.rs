@@ -212,6 +212,8 @@ impl Space {
             let step = |planned: rewind::Planned| ProtectionChange::Rewind {
                 actor: self.actor(),
                 step: Box::new(planned.step),
+                undoes: request.authors.clone(),
+                is_privileged: self.user == "admin",
             };
             let requests: Vec<Request> =
                 page.steps.into_iter().map(|it| Request::idempotent(step(it).of(BUCKET))).collect();
@@ -344,7 +346,7 @@ proptest! {
     }
 
     #[test]
-    fn undoing_the_only_author_too_late_and_then_in_time_gives_the_recorded_tree(
+    fn undoing_the_only_author_at_times_in_any_order_gives_the_recorded_tree(
         earlier in actions(15), first in actions(15), second in actions(15),
     ) {
         let (mut space, mut moments) = (Space::new(), Vec::new());
@@ -355,7 +357,7 @@ proptest! {
             history.into_iter().for_each(|action| space.act(action));
         }
         space.user = "bob";
-        for (at_ms, tree) in [&moments[1], &moments[0], &moments[0]] {
+        for (at_ms, tree) in [&moments[1], &moments[0], &moments[0], &moments[1]] {
             prop_assert_eq!(space.rewind(&without("eve", *at_ms)), Some(Vec::new()));
             prop_assert_eq!(&space.snapshot(), tree);
         }
@@ -404,6 +406,55 @@ fn a_folder_is_rewound_without_the_rest() {
         .for_each(|(from, to)| space.rename(from, to));
     assert_eq!(space.problems(&rewind::Request { path: b"e".to_vec(), ..to(then) }), []);
     assert_eq!(space.files(), ["comes=2", "e/leaves=1", "e/stays=1", "new=2", "outside=2"]);
+}
+
+#[test]
+fn a_path_returns_into_a_new_folder_of_the_same_name_or_the_old_folder_is_named() {
+    for (path, is_renamed, newer, is_there) in [
+        ("d/s/f", false, "d/s/f", true),
+        ("d/s/f", false, "d/new", true),
+        ("d/s", false, "d/new", true),
+        ("d/s/f", false, "d", false),
+        ("d/s/f", true, "d/s/f", false),
+    ] {
+        let mut space = Space::new();
+        space.put("d/s/f", 1);
+        let then = space.now_ms;
+        if is_renamed {
+            space.rename("d/", "e/")
+        } else {
+            space.purge("d/s/f")
+        }
+        space.put(newer, 2);
+        let problems = space.problems(&rewind::Request { path: path.into(), ..to(then) });
+        assert_eq!(
+            problems,
+            Vec::from_iter((!is_there).then_some(Some(Problem::NameTaken))),
+            "{path} {newer}"
+        );
+        assert_eq!(space.files().contains(&"d/s/f=1".to_owned()), is_there, "{path} {newer}");
+    }
+}
+
+#[test]
+fn what_stops_the_rewind_of_a_member_does_not_stop_an_administrator() {
+    let obstacles: [fn(&mut Space); 3] = [
+        |space| space.configure(ConfigChange::ObjectLock),
+        |space| space.delete(&format!("d/{}", "x".repeat(1022))),
+        |space| space.protect("30 100"),
+    ];
+    for obstacle in obstacles {
+        let mut space = Space::new();
+        ["c", "d/f"].iter().for_each(|name| drop(space.put(name, 1)));
+        let (then, tree) = (space.now_ms, space.snapshot());
+        space.rename("d/", "e/");
+        space.purge("c");
+        space.put("c", 66);
+        obstacle(&mut space);
+        assert_ne!(space.problems(&to(then)), []);
+        space.user = "admin";
+        assert_eq!((space.problems(&to(then)), space.snapshot()), (vec![], tree));
+    }
 }
 
 #[test]
@@ -456,9 +507,10 @@ fn quick_saves_are_thinned_only_by_rules_and_erased_files_are_named() {
         });
     }
     space.purge("secret/plan");
-    let (held, _) =
-        protection::held(&space.machine.store, BUCKET, b"secret", 0, b"").expect("the state has it");
-    space.run(ProtectionChange::Erase(held.iter().map(|(node, id, _)| (*node, *id)).collect()).of(BUCKET));
+    let (held, _) = protection::held(&space.machine.store, BUCKET, b"secret", &(0..u64::MAX), b"")
+        .expect("the state has it");
+    space
+        .run(ProtectionChange::Erase(held.iter().map(|held| (held.node, held.version)).collect()).of(BUCKET));
     space.collect();
     assert_eq!(space.problems(&to(then)), [Some(Problem::Thinned), Some(Problem::Erased)]);
     assert_eq!(space.files(), ["notes=1"]);

@@ -169,3 +169,16 @@ pub async fn names(space: &Space, directory: &str) -> Vec<String> {
 pub fn kind<T>(result: Result<T>) -> ErrorKind {
     result.err().expect("the operation fails").kind()
 }
+
+/// Rewinds a folder. Returns the numbers of changed files, of removed ones, and of changed names.
+pub async fn rewind(space: &Space, path: &str, at_ms: u64) -> [u32; 3] {
+    let request = holdfast_gateway_files::RewindRequest { at_ms, path: path.into(), ..Default::default() };
+    let (mut next, mut sums) = (Some(Vec::new()), [0; 3]);
+    while let Some(after) = next {
+        let report = space.clone().rewinder().step(&request, after).await.expect("a step of the rewind");
+        assert!(report.is_exact && report.failures.is_empty(), "{report:?}");
+        (next, sums) =
+            (report.after, [sums[0] + report.files, sums[1] + report.removed, sums[2] + report.names]);
+    }
+    sums
+}
