@@ -60,14 +60,18 @@ impl World {
 
     /// What an operator does.
     pub fn operate(&self, args: &[&str]) {
+        let output = self.try_operate(args);
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    }
+
+    pub fn try_operate(&self, args: &[&str]) -> Output {
         let mut command = Command::new(super::holdfast());
         command
             .args(args)
             .arg("--data")
             .arg(self.data())
             .envs(self.clock.iter().flat_map(Clock::environment));
-        let output = feed(command, PASSWORD);
-        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        feed(command, PASSWORD)
     }
 
     pub fn data(&self) -> PathBuf {

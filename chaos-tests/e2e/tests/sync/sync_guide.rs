@@ -64,7 +64,7 @@ impl Reader {
         } else if begins("hf restore docs/post --at") {
             let now = humantime::format_rfc3339_millis(SystemTime::now()).to_string();
             self.stand_ins.extend([("2026-11-22T18:00:00Z", now), ("--at 3h", "--at 1ms".to_owned())]);
-        } else if line.ends_with("--by alice --dry-run") {
+        } else if line.ends_with("--by ada --dry-run") {
             self.stand_ins
                 .push(("--at 2h", format!("--at {}", humantime::format_rfc3339_millis(SystemTime::now()))));
             self.laptop.write("report.odt", "damaged");

@@ -10,7 +10,13 @@ use holdfast_e2e::{
     noise, succeeds, workspace_root,
 };
 use serde_json::{Value, json};
-use std::{collections::BTreeMap, fs, path::Path};
+use std::{
+    collections::BTreeMap,
+    fs,
+    path::Path,
+    sync::atomic::{AtomicBool, Ordering::Relaxed},
+    thread,
+};
 
 const DISKS: [&str; 4] = ["--ec", "2+1", "--devices", "3"];
 
@@ -275,4 +281,29 @@ fn a_key_that_keeps_creating_keys_leaves_none_behind() {
             ["InvalidAccessKeyId"]
         );
     }
+}
+
+#[test]
+fn a_stream_of_identity_changes_does_not_starve_the_other_hosts() {
+    let dir = tempfile::tempdir().unwrap();
+    let (operator, hosts) = Operator::of_three_hosts(dir.path(), "");
+    let create = |host: usize, name: String| {
+        operator
+            .client(&hosts[host])
+            .query("iam", &format!("Action=CreateUser&Version=2010-05-08&UserName={name}"))
+    };
+    let is_done = AtomicBool::new(false);
+    let statuses = thread::scope(|scope| {
+        for writer in 0..4 {
+            let numbers = (0..1000).take_while(|_| !is_done.load(Relaxed));
+            scope.spawn(move || {
+                numbers.for_each(|number| drop(create(0, format!("flood-{writer}-{number}"))))
+            });
+        }
+        let statuses: [u16; 16] =
+            std::array::from_fn(|number| create(1 + number % 2, format!("user-{number}")).status);
+        is_done.store(true, Relaxed);
+        statuses
+    });
+    assert_eq!(statuses, [200; 16]);
 }

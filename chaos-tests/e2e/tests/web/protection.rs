@@ -40,7 +40,7 @@ fn an_administrator_is_alerted_signs_the_device_out_and_undoes_its_changes() {
     let undo = json!({ "space": "docs", "path": "", "at_ms": alert["since_ms"], "user": "alice", "device": alert["device"] });
 
     refused(bob.json("POST", "/account/sign-out-device", undo.clone()), 403);
-    assert!(refused(bob.json("POST", "/rewind", undo.clone()), 400).contains("only the owner"));
+    assert!(refused(bob.json("POST", "/rewind", undo.clone()), 400).contains("the owner or the team"));
     refused(admin.program("admin").json("POST", "/rewind", undo.clone()), 404);
     ok(admin.json("POST", "/account/sign-out-device", undo.clone()));
     refused(script.get("/spaces", &[]), 401);

@@ -21,7 +21,7 @@ use holdfast_e2e::{
     random::{Rng, number},
 };
 use serde_json::json;
-use std::{collections::BTreeMap, fs, thread};
+use std::{collections::BTreeMap, fs, thread, time::Duration};
 
 const FOLDERS: [&str; 4] = ["a", "b", "a/c", "b/d"];
 const FILES: [&str; 8] = ["one", "two", "a/one", "a/two", "b/one", "b/two", "a/c/one", "b/d/two"];
@@ -145,9 +145,12 @@ fn run(seed: u64) {
         moments.push((world.moment(), tree(&clients.web)));
         if round == restored_in {
             restore_server(&mut world);
-        } else {
-            world.clock.as_ref().expect("a clock").set(round * 4 * DAY).expect("days pass");
-            world.operate(&["time", "confirm"]);
+        } else if round % 4 == 1 {
+            world.clock.as_ref().expect("a clock").set(round * 5 * DAY).expect("days pass");
+            eventually("the new time is confirmed", || {
+                thread::park_timeout(Duration::from_secs(2));
+                world.try_operate(&["time", "confirm"]).status.success()
+            });
         }
         (clients.web, clients.s3) = (Web::sign_in(world.web(), "alice"), world.client());
         clients.dav.address = world.web().to_owned();

@@ -155,16 +155,15 @@ async fn an_upload_takes_its_destinations_encryption_and_needs_the_quota_once() 
 }
 
 #[tokio::test]
-async fn a_former_editor_cannot_finish_but_can_cancel() {
+async fn a_former_editors_upload_is_cancelled() {
     let service = Service::start().await;
     let (docs, bob) = (service.docs().await, Service::caller("bob"));
     docs.share(b"", "bob", Role::Editor).await.expect("a share");
     let shared = service.files.open(&bob, "docs").await.expect("the share");
     let upload = staged(&service, "bob", &shared, "u").await;
     docs.share(b"", "bob", Role::Viewer).await.expect("a read-only share");
-    assert_eq!(kind(upload.finish(&shared, b"f", checked()).await), ErrorKind::Denied);
+    assert_eq!(kind(upload.finish(&shared, b"f", checked()).await), ErrorKind::NotFound);
     assert!(names(&docs, "").await.is_empty());
-    service.files.cancel_chunked_upload(&bob, "u").await.expect("it is cancelled");
     assert!(docs.unfinished_uploads(None).await.expect("the uploads").is_empty());
 }
 
