@@ -146,6 +146,7 @@ fn what_a_full_server_has_no_room_for_waits_on_its_device() {
     }
     eventually("they are gone", || large[..50].iter().all(|name| !b.has(name)));
     a.run(&["trash", "docs", "--empty"]);
+    world.operate(&["protection", "erase", "docs", "/"]);
     eventually("the others follow", || large[50..].iter().all(|name| b.has(name)));
     agree(&[&a, &b]);
     assert_eq!(b.tree().len(), 11);
