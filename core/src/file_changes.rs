@@ -46,6 +46,15 @@ pub fn is_new_content(from: &[u8], to: &[u8], is_fresh: bool) -> bool {
     is_temporary_path(from) || is_hidden_copy || (is_fresh && extends_name(name, target))
 }
 
+/// Whether a checkout explains that a file in a working tree was changed, renamed to `new_name` or deleted. It appends
+/// nothing to names, and rarely changes many office documents or photos.
+pub fn may_be_checkout(name: &[u8], new_name: Option<&[u8]>) -> bool {
+    const DOCUMENTS: &str = "doc docx xls xlsx ppt pptx odt ods odp pdf jpg jpeg heic psd dwg";
+    let ending = name.rsplit(|byte| *byte == b'.').next().unwrap_or_default();
+    !new_name.is_some_and(|new_name| extends_name(new_name, name))
+        && !DOCUMENTS.split(' ').any(|known| ending.eq_ignore_ascii_case(known.as_bytes()))
+}
+
 /// Whether sync asks before it deletes `count` of `all` files and folders.
 pub fn is_mass_deletion(count: u64, all: u64) -> bool {
     count >= all.max(DELETIONS_MIN) || count > (all / 2).clamp(MASS_FILES_MIN, 10_000)

@@ -182,3 +182,19 @@ test('remove a space, and create and rename another @desktop', async ({ page, us
   ]);
   await expect(page).toHaveURL(/space=summer-photos/);
 });
+
+test('a move to another space warns of a link, and Undo brings the link back', async ({ page, user }) => {
+  const other = await user.api.createSpace(`${user.space}-archive`);
+  await user.api.put(user.space, 'Tender/offer.txt', 'draft');
+  const link = await user.api.createLink(user.space, 'Tender/offer.txt');
+  await page.goto(folderUrl(user.space));
+  await rowAction(page, 'Tender', 'Move');
+  await field(page.getByRole('dialog'), 'Space').selectOption(other);
+  await expect(page.getByText('This stops 1 link.')).toBeVisible();
+  await checkScreen(page, 'move-to-space');
+  await button(page, 'Move here').click();
+  await expect(row(page, 'Tender')).toBeHidden();
+  await button(page, 'Undo').click();
+  await expect(row(page, 'Tender')).toBeVisible();
+  await expect(await page.request.get(link)).toBeOK();
+});

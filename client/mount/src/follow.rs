@@ -112,7 +112,7 @@ async fn apply(tree: &Tree, space: &Space, position: (u64, u64), page: Changes) 
         return tree.remove_space(space.id).await.map(|()| false);
     }
     if page.head < position.0 {
-        return tree.reset_space(space.id, Reset::Restore).await.map(|()| false);
+        return tree.reset_spaces(&[space.id], Reset::Restore).await.map(|()| false);
     }
     if page.lost {
         tree.store.write(|store| store.mark_stale(space.id))?;

@@ -20,8 +20,19 @@ use std::collections::HashMap;
 /// The server's limit on the files in one `FindVersions` call.
 const BATCH_MAX: usize = 1000;
 
-/// The setting that is `yes` while the cache may hold files that a restored server lacks.
-pub const HAS_LOST_FILES: &str = "has_lost_files";
+const HAS_LOST_FILES: &str = "has_lost_files";
+
+/// Whether the cache may hold files that a restored server lacks.
+pub fn has_lost_files(drafts: &Drafts) -> Result<bool> {
+    Ok(drafts.store.read(|store| store.setting(HAS_LOST_FILES))?.is_some_and(|it| it == "yes"))
+}
+
+pub fn set_has_lost_files(drafts: &Drafts, has_some: bool) -> Result<()> {
+    if has_lost_files(drafts)? == has_some {
+        return Ok(());
+    }
+    drafts.store.write(|store| store.set_setting(HAS_LOST_FILES, if has_some { "yes" } else { "no" }))
+}
 
 /// The space's unedited files of which the cache has at least a part.
 pub fn cached_files(drafts: &Drafts, space: u64) -> Result<Vec<Entry>> {
@@ -38,7 +49,6 @@ pub fn cached_files(drafts: &Drafts, space: u64) -> Result<Vec<Entry>> {
 /// Copies the space's cached files that are in none of the server's versions to the folder for unsent files.
 pub async fn save_lost_files(tree: &Tree, space: u64) -> Result<()> {
     let Some(space) = tree.store.read(|store| store.space(space))? else { return Ok(()) };
-    tree.store.write(|store| store.set_setting(HAS_LOST_FILES, "yes"))?;
     let mut lost = Vec::new();
     for files in cached_files(&tree.drafts, space.id)?.chunks(BATCH_MAX) {
         lost.extend(missing_on_server(tree, &space, files.to_vec()).await?);
@@ -49,7 +59,7 @@ pub async fn save_lost_files(tree: &Tree, space: u64) -> Result<()> {
             folder.display()
         ));
     }
-    tree.store.write(|store| store.set_setting(HAS_LOST_FILES, "no"))
+    Ok(())
 }
 
 async fn missing_on_server(tree: &Tree, space: &Space, files: Vec<Entry>) -> Result<Vec<Entry>> {

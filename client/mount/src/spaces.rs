@@ -111,12 +111,11 @@ async fn record(tree: &Tree, result: Result<()>) {
 /// Saves unsent work, empties the cache and refuses further changes. Names and pins stay, so that a new login downloads
 /// the pinned files again.
 async fn remove_content(tree: &Tree, cause: Reset) -> Result<()> {
-    for space in tree.store.read(Store::spaces)? {
-        if !space.read_only || tree.cache.usage().bytes > 0 || tree.store.read(Store::pending)?.0 > 0 {
-            tree.reset_space(space.id, cause).await?;
-        }
-    }
-    Ok(())
+    let has_content = tree.cache.usage().bytes > 0 || tree.store.read(Store::pending)?.0 > 0;
+    let spaces = tree.store.read(Store::spaces)?;
+    let ids =
+        Vec::from_iter(spaces.iter().filter(|space| has_content || !space.read_only).map(|space| space.id));
+    tree.reset_spaces(&ids, cause).await
 }
 
 async fn refresh(tree: &Tree, selection: Option<&str>) -> Result<()> {

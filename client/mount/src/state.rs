@@ -139,8 +139,7 @@ pub async fn save_unsent(state: &Path, unsent: &Path) -> Result<Option<PathBuf>>
         })
         .await?;
         // The server cannot be asked any more, so an interrupted save after a restore takes all cached files.
-        let has_lost_files =
-            drafts.store.read(|store| store.setting(restore::HAS_LOST_FILES))?.is_some_and(|it| it == "yes");
+        let has_lost_files = restore::has_lost_files(&drafts)?;
         let (mut entries, mut cached) = (Vec::new(), Vec::new());
         for space in drafts.store.read(Store::spaces)? {
             entries.extend(drafts.store.read(|store| store.unsent(space.id))?);

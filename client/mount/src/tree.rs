@@ -23,10 +23,7 @@ use std::{
     collections::HashMap,
     io,
     path::PathBuf,
-    sync::{
-        Arc, Mutex, Weak,
-        atomic::{AtomicBool, Ordering::Relaxed},
-    },
+    sync::{Arc, Mutex, Weak},
     time::Duration,
 };
 use tokio::{
@@ -82,8 +79,6 @@ pub struct Tree {
     pub fsync_to_server: bool,
     /// Held while a space's unsent work is saved and dropped.
     abandoning: tokio::sync::Mutex<()>,
-    /// Files that a restored server lacks are being saved, or that has failed. It holds up `hf unmount`.
-    has_unsaved_files: AtomicBool,
     /// One lock for each folder that is being listed.
     listings: Mutex<HashMap<i64, Weak<tokio::sync::Mutex<()>>>>,
 }
@@ -111,7 +106,6 @@ impl Tree {
             pause: options.pause.clone(),
             fsync_to_server: options.fsync_to_server,
             abandoning: tokio::sync::Mutex::default(),
-            has_unsaved_files: AtomicBool::new(false),
             listings: Mutex::default(),
         }
     }
@@ -158,7 +152,7 @@ impl Tree {
         Ok(Status {
             online: self.is_online(),
             paused: self.pause.is_set(),
-            has_unsaved_files: self.has_unsaved_files.load(Relaxed),
+            has_unsaved_files: restore::has_lost_files(&self.drafts)?,
             cached_bytes: usage.bytes,
             pinned_bytes: usage.pinned_bytes,
             cache_limit: usage.limit,
@@ -218,23 +212,25 @@ impl Tree {
         self.remove_space(id).await
     }
 
-    /// Distrusts all that is known of a space. Pins stay.
+    /// Distrusts all that is known of some spaces. Pins stay.
     ///
     /// A restored server can use a version's number for other content, so unsent work is saved instead of uploaded.
-    /// The space is read-only until the server says otherwise.
-    pub async fn reset_space(&self, id: u64, cause: Reset) -> Result<()> {
+    /// A space is read-only until the server says otherwise.
+    pub async fn reset_spaces(&self, ids: &[u64], cause: Reset) -> Result<()> {
         let _alone = self.abandoning.lock().await;
-        if cause == Reset::Restore {
-            self.has_unsaved_files.store(true, Relaxed);
-            restore::save_lost_files(self, id).await?;
-            self.has_unsaved_files.store(false, Relaxed);
+        for id in ids.iter().copied() {
+            if cause == Reset::Restore {
+                restore::set_has_lost_files(&self.drafts, true)?;
+                restore::save_lost_files(self, id).await?;
+            }
+            self.abandon(id, |store| {
+                store.discard_changes(id)?;
+                store.set_read_only(id, true)?;
+                store.mark_stale(id)
+            })
+            .await?;
         }
-        self.abandon(id, |store| {
-            store.discard_changes(id)?;
-            store.set_read_only(id, true)?;
-            store.mark_stale(id)
-        })
-        .await
+        restore::set_has_lost_files(&self.drafts, false)
     }
 
     /// The caller holds `abandoning`.
@@ -283,15 +279,14 @@ impl Tree {
         if known.as_ref() == Some(&life.text()) {
             // A second caller may have repeated a save, and been interrupted.
             if let Ok(_idle) = self.abandoning.try_lock() {
-                self.has_unsaved_files.store(false, Relaxed);
+                restore::set_has_lost_files(&self.drafts, false)?;
             }
             return Ok(());
         }
         if known.is_some_and(|known| !life.follows(&known)) {
             tracing::info!("the server was restored or replaced; listing folders again");
-            for space in self.store.read(Store::spaces)? {
-                self.reset_space(space.id, Reset::Restore).await?;
-            }
+            let ids = Vec::from_iter(self.store.read(Store::spaces)?.iter().map(|space| space.id));
+            self.reset_spaces(&ids, Reset::Restore).await?;
         }
         self.store.write(|store| store.set_setting("life", &life.text()))
     }

@@ -22,6 +22,7 @@ mod indexes;
 mod journal;
 mod layout;
 mod links;
+mod moves;
 mod names;
 mod namespace;
 mod nodes;

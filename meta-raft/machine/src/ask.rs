@@ -20,6 +20,7 @@ use crate::{
     identities::{self, IdentityPage},
     layout::{self, Rewrite},
     list::{self, ListRequest, Page, VersionPage},
+    moves,
     names::{self, ChangesPage, Named, NamesPage},
     nodes, partitions, people,
     prefetch::{Prefetched, prefetch},
@@ -642,6 +643,15 @@ questions! {
     /// See [`unusual::find`].
     false UnusualChanges { bucket: BucketId, examined: Option<u64>, now_ms: u64 } => unusual::Findings:
         |question, view| unusual::find(view, question.bucket, question.examined, question.now_ms);
+    /// See [`moves::arrival`].
+    false ArrivalOf { bucket: BucketId, of: (NodeId, VersionId) } => Option<(crate::records::Arrival, u64)>:
+        |question, view| moves::arrival(view, question.of);
+    /// See [`moves::forwards`].
+    false ForwardsOf { nodes: Vec<NodeId> } => Vec<(NodeId, crate::records::Forward, bool)>:
+        |question, view| moves::forwards(view, &question.nodes);
+    /// See [`moves::earlier_versions`].
+    false EarlierVersions { bucket: BucketId, of: (NodeId, VersionId) } => Vec<VersionId>:
+        |question, view| moves::earlier_versions(view, question.bucket, question.of);
 }
 
 #[cfg(test)]

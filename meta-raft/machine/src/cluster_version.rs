@@ -281,3 +281,6 @@ pub const KEY_ROTATION: u32 = 29;
 
 /// A bucket can have a [protection period](crate::protection).
 pub const PROTECTION_PERIOD: u32 = 29;
+
+/// [Moves between buckets](crate::moves) keep versions and addresses.
+pub const SPACE_MOVES: u32 = 29;

@@ -50,7 +50,7 @@ pub use outcome::{Collected, Committed, Outcome, Rejection, Removed};
 pub use partition::{DirectoryChange, PartitionChange};
 pub use pool::PoolChange;
 pub use protection::{ProtectionChange, RewindAction, RewindStep};
-pub use tree::{Actor, Changed, Guarded, TreeChange, Within};
+pub use tree::{Actor, Changed, Guarded, MoveStep, MovedVersion, TreeChange, Within};
 
 /// One raft entry: commands that share an fsync but not a fate.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -122,6 +122,8 @@ pub enum Table {
     Time = b':',
     /// See [`crate::protection`].
     Protection = b'<',
+    /// See [`crate::moves`].
+    Move = b'>',
 }
 
 /// A tree of names. Each has directories of its own; a name with versions is in one of them.

@@ -29,6 +29,7 @@ pub mod layout;
 pub mod list;
 pub mod lookups;
 pub mod matching;
+pub mod moves;
 pub mod names;
 pub mod node_state;
 pub mod nodes;

@@ -62,6 +62,7 @@ mod cluster;
 mod file_log;
 mod import;
 mod layout;
+mod moves;
 mod partition;
 mod people;
 mod protection;
@@ -89,6 +90,7 @@ pub use file_log::{
 };
 pub use import::{IMPORT, IMPORTED, Import};
 pub use layout::{Layout, Retired};
+pub use moves::{Arrival, Forward, Original};
 pub use partition::{Allowance, BucketRoute, Mirror, OwnerUse, Partition, PartitionPhase, Presence};
 pub use people::{Account, DatedShares, FileShare, IssuedFileShare, IssuedShares, Link, Share, Shares};
 pub use protection::{

@@ -69,13 +69,13 @@ scopes! {
     LinksOf, UploadsShown, JournalLines, NamesIn, OwnersOf, RenamesSince, DirectoryTimes, NamesMatching,
     RecentEvents, UploadLinkOf, UploadLinksOf, FileShareOf, IssuedSharesFor, IssuedFileShareOf, StoredIn,
     TrashBelow, DetailedEvents, FolderStatsOf, MatchingVersions, DatedSharesFor, ProtectionOf,
-    HeldVersions, RewindStart, RewindPage, ChangeChart, UnusualChanges
+    HeldVersions, RewindStart, RewindPage, ChangeChart, UnusualChanges, ArrivalOf, EarlierVersions
         => |query| Scope::In(query.bucket.partition());
     HeaderNow, SegmentOf, DegradedPacks, ReclaimablePacks, TopologyBefore3, PartsOf, ArchiveNow, BacklogNow,
     TopologyBefore6, UploadOwner, TopologyBefore21, PlainChunksOf, TopologyNow, RewriteLeft, PackDamageNow,
     TopologyUnless, BucketsChanged, QueuedPacks, NodesIndexed, BackupNow, BackupStateNow, BackupPackAccess,
     BackupQueue, BackupPackStates, BackupDeletions, BackupReportNow, Lookups, OwnerStateOf, MirrorNow,
-    AuditAfter, TimeNow, BackupHistoryNow, BackupRestores, ProtectedBuckets
+    AuditAfter, TimeNow, BackupHistoryNow, BackupRestores, ProtectedBuckets, ForwardsOf
         => |_query| Scope::Chosen;
     BucketNamed, AllBuckets, LookAt, ConfiguredBuckets, AccountOf, JournalHeads, BucketsAfter, UsedByOwners,
     DamagedObjects, BucketUsageAfter, LookToRead, LinksAfter, GrantingBuckets, BucketOwners,

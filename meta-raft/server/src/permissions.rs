@@ -191,6 +191,9 @@ pub(crate) fn may_know(ask: &Ask, caller: Caller) -> bool {
         | Ask::RewindPage(_)
         | Ask::ChangeChart(_)
         | Ask::UnusualChanges(_)
+        | Ask::ArrivalOf(_)
+        | Ask::ForwardsOf(_)
+        | Ask::EarlierVersions(_)
         | Ask::NodeStates(_) => {
             [Role::Gateway, Role::Operator, Role::Meta].iter().any(|role| caller.has(*role))
         }

@@ -29,6 +29,7 @@ mod link_pages;
 mod link_settings;
 mod listing;
 mod mail;
+mod moves;
 mod nextcloud;
 mod notifications;
 mod people;

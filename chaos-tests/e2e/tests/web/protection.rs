@@ -21,6 +21,37 @@ fn purge(web: &Web, space: &str, path: &str) {
     ok(web.json("POST", "/trash/empty", json!({ "space": space })));
 }
 
+fn alerts(web: &Web) -> Vec<Value> {
+    let all = ok(web.get("/notifications", &[]))["notifications"].as_array().unwrap().clone();
+    all.into_iter().filter(|item| item["kind"] == "unusual_changes").collect()
+}
+
+#[test]
+fn emptying_a_space_by_a_rewind_a_move_or_its_deletion_raises_an_alert() {
+    let world = World::new();
+    let (alice, laptop, s3) = (Web::alice(&world), world.device("laptop"), world.client());
+    assert_eq!(s3.request("PUT", "/plain", &[], b"").status, 200);
+    for space in ["tidied", "rewound", "taken", "deleted"] {
+        laptop.run(&["spaces", "create", space]);
+        let empty = to(space, world.moment());
+        (0..60).for_each(|number| drop(s3.put(&format!("/{space}/all/{number}"), b"work")));
+        let target = if space == "tidied" { "docs" } else { "plain" };
+        match space {
+            "rewound" => assert!(reasons(&alice, "/rewind", &empty).is_empty()),
+            "deleted" => drop(laptop.run(&["spaces", "delete", space, "--with-files"])),
+            _ => drop(ok(alice.json(
+                "POST",
+                "/files/move",
+                json!({ "space": space, "from": "all", "to_space": target, "to": "all" }),
+            ))),
+        }
+    }
+    eventually("the alerts arrive", || alerts(&alice).len() >= 3);
+    let mut spaces = Vec::from_iter(alerts(&alice).iter().map(|alert| alert["target"]["name"].to_string()));
+    spaces.sort();
+    assert_eq!(spaces.join(" "), r#""deleted" "rewound" "taken""#);
+}
+
 #[test]
 fn an_administrator_is_alerted_signs_the_device_out_and_undoes_its_changes() {
     let world = World::new();
@@ -31,10 +62,6 @@ fn an_administrator_is_alerted_signs_the_device_out_and_undoes_its_changes() {
         (0..60).for_each(|number| drop(web.put("docs", &number.to_string(), text.as_bytes())));
     }
     bob.put("docs", "minutes", b"later work");
-    let alerts = |web: &Web| {
-        let all = ok(web.get("/notifications", &[]))["notifications"].as_array().unwrap().clone();
-        Vec::from_iter(all.into_iter().filter(|item| item["kind"] == "unusual_changes"))
-    };
     eventually("the alerts arrive", || !alerts(&admin).is_empty() && !alerts(&alice).is_empty());
     let alert = alerts(&admin).remove(0);
     let undo = json!({ "space": "docs", "path": "", "at_ms": alert["since_ms"], "user": "alice", "device": alert["device"] });
@@ -88,7 +115,12 @@ fn only_an_administrator_takes_a_history_out_of_a_denied_folder() {
         world.client().request("PUT", "/docs", &[("policy", "")], policy.to_string().as_bytes()).status,
         204
     );
-    assert_eq!(reasons(&alice, "/rewind", &request), ["refused"]);
+    for route in ["/rewind/preview", "/rewind"] {
+        assert_eq!(reasons(&alice, route, &request), ["refused"]);
+    }
+    assert!(
+        world.server.as_ref().unwrap().order(&["audit", "list"]).contains("some files were not restored")
+    );
     assert_eq!(alice.names("docs", ""), ["secret"]);
     world.operate(&["user", "role", "alice", "administrator"]);
     assert!(reasons(&Web::sign_in(world.web(), "alice"), "/rewind", &request).is_empty());

@@ -46,6 +46,10 @@ pub(crate) const DEFAULT_PROPERTIES: &[&str] = &[
 const QUOTA_UNKNOWN: i64 = -2;
 pub(crate) const QUOTA_UNLIMITED: i64 = -3;
 
+/// Without a checksum, the desktop app takes a local and a remote file of equal size and time for the same. It accepts this
+/// spelling as a checksum but cannot compute it, so it downloads the file and compares the bytes.
+const UNKNOWN_CHECKSUM: &str = "<oc:checksum>adler32:unknown</oc:checksum>";
+
 const FOLDERS_AT_ONCE: usize = 16;
 
 /// Types of shares.
@@ -183,6 +187,7 @@ struct Description {
     origin: String,
     user: String,
     is_phone: bool,
+    is_sync_engine: bool,
     previews: Previews,
     favourites: BTreeSet<NodeId>,
     fingerprint: Option<String>,
@@ -222,6 +227,7 @@ impl Description {
             origin: session.request.origin(),
             user: session.caller.user.clone(),
             is_phone: session.request.is_phone(),
+            is_sync_engine: session.request.is_sync_engine(),
             previews: session.previews.clone(),
             favourites,
             fingerprint: None,
@@ -284,6 +290,9 @@ impl Description {
             "oc:size" => item.bytes().to_string(),
             "oc:permissions" => item.permissions(self.is_phone),
             "x1:share-permissions" => item.permission_bits().to_string(),
+            "oc:checksums" if self.is_sync_engine && file?.properties.checksum.is_none() => {
+                UNKNOWN_CHECKSUM.to_owned()
+            }
             "oc:checksums" => format!("<oc:checksum>{}</oc:checksum>", file?.properties.checksum?),
             "oc:favorite" => u8::from(self.favourites.contains(&item.entry.node)).to_string(),
             "oc:owner-id" => escape(owner()),

@@ -1,14 +1,15 @@
 //! The calls for versions, restore and the trash.
 
-use crate::{Answer, Session, committed, say, say_done};
+use crate::{Answer, Session, committed, refuse, say, say_done};
 use holdfast_client_link::Stream;
 use holdfast_core::ids::VersionId;
 use holdfast_gateway_files::{
-    Authors, DeletedFile, EmptyTrashReport, Failure, RestoreReport, RewindRequest, TrashPage, VersionInfo,
+    Authors, DeletedFile, EmptyTrashReport, Failure, RestoreReport, RewindRequest, Rewinder, TrashPage,
+    VersionInfo,
 };
 use holdfast_proto::sync::{
     Deleted, Emptied, EmptyTrash, Foreseen, ListTrash, ListVersions, NameVersion, NotRestored, Restore,
-    RestoreTo, Restored, Trash, Version, Versions, reply::Reply,
+    RestoreTo, Restored, Trash, Version, Versions, failure::Code, reply::Reply,
 };
 
 fn encode_version(info: VersionInfo) -> Version {
@@ -79,7 +80,18 @@ impl Session {
             let authors = call.user.map(|user| Authors { user, device: call.device });
             let request =
                 RewindRequest { at_ms: call.at_ms, path: call.path, authors, is_preview: call.preview };
-            return say(stream, restored(at.space.rewinder().step(&request, call.after).await?)).await;
+            let (receipts, user) = (&self.door.receipts, self.caller()?.1.user);
+            let after = match receipts.verify_cursor(&user, &call.space, &call.after) {
+                None if Rewinder::is_cursor(&call.after) => {
+                    refuse(Code::Malformed, "the restore cannot continue: start it again")?
+                }
+                cursor => cursor.unwrap_or(call.after),
+            };
+            let mut report = at.space.rewinder().step(&request, after).await?;
+            if let Some(cursor) = report.after.as_mut().filter(|after| Rewinder::is_cursor(after)) {
+                *cursor = receipts.sign_cursor(&user, &call.space, cursor);
+            }
+            return say(stream, restored(report)).await;
         }
         let mut restore = at.space.restore_names(&call.path, call.at_ms).await?;
         while let Some(report) = restore.step().await? {

@@ -61,6 +61,18 @@ impl Receipts {
         SegmentId(std::array::from_fn(|at| hash.as_bytes()[at]))
     }
 
+    /// Appends a signature to the cursor of a user's rewind in a space.
+    pub fn sign_cursor(&self, user: &str, space: &str, cursor: &[u8]) -> Vec<u8> {
+        let hash = self.hash("rewind", &[user.as_bytes(), space.as_bytes(), cursor]);
+        [cursor, &hash.as_bytes()[..RECEIPT_BYTES]].concat()
+    }
+
+    /// The cursor without its signature, if that is valid.
+    pub fn verify_cursor(&self, user: &str, space: &str, signed: &[u8]) -> Option<Vec<u8>> {
+        let cursor = &signed[..signed.len().checked_sub(RECEIPT_BYTES)?];
+        bool::from(self.sign_cursor(user, space, cursor).ct_eq(signed)).then(|| cursor.to_vec())
+    }
+
     /// By what a journal is known that has this record; never 0.
     pub fn mark(&self, record: &JournalRecord) -> u64 {
         let JournalRecord { key, node, version, index, change: _ } = record;
@@ -77,6 +89,21 @@ mod tests {
     use super::*;
     use holdfast_core::ids::DomainId;
     use holdfast_gateway_common::seal::{Purpose, Seal};
+
+    #[test]
+    fn a_cursor_is_valid_only_unchanged_and_for_its_user_and_space() {
+        let receipts = Receipts::new(&Identity { certificate: Vec::new(), key: b"secret".to_vec() });
+        let signed = receipts.sign_cursor("ada", "docs", b"cursor");
+        assert_eq!(receipts.verify_cursor("ada", "docs", &signed), Some(b"cursor".to_vec()));
+        for (user, space, signed) in [
+            ("bob", "docs", &signed[..]),
+            ("ada", "team", &signed),
+            ("ada", "docs", &signed[1..]),
+            ("ada", "docs", b""),
+        ] {
+            assert_eq!(receipts.verify_cursor(user, space, signed), None);
+        }
+    }
 
     #[test]
     fn a_receipt_is_one_devices_and_one_chunks() {

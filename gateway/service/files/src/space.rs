@@ -316,6 +316,17 @@ impl Space {
             .filter(|path| !path.is_empty() && may_read(None) && may_read(Some(object)))
     }
 
+    /// Tells whether another user, who has opened the space `name`, may still write a key. In doubt, the user may.
+    pub(crate) async fn write_access_of(&self, user: &str, name: &str) -> impl Fn(&[u8]) -> bool + use<> {
+        let other =
+            Caller { user: user.to_owned(), device: None, peer: self.caller.peer, via: crate::Via::WebDav };
+        let opened = self.files.open(&other, name).await;
+        move |key: &[u8]| match &opened {
+            Ok(space) => space.may_write_key(key),
+            Err(error) => !matches!(error.kind(), ErrorKind::NotFound | ErrorKind::Unauthenticated),
+        }
+    }
+
     /// Whether the caller may write `key`. A refusal is not logged.
     pub fn may_write_key(&self, key: &[u8]) -> bool {
         self.is_allowed(Operation::Write, Some(key))

@@ -10,6 +10,7 @@ pub(crate) mod paths;
 pub(crate) mod properties;
 pub(crate) mod recent_renames;
 pub(crate) mod save;
+pub(crate) mod space_move;
 pub(crate) mod spelling;
 pub(crate) mod transfer;
 pub(crate) mod undo;

@@ -11,7 +11,7 @@ use holdfast_gateway_identity::{
     current,
 };
 use holdfast_meta_raft_machine::{
-    ask::{BucketById, ProtectedBuckets, UnusualChanges},
+    ask::{BucketById, ProtectedBuckets, ProtectionOf, UnusualChanges},
     cluster_version::PROTECTION_PERIOD,
     protection::unusual::{Burst, PAUSE_MS},
 };
@@ -30,11 +30,17 @@ const PAUSE_FACTOR: u32 = 10;
 /// Authors whose last alert is remembered for one space.
 const AUTHORS_MAX: usize = 32;
 
+/// For this long after an alert, a rewind counts as the recovery and raises no second one.
+const RECOVERY_MS: u64 = 7 * DAY_MS;
+
 /// The end of each author's last reported burst.
 type Reported = BTreeMap<String, u64>;
 
 /// Records a burst, and returns whether it is a new one.
 fn claim(reported: &mut Reported, burst: &Burst) -> bool {
+    if burst.is_rewind && reported.values().any(|last_ms| last_ms.abs_diff(burst.last_ms) < RECOVERY_MS) {
+        return false;
+    }
     let known_ms =
         reported.remove(&burst.author).filter(|last_ms| last_ms.abs_diff(burst.last_ms) < 2 * DAY_MS);
     let oldest_ms = reported.values().min().copied().filter(|_| reported.len() >= AUTHORS_MAX);
@@ -44,10 +50,13 @@ fn claim(reported: &mut Reported, burst: &Burst) -> bool {
 }
 
 async fn report(meta: &Meta, id: BucketId, burst: Burst) -> Result<(), IdentityError> {
-    let (Some((bucket, config)), identities) = (meta.ask(BucketById { id }).await?, current(meta).await?)
-    else {
-        return Ok(());
-    };
+    let mut space = meta.ask(BucketById { id }).await?;
+    if space.is_none() {
+        let status = meta.ask(ProtectionOf { bucket: id, now_ms: unix_ms() }).await?;
+        space =
+            status.and_then(|status| status.state.deleted).map(|deleted| (deleted.bucket, deleted.config));
+    }
+    let (Some((bucket, config)), identities) = (space, current(meta).await?) else { return Ok(()) };
     // Compare-and-swap lets only one gateway alert.
     let change = |reported: &mut Option<Reported>| {
         Ok::<_, IdentityError>(claim(reported.get_or_insert_default(), &burst))
@@ -163,8 +172,14 @@ mod tests {
                 since_ms: since * PAUSE_MS,
                 last_ms: last * PAUSE_MS,
                 files: 50,
+                is_rewind: false,
             };
             assert_eq!(claim(&mut reported, &burst), is_new, "{burst:?}");
+        }
+        for (at_ms, is_new) in [(DAY_MS, false), (DAY_MS + RECOVERY_MS, true)] {
+            let rewind =
+                Burst { author: "c".to_owned(), since_ms: at_ms, last_ms: at_ms, files: 50, is_rewind: true };
+            assert_eq!(claim(&mut reported, &rewind), is_new);
         }
     }
 }

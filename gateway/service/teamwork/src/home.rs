@@ -8,7 +8,10 @@ use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_files::{Caller, Entry, ErrorKind, EventKind, Files, GatewayError, Located, Result};
 use holdfast_gateway_identity::attached::Attached;
 use serde::{Deserialize, Serialize};
-use std::{cmp::Reverse, collections::BTreeSet};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+};
 
 const FAVOURITE_PREFIX: &str = "favourite/";
 const RECENT: &str = "recent";
@@ -78,15 +81,24 @@ async fn reach_all(files: &Files, caller: &Caller, wanted: &[(NodeId, u64)]) -> 
     Ok(list)
 }
 
-/// The caller's favourites with the times when they were added, newest first.
-pub async fn favourite_ids(files: &Files, caller: &Caller) -> Result<Vec<(NodeId, u64)>> {
+/// The record name, the time and the present id of each favourite.
+async fn stored_favourites(files: &Files, caller: &Caller) -> Result<Vec<((String, u64), NodeId)>> {
     // Concurrent requests can exceed the limit by a few.
     let page = records(files, caller).page::<Favourite>(FAVOURITE_PREFIX, None, 2 * FAVOURITES_MAX).await?;
-    let mut ids = Vec::new();
+    let (mut stored, mut ids) = (Vec::new(), Vec::new());
     for (name, favourite) in page.records {
-        let id = name.strip_prefix(FAVOURITE_PREFIX).and_then(|id| id.parse().ok());
-        ids.extend(id.map(|id| (NodeId(id), favourite.added_ms)));
+        if let Some(id) = name.strip_prefix(FAVOURITE_PREFIX).and_then(|id| id.parse().ok()) {
+            ids.push(NodeId(id));
+            stored.push((name, favourite.added_ms));
+        }
     }
+    Ok(stored.into_iter().zip(files.present_ids(ids).await?).collect())
+}
+
+/// The caller's favourites with the times when they were added, newest first.
+pub async fn favourite_ids(files: &Files, caller: &Caller) -> Result<Vec<(NodeId, u64)>> {
+    let stored = stored_favourites(files, caller).await?.into_iter();
+    let mut ids = Vec::from_iter(BTreeMap::from_iter(stored.map(|((_, added_ms), id)| (id, added_ms))));
     ids.sort_by_key(|(_, added_ms)| Reverse(*added_ms));
     Ok(ids)
 }
@@ -104,9 +116,9 @@ pub async fn favourites(files: &Files, caller: &Caller) -> Result<HomeList> {
 /// If the caller cannot reach the file or folder, or has too many favourites.
 #[boxed]
 pub async fn add_favourite(files: &Files, caller: &Caller, node: NodeId) -> Result<()> {
-    files.locate(caller, node).await?;
-    let known = favourite_ids(files, caller).await?;
-    if known.iter().any(|(id, _)| *id == node) {
+    let node = files.locate(caller, node).await?.entry.node;
+    let known = stored_favourites(files, caller).await?;
+    if known.iter().any(|(_, id)| *id == node) {
         return Ok(());
     }
     if known.len() >= FAVOURITES_MAX as usize {
@@ -123,8 +135,13 @@ pub async fn add_favourite(files: &Files, caller: &Caller, node: NodeId) -> Resu
 /// If the metadata service does not answer.
 #[boxed]
 pub async fn remove_favourite(files: &Files, caller: &Caller, node: NodeId) -> Result<()> {
-    let name = format!("{FAVOURITE_PREFIX}{node}");
-    Ok(records(files, caller).remove(&name).await?)
+    let present = files.present_ids(vec![node]).await?;
+    for ((name, _), id) in stored_favourites(files, caller).await? {
+        if present.contains(&id) || name == format!("{FAVOURITE_PREFIX}{node}") {
+            records(files, caller).remove(&name).await?;
+        }
+    }
+    Ok(())
 }
 
 /// Records that the caller has opened a file.
@@ -185,6 +202,9 @@ pub async fn recent_files(files: &Files, caller: &Caller) -> Result<Vec<HomeItem
     // Some may have been deleted since.
     wanted.truncate(2 * RECENT_MAX);
     let mut items = reach_all(files, caller, &wanted).await?.items;
+    // A file that was moved to another space is listed under both its ids.
+    seen.clear();
+    items.retain(|item| seen.insert(item.located.entry.node.0));
     items.truncate(RECENT_MAX);
     Ok(items)
 }

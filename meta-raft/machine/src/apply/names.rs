@@ -47,6 +47,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
             | other @ TreeChange::RestoreDirectory { .. }
             | other @ TreeChange::PurgeDirectory { .. }
             | other @ TreeChange::SetAsideDirectory { .. }
+            | other @ TreeChange::Transfer { .. }
             | other @ TreeChange::RemoveDirectory { .. } => slashes(other.path()),
         };
         if changes.iter().map(|guarded| components(&guarded.change)).sum::<usize>() > COMPONENTS_MAX {
@@ -216,6 +217,9 @@ impl<V: View + ?Sized> Tx<'_, V> {
                     false => Err(overtaken.into()),
                 }
             }
+            TreeChange::Transfer { path, step } => {
+                self.transfer(bucket, &path, step, looks)?.ok_or_else(|| overtaken.into())
+            }
             TreeChange::PurgeDirectory { path, node } => {
                 // It may have gone with its last file.
                 if self.deleted_folder(bucket, &path)?.is_some_and(|(_, folder)| folder.node == node) {
@@ -245,7 +249,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
 
     /// Whether a file has the name of a directory that would have to be made on the way: no directory of a device can hold
     /// both.
-    fn is_barred(&self, bucket: BucketId, path: &[u8]) -> Step<bool> {
+    pub(super) fn is_barred(&self, bucket: BucketId, path: &[u8]) -> Step<bool> {
         let (parent, _) = split(path);
         let walk = self.walk(Tree::Live, bucket, parent)?;
         let mut missing = parent.split_inclusive(|byte| *byte == b'/').skip(walk.depth());
@@ -497,7 +501,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
 
     /// Has what was deleted give way to what gets its name, be that a file or a directory: no restore could put the one back
     /// while the other is there.
-    fn clear_name(&mut self, bucket: BucketId, path: &[u8], looks: &mut usize) -> Step<()> {
+    pub(super) fn clear_name(&mut self, bucket: BucketId, path: &[u8], looks: &mut usize) -> Step<()> {
         let other = path.strip_suffix(b"/").map_or_else(|| [path, b"/"].concat(), <[u8]>::to_vec);
         if self.header.cluster_version >= cluster_version::RENAME_HISTORY
             && self.entry_in(Tree::Hidden, bucket, &other)?.is_some()

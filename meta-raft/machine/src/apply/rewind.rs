@@ -149,6 +149,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
             checksum: version.checksum,
             parts: version.parts,
             upload: None,
+            saved_ms: None,
             extra,
         };
         let baseline = self.baseline(bucket)?;

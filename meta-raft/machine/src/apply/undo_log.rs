@@ -43,6 +43,10 @@ pub(super) struct Cause {
     pub undoes: Option<Authors>,
     pub is_privileged: bool,
     pub is_pruning: bool,
+    /// See [`UndoRecord::is_routine_move`].
+    pub is_routine_move: bool,
+    /// The command erases copies whose originals exist, so they are not held.
+    pub is_withdrawal: bool,
     /// The keys of the directory entries of files whose properties may have changed.
     pub described: Vec<Vec<u8>>,
 }
@@ -103,7 +107,9 @@ impl<V: View + ?Sized> Tx<'_, V> {
         {
             return Err(Rejection::OverLimit(Limit::ProtectedBytes(limit)).into());
         }
-        self.hold_removed(bucket, &mut state, &old)?;
+        if !self.cause.is_withdrawal {
+            self.hold_removed(bucket, &mut state, &old)?;
+        }
         self.save_protection(bucket, &known, state)
     }
 
@@ -181,8 +187,18 @@ impl<V: View + ?Sized> Tx<'_, V> {
         let is_follow_up =
             own_save_ms.is_some_and(|saved_ms| saved_ms.abs_diff(stamp.wall_ms) < FOLLOW_UP_MS);
         let (position, is_rewind) = (state.next, self.cause.rewound.is_some());
-        let undoes = self.cause.undoes.clone();
-        let record = UndoRecord { node, stamp, author, is_rewind, undoes, is_follow_up, before, after };
+        let (undoes, is_routine_move) = (self.cause.undoes.clone(), self.cause.is_routine_move);
+        let record = UndoRecord {
+            node,
+            stamp,
+            author,
+            is_rewind,
+            undoes,
+            is_follow_up,
+            before,
+            after,
+            is_routine_move,
+        };
         if let Some(version) = record.ended_version() {
             let key = pin_key(bucket, node, version);
             let may_be_thinned = is_follow_up

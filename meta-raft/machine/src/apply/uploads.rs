@@ -117,6 +117,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         let baseline = self.baseline(bucket)?;
         self.remove_upload(bucket, upload_key, id)?;
         let draft = Draft {
+            saved_ms: None,
             bytes,
             etag,
             content: Content::Segments(segments),

@@ -12,9 +12,9 @@ use crate::{
     },
     keys::{self, Tree},
     records::{
-        ACL, AMENDED, Attributes, BucketUsage, Change, Checksum, Content, DirEntry, EXPIRED, Etag, Extra,
-        IMPORTED, Import, LockMode, MADE, Made, NOTIFICATION, PartSummary, REPLICATION, Record, Retention,
-        STORAGE_CLASS, SegmentRef, Summary, UNCOPIED, Version, VersionName, Versioning,
+        ACL, AMENDED, Attributes, BucketConfig, BucketUsage, Change, Checksum, Content, DirEntry, EXPIRED,
+        Etag, Extra, IMPORTED, Import, LockMode, MADE, Made, NOTIFICATION, PartSummary, REPLICATION, Record,
+        Retention, STORAGE_CLASS, SegmentRef, Summary, UNCOPIED, Version, VersionName, Versioning,
     },
 };
 use holdfast_core::{
@@ -34,6 +34,8 @@ pub(super) struct Draft {
     pub parts: Vec<PartSummary>,
     pub upload: Option<UploadId>,
     pub extra: Extra,
+    /// The time of a moved version. Others get the present time.
+    pub saved_ms: Option<u64>,
 }
 
 /// What the journal calls a version's change, where it is an event.
@@ -83,6 +85,13 @@ impl<V: View + ?Sized> Tx<'_, V> {
         object: NewObject,
         extra: Extra,
     ) -> Step<Outcome> {
+        let (draft, baseline) = (self.draft(object, extra)?, self.baseline(bucket)?);
+        let committed = self.commit(bucket, key, condition, draft)?;
+        self.check_growth(bucket, baseline)?;
+        Ok(Outcome::Committed(committed))
+    }
+
+    pub(super) fn draft(&mut self, object: NewObject, extra: Extra) -> Step<Draft> {
         let (content, inline) = match object.content {
             NewContent::Inline(bytes) => (Content::Inline, Some(bytes)),
             NewContent::Segments(segments) => (Content::Segments(segments), None),
@@ -90,7 +99,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         if let Content::Segments(segments) = &content {
             self.reference(segments)?;
         }
-        let draft = Draft {
+        Ok(Draft {
             bytes: object.bytes,
             etag: object.etag,
             content,
@@ -100,11 +109,18 @@ impl<V: View + ?Sized> Tx<'_, V> {
             parts: object.parts,
             upload: None,
             extra,
-        };
-        let baseline = self.baseline(bucket)?;
-        let committed = self.commit(bucket, key, condition, draft)?;
-        self.check_growth(bucket, baseline)?;
-        Ok(Outcome::Committed(committed))
+            saved_ms: None,
+        })
+    }
+
+    pub(super) fn default_retention(&self, config: &BucketConfig) -> Option<Retention> {
+        let (mode, ms) = config.default_retention.filter(|_| config.object_lock)?;
+        Some(Retention { mode, until_ms: self.wall_ms.saturating_add(ms) })
+    }
+
+    fn next_version(&mut self) -> VersionId {
+        self.header.next_version += 1;
+        VersionId(self.header.next_version - 1)
     }
 
     /// Makes `draft` the current version of `key`.
@@ -130,8 +146,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
             self.end_links_of_deleted(bucket, key, *node, draft.etag)?;
         }
         let node = self.make_room(versioning, bucket, &place, &mut usage)?;
-        let default = config.default_retention.filter(|_| config.object_lock && import.is_none());
-        let default = default.map(|(mode, ms)| Retention { mode, until_ms: self.wall_ms.saturating_add(ms) });
+        let default = self.default_retention(&config).filter(|_| import.is_none());
         let extra = Extra {
             named: versioning == Versioning::Enabled,
             marker: false,
@@ -141,8 +156,8 @@ impl<V: View + ?Sized> Tx<'_, V> {
         self.cause.author = extra.documents.get(crate::records::AUTHOR).cloned();
         let by_upload = draft.upload.is_some();
         let modified_ms = import.map_or(self.wall_ms, |import| import.modified_ms);
-        let summary = self.write_version(bucket, node, draft, &extra, modified_ms, &mut usage);
-        let version = summary.version;
+        let (version, saved_ms) = (self.next_version(), draft.saved_ms.unwrap_or(modified_ms));
+        let summary = self.write_version(bucket, (node, version), draft, &extra, saved_ms, &mut usage);
         let is_told = self.header.cluster_version >= cluster_version::JOURNAL_OBJECT_DETAILS
             && self.tells_aside(&config, NOTIFICATION);
         let made = is_told.then(|| Made {
@@ -196,17 +211,15 @@ impl<V: View + ?Sized> Tx<'_, V> {
         Ok(node)
     }
 
-    fn write_version(
+    pub(super) fn write_version(
         &mut self,
         bucket: BucketId,
-        node: NodeId,
+        (node, version): (NodeId, VersionId),
         draft: Draft,
         extra: &Extra,
         modified_ms: u64,
         usage: &mut BucketUsage,
     ) -> Summary {
-        let version = VersionId(self.header.next_version);
-        self.header.next_version += 1;
         let summary = Summary {
             version,
             modified_ms,
@@ -318,10 +331,11 @@ impl<V: View + ?Sized> Tx<'_, V> {
             parts: Vec::new(),
             upload: None,
             extra: Extra::default(),
+            saved_ms: None,
         };
         let modified_ms = import.map_or(self.wall_ms, |import| import.modified_ms);
-        let summary = self.write_version(bucket, node, marker, &extra, modified_ms, &mut usage);
-        let version = summary.version;
+        let version = self.next_version();
+        let summary = self.write_version(bucket, (node, version), marker, &extra, modified_ms, &mut usage);
         self.end_version(bucket, (node, version), &place.live)?;
         self.write_usage(bucket, &usage)?;
         self.journal(bucket, change, (node, version), place.live.last(), key)?;
@@ -590,7 +604,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
             self.kv.delete(keys::extra(bucket, node, id));
         }
         self.kv.delete(key);
-        Ok(())
+        Ok(self.remove(crate::moves::arrival_key(node, id))?)
     }
 }
 

@@ -1,6 +1,8 @@
 //! What kinds of commands there are: since when they are known, and what they need.
 
-use super::{Command, ConfigChange, Demand, FileLogChange, Guarded, NewObject, NewPack, TreeChange};
+use super::{
+    Command, ConfigChange, Demand, FileLogChange, Guarded, MoveStep, NewObject, NewPack, TreeChange,
+};
 use crate::{
     cluster_version,
     records::{ChecksumAlgorithm, ENCRYPTION, IMPORT, QUOTA},
@@ -35,8 +37,14 @@ impl Command {
             return change.makes_bucket();
         }
         if let Self::ChangeTree { changes, .. } | Self::ChangeTreeAs { changes, .. } = self {
-            let adds =
-                |of: &Guarded| matches!(of.change, TreeChange::Put { .. } | TreeChange::MakeDirectory { .. });
+            let adds = |of: &Guarded| {
+                matches!(
+                    of.change,
+                    TreeChange::Put { .. }
+                        | TreeChange::MakeDirectory { .. }
+                        | TreeChange::Transfer { step: MoveStep::Copy(_), .. }
+                )
+            };
             return changes.iter().any(adds);
         }
         if let Self::Attached(change) = self {
@@ -193,6 +201,11 @@ impl Command {
             Self::ShareFile { .. } => cluster_version::FILE_SHARES,
             Self::SetMaintenance { .. } => cluster_version::MAINTENANCE_MODE,
             Self::KeepSegments { .. } => cluster_version::STAGED_SEGMENTS,
+            Self::ChangeTree { changes, .. } | Self::ChangeTreeAs { changes, .. }
+                if changes.iter().any(|of| matches!(of.change, TreeChange::Transfer { .. })) =>
+            {
+                cluster_version::SPACE_MOVES
+            }
             Self::ChangeTreeAs { .. } | Self::DeleteObjectAs { .. } => cluster_version::RESTORABLE_DELETES,
             Self::ChangeTree { changes, .. } if changes.iter().any(|of| of.change.uses_trash_records()) => {
                 cluster_version::RESTORABLE_DELETES

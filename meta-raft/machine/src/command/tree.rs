@@ -1,7 +1,7 @@
 //! What sync clients do to a bucket's names.
 
 use super::NewObject;
-use crate::records::Extra;
+use crate::records::{Extra, Forward, Original};
 use holdfast_core::ids::{NodeId, VersionId};
 use serde::{Deserialize, Serialize};
 
@@ -46,6 +46,31 @@ pub enum TreeChange {
     /// Moves the deleted folder `node`, and all that was deleted below `path`, to the free name `to` in the trash. The
     /// folder that a write has created at `path` since stays as it is.
     SetAsideDirectory { path: Vec<u8>, node: NodeId, to: Vec<u8> },
+    /// A step of a [move between buckets](crate::moves).
+    Transfer { path: Vec<u8>, step: MoveStep },
+}
+
+/// Sent by position: append new variants.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum MoveStep {
+    /// Adds a version of a moved file.
+    Copy(Box<MovedVersion>),
+    /// Records where a node goes. If the move `is_routine`, the command's deletions raise no alert.
+    Forward { node: NodeId, forward: Forward, is_routine: bool },
+    /// Erases the versions that a move has added, also from the protection period. The file must still have the
+    /// version with which it arrived, and this number of attached records.
+    Withdraw { on: (NodeId, VersionId), attached: u64 },
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MovedVersion {
+    pub original: Original,
+    /// Its place in the history. 0 is the current version, which creates the file and must come first.
+    pub depth: u32,
+    /// `None` for the present time.
+    pub saved_ms: Option<u64>,
+    pub object: NewObject,
+    pub extra: Extra,
 }
 
 /// Who makes a tree change.
@@ -108,6 +133,7 @@ impl TreeChange {
             | Self::RestoreDirectory { path, .. }
             | Self::PurgeDirectory { path, .. }
             | Self::SetAsideDirectory { path, .. }
+            | Self::Transfer { path, .. }
             | Self::RemoveDirectory { path, .. } => path,
         }
     }

@@ -45,7 +45,7 @@ enum Pass {
 /// The file or folder that a rewind is limited to.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Root {
-    /// What has the path now. It keeps its name, unless something else had that name at the chosen time.
+    /// The file or folder that is at the path now. It is renamed only if an older one must get its name back.
     pub node: Option<NodeId>,
     /// The paths that the name and the node had at the chosen time.
     pub paths: Vec<Vec<u8>>,
@@ -65,6 +65,8 @@ pub struct Cursor {
     position: u64,
     /// A rejected step can succeed once the others are done, so the passes are repeated once.
     pub has_rejections: bool,
+    /// The audit log already says that a file was not restored.
+    pub has_failures: bool,
     is_repeat: bool,
     /// The path exists or the log knows it, and the authors have changed something there.
     pub has_match: bool,
@@ -91,18 +93,24 @@ pub struct Difference {
     /// It has other content, or is missing.
     pub needs_restore: bool,
     pub problem: Option<Problem>,
+    pub access: Access,
 }
 
-/// A step, with what is needed to authorize it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Planned {
-    pub step: RewindStep,
-    /// For a move of a file, the attributes of its current version.
-    pub moved: Option<Extra>,
+/// What a change reads besides its own key. The rewind and its preview authorize it alike.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Access {
+    /// The attributes of the version that the file has afterwards.
+    pub version: Option<Extra>,
     /// For a restore of a file, its key at the chosen time.
     pub former_key: Option<Vec<u8>>,
     /// Where the history of a deleted file is, which returns with it.
     pub trash_key: Option<Vec<u8>>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Planned {
+    pub step: RewindStep,
+    pub access: Access,
     /// The step only frees a name.
     pub is_aside: bool,
 }
@@ -143,6 +151,7 @@ pub fn start(
         pass: if request.is_preview { Pass::Compare } else { Pass::RemoveFiles },
         position: from,
         has_rejections: false,
+        has_failures: false,
         is_repeat: false,
     }))
 }
@@ -296,13 +305,7 @@ impl Planner<'_> {
         self.occupants.extend(after.iter().map(|image| (image.location.clone(), Some(node))));
         self.images.insert(node, after);
         let step = RewindStep { node, expected, planned_at: self.planned_at, key, parent, action };
-        self.page.steps.push(Planned {
-            step,
-            moved: None,
-            former_key: None,
-            trash_key: None,
-            is_aside: false,
-        });
+        self.page.steps.push(Planned { step, access: Access::default(), is_aside: false });
         Ok(self.page.steps.last_mut())
     }
 
@@ -419,16 +422,25 @@ impl Planner<'_> {
         Ok(Some(found))
     }
 
+    fn access(&mut self, node: NodeId, wanted: Option<&NodeImage>) -> Result<Access, KvError> {
+        let Some(file) = wanted.and_then(|image| image.file.as_ref()) else { return Ok(Access::default()) };
+        Ok(Access {
+            version: self.log.content(node, file.version)?.map(|content| content.extra),
+            former_key: path_of(node, |node| self.former_location(node))?,
+            trash_key: if self.image(node)?.is_none() { self.log.trash_key(node)? } else { None },
+        })
+    }
+
     fn relocate(&mut self, node: NodeId, location: Location, is_aside: bool) -> Result<(), KvError> {
         let (Some(current), Some(from)) = (self.image(node)?, self.key(node)?) else { return Ok(()) };
         if current.location == location {
             return Ok(());
         }
-        let content = current.file.as_ref().map_or(Ok(None), |file| self.log.content(node, file.version))?;
+        let access = self.access(node, Some(&current))?;
         if let Some(planned) =
             self.push(node, RewindAction::Move { from }, Some(NodeImage { location, ..current }))?
         {
-            (planned.moved, planned.is_aside) = (content.map(|content| content.extra), is_aside);
+            (planned.access, planned.is_aside) = (access, is_aside);
         }
         Ok(())
     }
@@ -437,16 +449,13 @@ impl Planner<'_> {
         let Some(file) = &wanted.file else {
             return self.push(node, RewindAction::RestoreFolder, Some(wanted)).map(drop);
         };
-        let Some(mut extra) = self.log.content(node, file.version)?.map(|content| content.extra) else {
-            return Ok(());
-        };
+        let access = self.access(node, Some(&wanted))?;
+        let Some(mut extra) = access.version.clone() else { return Ok(()) };
         extra.documents.remove(FILE);
         extra.documents.extend(file.properties.clone().map(|text| (FILE.to_owned(), text)));
         let action = RewindAction::RestoreFile { version: file.version, extra, may_replace_original: false };
-        let former_key = path_of(node, |node| self.former_location(node))?;
-        let trash_key = if self.image(node)?.is_none() { self.log.trash_key(node)? } else { None };
         if let Some(planned) = self.push(node, action, Some(wanted))? {
-            (planned.former_key, planned.trash_key) = (former_key, trash_key);
+            planned.access = access;
         }
         Ok(())
     }
@@ -486,7 +495,9 @@ impl Planner<'_> {
             wanted_key =
                 Some(path_of(node, |node| self.former_location(node))?.or(key.clone()).unwrap_or_default());
         }
+        let access = self.access(node, wanted.as_ref())?;
         self.page.differences.push(Difference {
+            access,
             key,
             wanted_key,
             needs_move: location.zip(wanted.as_ref()).is_some_and(|(now, wanted)| *now != wanted.location),
@@ -521,6 +532,7 @@ impl Planner<'_> {
                 wanted_key,
                 needs_move: false,
                 needs_restore: false,
+                access: Access::default(),
                 problem,
             });
         }

@@ -6,8 +6,7 @@ use crate::{
     records::{Location, NodeImage, UndoRecord},
 };
 use holdfast_core::{
-    file_changes::{MASS_FILES_MIN, is_litter, is_unusual},
-    file_names::extends_name,
+    file_changes::{MASS_FILES_MIN, is_litter, is_unusual, may_be_checkout},
     ids::{BucketId, NodeId},
     kv::{KvError, View},
 };
@@ -33,6 +32,7 @@ pub struct Burst {
     pub since_ms: u64,
     pub last_ms: u64,
     pub files: u64,
+    pub is_rewind: bool,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -43,7 +43,7 @@ pub struct Findings {
     pub has_more: bool,
 }
 
-/// The unusual bursts among the records around the position `examined`, or among the first of the last day.
+/// The unusual bursts among the records around the position `examined`, or among the first of the last day. Rewinds come last.
 ///
 /// # Errors
 /// If the state cannot be read.
@@ -54,7 +54,9 @@ pub fn find(
     now_ms: u64,
 ) -> Result<Findings, KvError> {
     let log = Log { view, bucket };
-    let Some(state) = log.active()? else { return Ok(Findings::default()) };
+    let Some(state) = log.state()?.filter(|state| state.period.days > 0) else {
+        return Ok(Findings::default());
+    };
     let now = log.now(now_ms)?;
     let recent = log.position_after(&state, now.wall_ms.saturating_sub(AGE_MAX_MS), now)?;
     let from = examined.unwrap_or(0).min(state.next).saturating_sub(RECORDS / 2).max(recent);
@@ -64,12 +66,13 @@ pub fn find(
         return Ok(findings);
     }
     let mut records = log.records(from..end, RECORDS as usize)?;
-    records.retain(|(_, record)| !record.is_rewind && !record.author.is_empty());
-    records.sort_by(|(_, a), (_, b)| a.author.cmp(&b.author));
+    records.retain(|(_, record)| !record.is_routine_move && !record.author.is_empty());
+    records.sort_by(|(_, a), (_, b)| (a.is_rewind, &a.author).cmp(&(b.is_rewind, &b.author)));
     let time_of = |(_, record): &(u64, UndoRecord)| state.time_of(record.stamp, now);
-    for burst in
-        records.chunk_by(|a, b| a.1.author == b.1.author && time_of(b).abs_diff(time_of(a)) < PAUSE_MS)
-    {
+    for burst in records.chunk_by(|a, b| {
+        (a.1.is_rewind, &a.1.author) == (b.1.is_rewind, &b.1.author)
+            && time_of(b).abs_diff(time_of(a)) < PAUSE_MS
+    }) {
         let [first, .., last] = burst else { continue };
         if examined.is_none_or(|examined| last.0 >= examined)
             && let Some(files) = affected_files(log, burst)?
@@ -80,6 +83,7 @@ pub fn find(
                 since_ms,
                 last_ms: time_of(last),
                 files,
+                is_rewind: first.1.is_rewind,
             });
         }
     }
@@ -116,8 +120,9 @@ fn affected_files(log: Log<'_>, burst: &[(u64, UndoRecord)]) -> Result<Option<u6
         if !is_affected || record.is_follow_up || file.bytes == 0 || is_litter(name) {
             continue;
         }
-        // A checkout appends nothing to names. A marker that the burst itself created covers only the burst's own files.
-        let is_checkout = record.after.as_ref().is_none_or(|after| !extends_name(&after.location.name, name))
+        // A marker that the burst itself created covers only the burst's own files.
+        let is_checkout = !record.is_rewind
+            && may_be_checkout(name, record.after.as_ref().map(|after| &after.location.name[..]))
             && working_tree(log, location.parent, (burst[0].0, *position), &mut markers)?
                 .is_some_and(|is_older| is_older || added.contains(&record.node));
         if !is_checkout {

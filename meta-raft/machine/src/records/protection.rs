@@ -99,7 +99,7 @@ impl Protection {
     }
 }
 
-/// What is needed to create a deleted bucket again.
+/// A deleted bucket's name, settings and journal position, kept for `protection undelete`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeletedBucket {
     pub bucket: Bucket,
@@ -190,6 +190,8 @@ pub struct UndoRecord {
     pub is_follow_up: bool,
     pub before: Option<NodeImage>,
     pub after: Option<NodeImage>,
+    /// The file came from another bucket, or went to one in which its owner still has it.
+    pub is_routine_move: bool,
 }
 record!(UndoRecord, "a record of the undo log");
 

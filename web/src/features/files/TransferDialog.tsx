@@ -18,7 +18,7 @@ import {
 } from '../../ui';
 import { useListing } from './listing';
 import { NameDialog } from './NameDialog';
-import { createFolder, describe, transfer, transferProblem, type Place } from './operations';
+import { createFolder, describe, describeSharing, transfer, transferProblem, type Place } from './operations';
 
 const FOLDERS_STEP = 200;
 
@@ -55,6 +55,31 @@ export function Folders({
   );
 }
 
+/** Says what a move to another space takes along, and what it ends. */
+function MoveEffects({ from, to, sharing }: { from: Place; to: Place; sharing: string | undefined }) {
+  const keepsVersions = useListing(to.space, to.path).data?.keeps_versions !== false;
+  const space = displayName(spaceName(to.space));
+  const isUnknown = sharing === undefined || from.space.role !== 'owner';
+  return (
+    <>
+      <Notice>
+        {keepsVersions
+          ? t('Earlier versions and comments move too, and the members of “{space}” can read them.', {
+              space,
+            })
+          : t('“{space}” keeps no versions, so only the current ones and the comments move.', { space })}
+      </Notice>
+      {(sharing || isUnknown) && (
+        <Notice tone="warning">
+          {sharing
+            ? t('This stops {sharing}. Share again after the move.', { sharing })
+            : t('Shares and links do not move, and stop working.')}
+        </Notice>
+      )}
+    </>
+  );
+}
+
 interface TransferDialogProps {
   verb: 'move' | 'copy';
   from: Place;
@@ -71,6 +96,12 @@ export function TransferDialog({ verb, from, entries, onClose }: TransferDialogP
   const list = useRef<HTMLDivElement>(null);
   const items = describe(entries);
   const title = verb === 'move' ? t('Move {items}', { items }) : t('Copy {items}', { items });
+  const sharing = useQuery({
+    queryKey: ['sharing-counts', from.space.id, entries.map(({ id }) => id)],
+    queryFn: () => describeSharing(from, entries),
+    enabled: verb === 'move' && spaces.length > 1,
+    gcTime: 0,
+  });
   const [first] = spaces;
   if (!first) {
     return (
@@ -110,6 +141,9 @@ export function TransferDialog({ verb, from, entries, onClose }: TransferDialogP
           options={spaces.map((space) => ({ value: space.id, label: displayName(spaceLabel(space)) }))}
           onChange={(id) => setChosen({ space: spaces.find((space) => space.id === id) ?? first, path: '' })}
         />
+      )}
+      {verb === 'move' && to.space.id !== from.space.id && (
+        <MoveEffects from={from} to={to} sharing={sharing.data} />
       )}
       <div className="picker">
         <div className="picker-header row">

@@ -83,9 +83,14 @@ export async function rename(
 }
 
 /** The server refuses if another file has taken either path meanwhile. */
-async function undoMove(space: Space, from: string, { entry, path: to }: Schemas['Found']) {
-  const body = { space: space.id, id: entry.id, from, to };
-  await unwrap(api.POST('/api/v1/files/move/undo', { body })).finally(() => spaceChanged(space));
+async function undoMove(space: Space, from: string, { entry, path: to }: Schemas['Found'], target = space) {
+  const body = { space: space.id, id: entry.id, from, to, to_space: target.id };
+  await unwrap(api.POST('/api/v1/files/move/undo', { body })).finally(() => spacesChanged(space, target));
+}
+
+function spacesChanged(source: Space, target: Space) {
+  spaceChanged(source);
+  if (target.id !== source.id) spaceChanged(target);
 }
 
 /** The shares and links that deleting entries would stop, as in "1 share and 2 links". Empty if there are none. */
@@ -177,18 +182,18 @@ export async function transfer(
 ) {
   const done: { entry: Entry; result: Schemas['Found'] }[] = [];
   const taken: Entry[] = [];
-  const send = (source: Place, sourcePath: string, target: Place, name: string) => {
+  const isAcross = to.space.id !== from.space.id;
+  const send = (name: string) => {
     const body: Schemas['Transfer'] = {
-      space: source.space.id,
-      from: sourcePath,
-      to_space: target.space.id === source.space.id ? undefined : target.space.id,
-      to: joinPath(target.path, name),
+      space: from.space.id,
+      from: joinPath(from.path, name),
+      to_space: isAcross ? to.space.id : undefined,
+      to: joinPath(to.path, name),
       on_conflict: keepBoth ? 'keep_both' : 'fail',
     };
-    return unwrap(api.POST(`/api/v1/files/${verb}`, { body })).finally(() => {
-      spaceChanged(from.space);
-      if (to.space.id !== from.space.id) spaceChanged(to.space);
-    });
+    return unwrap(api.POST(`/api/v1/files/${verb}`, { body })).finally(() =>
+      spacesChanged(from.space, to.space),
+    );
   };
 
   const all = { items: describe(entries) };
@@ -197,7 +202,7 @@ export async function transfer(
   });
   for (const entry of entries) {
     try {
-      done.push({ entry, result: await send(from, joinPath(from.path, entry.name), to, entry.name) });
+      done.push({ entry, result: await send(entry.name) });
     } catch (error) {
       if (isApiError(error, 'exists') && !keepBoth) {
         taken.push(entry);
@@ -208,7 +213,9 @@ export async function transfer(
         verb === 'move'
           ? t('Could not move {item}. {reason}', failure)
           : t('Could not copy {item}. {reason}', failure);
-      toast(message, { isError: true });
+      const rest = entries.slice(entries.indexOf(entry));
+      const resume = { label: t('Try again'), onAction: () => void transfer(verb, from, rest, to, keepBoth) };
+      toast(message, { isError: true, action: verb === 'move' && isAcross ? resume : undefined });
       break;
     }
   }
@@ -220,9 +227,8 @@ export async function transfer(
   if (done.length > 0 && verb === 'move') {
     offerUndo(t('Moved {items} to “{folder}”', summary), async () => {
       for (const { entry, result } of done) {
-        if (from.space.id === to.space.id)
-          await undoMove(from.space, joinPath(from.path, entry.name), result);
-        else await send(to, result.path, from, entry.name);
+        // One item that cannot go back must not keep the others in the wrong place.
+        await undoMove(from.space, joinPath(from.path, entry.name), result, to.space).catch(toastError);
       }
     });
   }

@@ -37,5 +37,6 @@ pub fn told(change: &TreeChange) -> String {
         TreeChange::Discard { path, on, .. } => format!("discard {} on {on:?}", text(path)),
         TreeChange::PurgeDirectory { path, node } => format!("purge {node:?} {}", text(path)),
         TreeChange::SetAsideDirectory { path, node, .. } => format!("set aside {node:?} {}", text(path)),
+        TreeChange::Transfer { path, .. } => format!("transfer {}", text(path)),
     }
 }

@@ -118,9 +118,11 @@ struct MoveUndo {
     from: String,
     /// Its path after the move.
     to: String,
+    /// The space of `to` and `id`, if it is another one.
+    to_space: Option<String>,
 }
 
-/// Undo a move or rename within a space
+/// Undo a move or rename
 #[utoipa::path(post, path = "/files/move/undo", request_body = MoveUndo, responses((status = 204)))]
 async fn undo_move(user: User, Json(undo): Json<MoveUndo>) -> ApiResult<StatusCode> {
     let node = undo
@@ -128,7 +130,9 @@ async fn undo_move(user: User, Json(undo): Json<MoveUndo>) -> ApiResult<StatusCo
         .parse()
         .map(holdfast_core::ids::NodeId)
         .map_err(|_| ApiError::invalid("the id must be that of a file or folder"))?;
-    user.open(&undo.space).await?.undo_move(node, undo.from.as_bytes(), undo.to.as_bytes()).await?;
+    let (source, target) =
+        (user.open(&undo.space).await?, user.open(undo.to_space.as_ref().unwrap_or(&undo.space)).await?);
+    source.undo_move_to(undo.from.as_bytes(), &target, undo.to.as_bytes(), node).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

@@ -5,7 +5,7 @@ use holdfast_core::ids::VersionId;
 use holdfast_gateway_bucket::{BucketView, ErrorKind, GatewayError, Result};
 use holdfast_gateway_common::{Peer, clock::unix_ms};
 use holdfast_meta_raft_machine::{
-    command::{Command, TreeChange},
+    command::{Command, MoveStep, TreeChange},
     records::{Extra, FileAction, FileEvent, FileOrigin, Version, Via},
 };
 use std::sync::Arc;
@@ -127,6 +127,11 @@ fn event_of(change: &TreeChange) -> Option<FileEvent> {
             Some(event(FileAction::Restore, path))
         }
         TreeChange::PurgeDirectory { path, .. } => Some(event(FileAction::Purge, path)),
+        TreeChange::Transfer { path, step } => match step {
+            MoveStep::Copy(moved) => (moved.depth == 0).then(|| event(FileAction::Write, path)),
+            MoveStep::Withdraw { .. } => Some(event(FileAction::Purge, path)),
+            MoveStep::Forward { .. } => None,
+        },
         TreeChange::Describe { .. }
         | TreeChange::Redescribe { .. }
         | TreeChange::TouchDirectory { .. }

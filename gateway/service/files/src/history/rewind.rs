@@ -20,7 +20,7 @@ use holdfast_meta_raft_machine::{
     protection::{
         Status,
         chart::{self, Chart},
-        rewind::{Authors, Cursor, Difference, Planned, Problem, Request},
+        rewind::{Access, Authors, Cursor, Difference, Planned, Problem, Request},
     },
     records::{Extra, FileAction, FileEvent},
 };
@@ -53,7 +53,7 @@ pub enum Failure {
     Thinned,
     #[error("it changed during the restore")]
     ChangedMeanwhile,
-    #[error("somebody else saved it afterwards, and that version stays")]
+    #[error("another person or device edited it afterwards, and that version stays")]
     EditedByOthers,
     #[error("it has this name because its own is taken")]
     NameTaken,
@@ -131,6 +131,24 @@ impl Space {
     }
 }
 
+/// What a rewind does to the file or folder at a key.
+#[derive(Clone, Copy)]
+enum Change<'a> {
+    Remove,
+    Move { to: &'a [u8] },
+    Restore { is_deleted: bool },
+}
+
+fn change_of(step: &RewindStep) -> Change<'_> {
+    match step.action {
+        RewindAction::Remove => Change::Remove,
+        RewindAction::Move { .. } => Change::Move { to: &step.key },
+        RewindAction::RestoreFolder | RewindAction::RestoreFile { .. } => {
+            Change::Restore { is_deleted: step.expected.is_none() }
+        }
+    }
+}
+
 fn event_of(step: &RewindStep) -> FileEvent {
     match &step.action {
         RewindAction::Remove => event(FileAction::Delete, &step.key),
@@ -150,6 +168,11 @@ fn is_about_file(error: &GatewayError) -> bool {
 }
 
 impl Rewinder {
+    /// Whether `after` continues a rewind whose start was audited. A front end that hands it to a client must sign it.
+    pub fn is_cursor(after: &[u8]) -> bool {
+        after.starts_with(CURSOR_MARK)
+    }
+
     pub fn bucket_name(&self) -> &str {
         &self.space.bucket.bucket.name
     }
@@ -191,7 +214,7 @@ impl Rewinder {
     /// The locks that bind a rewind. Those of the person whose changes it undoes do not.
     async fn locks(&self, request: &Request) -> Result<Locks> {
         let undone = request.authors.as_ref().map(|authors| authors.user.as_str());
-        Ok(self.space.locks().await?.of_users(|user| !self.is_administrator && undone != Some(user)))
+        Ok(self.space.locks().await?.of_users(|user| undone != Some(user)))
     }
 
     async fn start(&self, request: &Request) -> Result<Option<Cursor>> {
@@ -264,10 +287,11 @@ impl Rewinder {
         };
         let Some(mut cursor) = cursor else { return self.without_log(request, after).await };
         if after.is_empty() && (!request.is_preview || !self.space.is_allowed(Operation::ListHistory, None)) {
-            self.audit(request).await?;
+            self.audit(request, Ok(())).await?;
         }
         let (mut report, started) =
             (RestoreReport { is_exact: true, ..RestoreReport::default() }, Instant::now());
+        let (locks, had_failures) = (self.locks(request).await?, cursor.has_failures);
         while started.elapsed() < STEP_TIME && report.failures.is_empty() && report.foreseen.is_empty() {
             let query = RewindPage { bucket: self.space.bucket.bucket.id, cursor };
             let Some(page) = self.space.meta().ask(query).await? else {
@@ -276,7 +300,6 @@ impl Rewinder {
                     "the protection period no longer reaches that time: choose a later one",
                 );
             };
-            let locks = self.locks(request).await?;
             let is_whole = self.submit(page.steps, request, &locks, &mut report).await?;
             for key in &page.unencrypted {
                 match self.space.rewrite_current(key).await {
@@ -287,10 +310,18 @@ impl Rewinder {
                 }
             }
             for mut difference in page.differences {
-                if request.is_preview && !self.may_apply(&difference, &locks) {
+                if request.is_preview
+                    && difference.problem.is_none()
+                    && !self.may_apply(&difference, &locks).await?
+                {
                     difference.problem = Some(Problem::Refused);
                 }
                 self.note(difference, request.is_preview, &mut report);
+            }
+            if !request.is_preview && !had_failures && !report.failures.is_empty() {
+                let outcome = fail(ErrorKind::Conflict, "some files were not restored");
+                // The caller gets the files' names instead of this error.
+                let _recorded = self.audit(request, outcome).await;
             }
             cursor = match (page.next, &request.authors) {
                 (Some(next), _) => next,
@@ -309,6 +340,7 @@ impl Rewinder {
                 }
             };
             cursor.has_rejections |= !is_whole;
+            cursor.has_failures |= !report.failures.is_empty();
         }
         Ok(RestoreReport { after: Some([CURSOR_MARK, &codec::encode(&cursor)].concat()), ..report })
     }
@@ -345,9 +377,14 @@ impl Rewinder {
     /// The files whose version of a time before the period is left only in the period.
     async fn purged_since(&self, request: &Request) -> Result<BTreeSet<Vec<u8>>> {
         let (mut paths, mut next) = (BTreeSet::new(), self.status().await?.map(|_| Vec::new()));
+        let (bucket, root) = (self.space.bucket.bucket.id, self.root_key(request).await?);
         while let Some(after) = next.take().filter(|_| paths.len() < NAMED_MAX) {
-            let (bucket, root) = (self.space.bucket.bucket.id, self.root_key(request).await?);
-            let query = HeldVersions { bucket, root, saved_ms: 0..request.at_ms.saturating_add(1), after };
+            let query = HeldVersions {
+                bucket,
+                root: root.clone(),
+                saved_ms: 0..request.at_ms.saturating_add(1),
+                after,
+            };
             let (found, rest) = self.space.meta().ask(query).await?;
             paths.extend(found.iter().take(NAMED_MAX - paths.len()).map(|held| self.path_of(&held.key)));
             next = rest;
@@ -355,42 +392,39 @@ impl Rewinder {
         Ok(paths)
     }
 
-    /// What a preview can tell of [`authorize`](Self::authorize) without the versions' attributes.
-    fn may_apply(
-        &self,
-        Difference { key, wanted_key, needs_move, needs_restore, .. }: &Difference,
-        locks: &Locks,
-    ) -> bool {
-        let space = &self.space;
-        let may_restore = |key: &[u8]| {
-            [Operation::Write, Operation::Read, Operation::ReadVersion]
-                .into_iter()
-                .all(|it| space.is_allowed(it, Some(key)))
-        };
-        let is_allowed = match (key, wanted_key) {
-            (Some(key), None) => space.require_detach(key).is_ok(),
-            (_, Some(to)) if *needs_restore && !may_restore(to) => false,
-            (Some(from), Some(to)) if *needs_move => {
-                !space.bucket.config.object_lock && space.may_move_key(from, to).is_ok()
+    /// Whether the caller may take the steps that remove a difference.
+    async fn may_apply(&self, difference: &Difference, locks: &Locks) -> Result<bool> {
+        let Difference { key, wanted_key, needs_move, needs_restore, access, .. } = difference;
+        let (key, changes) = match (key, wanted_key) {
+            (None, None) => return Ok(true),
+            (Some(key), None) => (key, vec![Change::Remove]),
+            (None, Some(key)) => (key, vec![Change::Restore { is_deleted: true }]),
+            (Some(key), Some(to)) => {
+                let restore = needs_restore.then_some(Change::Restore { is_deleted: false });
+                (key, restore.into_iter().chain(needs_move.then_some(Change::Move { to })).collect())
             }
-            _ => true,
         };
-        self.is_administrator || (is_allowed && key.iter().chain(wanted_key).all(|key| locks.allow_key(key)))
+        for change in changes {
+            if !self.allows(key, change, access, locks).await? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
     }
 
-    async fn audit(&self, request: &Request) -> Result<()> {
+    async fn audit(&self, request: &Request, outcome: Result<()>) -> Result<()> {
         let at = rfc3339_s(request.at_ms.min(unix_ms()));
         let mut details = vec![("path", String::from_utf8_lossy(&request.path).into_owned()), ("at", at)];
         if let Some(Authors { user, device }) = request.authors.clone() {
             details.extend([("of_user", user)].into_iter().chain(device.map(|device| ("of_device", device))));
         }
         let action = if request.is_preview { "space.rewind-preview" } else { "space.rewind" };
-        self.space.audited(action, details, async { Ok(()) }).await
+        self.space.audited(action, details, async { outcome }).await
     }
 
     /// Adds a difference to the report: as a change to come, or as one that failed.
     fn note(&self, difference: Difference, is_preview: bool, report: &mut RestoreReport) {
-        let Difference { key, wanted_key, needs_move, needs_restore, problem } = difference;
+        let Difference { key, wanted_key, needs_move, needs_restore, problem, .. } = difference;
         let [from, to] = [key, wanted_key].map(|key| key.map(|key| self.path_of(&key)));
         let path = to.clone().or(from.clone()).unwrap_or_default();
         let is_pending = needs_move || needs_restore || to.is_none();
@@ -406,31 +440,46 @@ impl Rewinder {
         report.failures.extend(failure.map(|failure| (path, failure)));
     }
 
-    async fn authorize(&self, Planned { step, moved, former_key, trash_key, .. }: &Planned) -> Result<()> {
-        let (space, key) = (&self.space, step.key.as_slice());
-        match &step.action {
-            RewindAction::Remove => return space.require_detach(key),
-            RewindAction::Move { from } => {
-                space.may_move_key(from, key)?;
-                moved.iter().try_for_each(|extra| space.require_on_object(Operation::Read, from, extra))?;
+    async fn allows(&self, key: &[u8], change: Change<'_>, access: &Access, locks: &Locks) -> Result<bool> {
+        if self.is_administrator {
+            return Ok(true);
+        }
+        let is_locked = matches!(change, Change::Move { to } if self.space.bucket.config.object_lock || !locks.allow_key(to));
+        match self.authorize(key, change, access).await {
+            Err(error) if !is_about_file(&error) => Err(error),
+            authorized => Ok(authorized.is_ok() && !is_locked && locks.allow_key(key)),
+        }
+    }
+
+    async fn authorize(&self, key: &[u8], change: Change<'_>, access: &Access) -> Result<()> {
+        let (space, Access { version, former_key, trash_key }) = (&self.space, access);
+        let new_key = match change {
+            Change::Remove => return space.require_detach(key),
+            Change::Move { to } => {
+                space.may_move_key(key, to)?;
+                version.iter().try_for_each(|extra| space.require_on_object(Operation::Read, key, extra))?;
+                to
             }
-            RewindAction::RestoreFolder => space.require(Operation::Write, Some(key))?,
-            RewindAction::RestoreFile { extra, .. } => {
+            Change::Restore { is_deleted } => {
                 space.require(Operation::Write, Some(key))?;
-                for key in former_key.as_deref().filter(|former| *former != key).into_iter().chain([key]) {
-                    space.require(Operation::Read, Some(key))?;
-                    space.require_on_object(Operation::ReadVersion, key, extra)?;
+                if let Some(extra) = version {
+                    for key in former_key.as_deref().filter(|former| *former != key).into_iter().chain([key])
+                    {
+                        space.require(Operation::Read, Some(key))?;
+                        space.require_on_object(Operation::ReadVersion, key, extra)?;
+                    }
                 }
                 if let Some(from) = trash_key.as_deref().filter(|from| *from != key) {
                     space.may_move_key(from, key)?;
                 }
-                if step.expected.is_some() {
+                if !is_deleted {
                     return Ok(());
                 }
+                key
             }
-        }
+        };
         // Taking a name moves what was deleted there, as a new folder does.
-        space.may_displace(&[&TreeChange::MakeDirectory { path: key.to_vec() }]).await
+        space.may_displace(&[&TreeChange::MakeDirectory { path: new_key.to_vec() }]).await
     }
 
     /// Completes the attributes of the version that a step may add.
@@ -462,10 +511,8 @@ impl Rewinder {
         let (mut requests, mut events) = (Vec::new(), Vec::new());
         for mut planned in steps {
             let event = event_of(&planned.step);
-            match if self.is_administrator { Ok(()) } else { self.authorize(&planned).await } {
-                Err(error) if !is_about_file(&error) => return Err(error),
-                Ok(()) if locks.allow_key(&event.key) && locks.allow_key(&planned.step.key) => {}
-                Ok(()) | Err(_) => continue,
+            if !self.allows(&event.key, change_of(&planned.step), &planned.access, locks).await? {
+                continue;
             }
             self.prepare(&mut planned.step).await?;
             events.push((event, planned.is_aside));

@@ -3,7 +3,7 @@
 use crate::{
     ActivityPage, Caller, Files, Role, Space, fail,
     share::issuer::is_active,
-    tree::paths::{Node, join, not_found, with_slash},
+    tree::paths::{Node, join, kept_changing, not_found, with_slash},
 };
 use holdfast_boxed::boxed;
 use holdfast_core::ids::{NodeId, VersionId};
@@ -106,25 +106,6 @@ impl Space {
         Ok((folders.join(" "), shares.iter().filter(|it| it.2.path == key).map(|it| it.1).collect()))
     }
 
-    /// Copies the visible comments of files that are being moved to `target`. Each has its old key, old node and new key.
-    #[boxed]
-    pub(crate) async fn carry_comments(
-        &self,
-        target: &Space,
-        moved: Vec<(Vec<u8>, NodeId, Vec<u8>)>,
-    ) -> Result<()> {
-        let holders: Vec<Holder> = moved.iter().map(|(_, node, _)| self.holder_of(*node)).collect();
-        let counts = attached::counts(self.gateway().meta(), &holders).await?;
-        for ((from, node, to), count) in moved.into_iter().zip(counts) {
-            if count > 0 {
-                let mut comments = self.comments_of(&from, node).await?;
-                self.hide_comments(&from, &mut comments).await?;
-                target.attach_comments(to, comments).await?;
-            }
-        }
-        Ok(())
-    }
-
     /// All comments of a node, with the names of their records.
     async fn stored_comments(&self, node: NodeId) -> Result<Vec<(String, StoredComment)>> {
         let (records, mut all, mut after) =
@@ -148,16 +129,20 @@ impl Space {
         Ok(all)
     }
 
-    /// Adds the comments that the file lacks. Clients choose the ids, so one that is taken is changed.
+    /// The edits that add the comments which the file lacks. Clients choose the ids, so one that is taken is changed.
     #[boxed]
-    async fn attach_comments(&self, key: Vec<u8>, comments: Vec<(String, StoredComment)>) -> Result<()> {
+    pub(crate) async fn missing_comments(
+        &self,
+        key: &[u8],
+        comments: Vec<(String, StoredComment)>,
+    ) -> Result<Option<(NodeId, Vec<Edit>)>> {
         if comments.is_empty() {
-            return Ok(());
+            return Ok(None);
         }
-        let (_, found) = self.gateway().lookup(&self.bucket.bucket.name, Some((key.clone(), None))).await?;
-        let LookedUp::Found(file) = found else { return Ok(()) };
+        let (_, found) = self.gateway().lookup(&self.bucket.bucket.name, Some((key.to_vec(), None))).await?;
+        let LookedUp::Found(file) = found else { return Err(kept_changing()) };
         let (node, VersionId(version)) = (file.version.node, file.version.id);
-        let (known, since) = (self.stored_comments(node).await?, self.comments_since(&key, node).await?);
+        let (known, since) = (self.stored_comments(node).await?, self.comments_since(key, node).await?);
         let mut edits = Vec::new();
         for (mut name, comment) in comments {
             let is_same = |old: &StoredComment| {
@@ -186,6 +171,18 @@ impl Space {
                 format!("a file can have at most {COMMENTS_MAX} comments: delete some"),
             );
         }
+        Ok((!edits.is_empty()).then_some((node, edits)))
+    }
+
+    pub(crate) async fn require_room_for_comments(
+        &self,
+        key: &[u8],
+        comments: &[(String, StoredComment)],
+    ) -> Result<()> {
+        self.missing_comments(key, comments.to_vec()).await.map(drop)
+    }
+
+    pub(crate) async fn attach_comments(&self, node: NodeId, edits: Vec<Edit>) -> Result<()> {
         let records = Attached::new(self.gateway().meta(), self.holder_of(node));
         for some in edits.chunks(CARRIED_AT_ONCE as usize) {
             if !records.edit(some.to_vec()).await? {
@@ -198,7 +195,11 @@ impl Space {
     /// Adds the comments of a file that has become a version of the file at `key`. They are read before that commit, which
     /// can remove them, and written after it, so that a refused move reveals none. The move is durable, so a failure is logged.
     pub(crate) async fn adopt_comments(&self, key: &[u8], comments: Vec<(String, StoredComment)>) {
-        if let Err(error) = self.attach_comments(key.to_vec(), comments).await {
+        let work = async {
+            let Some((node, edits)) = self.missing_comments(key, comments).await? else { return Ok(()) };
+            self.attach_comments(node, edits).await
+        };
+        if let Err(error) = work.await {
             tracing::warn!(%error, "cannot keep the comments of a moved file");
         }
     }

@@ -106,7 +106,7 @@ impl Space {
     }
 
     /// Removes the files of a walk's steps, unless they have changed, and the folders that the steps leave.
-    pub(crate) async fn remove_steps(&self, steps: Vec<Step>, deleted: &mut Deleted) -> Result<()> {
+    async fn remove_steps(&self, steps: Vec<Step>, deleted: &mut Deleted) -> Result<()> {
         let mut changes = Vec::new();
         for step in steps {
             match step {

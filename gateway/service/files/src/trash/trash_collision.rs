@@ -4,7 +4,7 @@
 use crate::{Operation, Space, fail};
 use holdfast_gateway_bucket::{ErrorKind, Result, lifecycle::aside::MARK};
 use holdfast_meta_raft_machine::{
-    command::{Rejection, TreeChange},
+    command::{MoveStep, Rejection, TreeChange},
     list::VersionShown,
     records::{Extra, Versioning},
 };
@@ -31,9 +31,12 @@ impl Space {
             return Ok(());
         }
         for (number, change) in changes.iter().enumerate() {
-            let (TreeChange::MakeDirectory { path } | TreeChange::Move { to: path, .. }) = change else {
+            let takes_name = matches!(change, TreeChange::MakeDirectory { .. } | TreeChange::Move { .. })
+                || matches!(change, TreeChange::Transfer { step: MoveStep::Copy(moved), .. } if moved.depth == 0);
+            if !takes_name {
                 continue;
-            };
+            }
+            let path = change.path();
             let bare = path.strip_suffix(b"/").unwrap_or(path);
             // Every name that is concerned begins so.
             if !self.policies_vary_under(bare) {

@@ -8,8 +8,14 @@ use crate::{
 use holdfast_boxed::boxed;
 use holdfast_core::ids::{BucketId, NodeId};
 use holdfast_gateway_bucket::{ErrorKind, Result};
-use holdfast_meta_raft_machine::{ask::KeyOfNode, cluster_version::NODE_INDEX};
-use std::collections::BTreeSet;
+use holdfast_meta_raft_machine::{
+    ask::{ForwardsOf, KeyOfNode},
+    cluster_version::{NODE_INDEX, SPACE_MOVES},
+};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Moves between spaces that an id is followed through.
+const MOVES_MAX: usize = 32;
 
 const NOT_FOUND: &str =
     "the file or folder was deleted, or you have no access to it: ask its owner to share it with you";
@@ -26,17 +32,47 @@ pub struct Located {
 }
 
 impl Files {
-    /// The space and the path under which the caller reaches the file or folder with this id.
+    /// The ids that files and folders have after their moves to other spaces, in the same order. It checks no permission.
+    /// An id stays as it is while its partition does not answer.
+    ///
+    /// # Errors
+    /// If the metadata service does not answer.
+    #[boxed]
+    pub async fn present_ids(&self, mut ids: Vec<NodeId>) -> Result<Vec<NodeId>> {
+        if ids.is_empty() || self.gateway().is_before(SPACE_MOVES).await? {
+            return Ok(ids);
+        }
+        let mut nodes = ids.clone();
+        for _ in 0..MOVES_MAX {
+            let found = self.gateway().meta().ask_each(ForwardsOf { nodes }).await?.concat();
+            let gone = found.into_iter().filter(|(_, forward, exists)| forward.is_complete && !exists);
+            let moved = BTreeMap::from_iter(gone.map(|(node, forward, _)| (node, forward.to)));
+            if moved.is_empty() {
+                break;
+            }
+            ids.iter_mut().for_each(|id| *id = *moved.get(id).unwrap_or(id));
+            nodes = moved.into_values().collect();
+        }
+        Ok(ids)
+    }
+
+    /// The space and the path under which the caller reaches the file or folder with this id. After a move to another
+    /// space, the entry has a new one.
     ///
     /// # Errors
     /// `NotFound` if it does not exist or the caller may not list it; the two cases look the same. Both are `Busy`
     /// instead while existing files are still being indexed.
     #[boxed]
-    pub async fn locate(&self, caller: &Caller, id: NodeId) -> Result<Located> {
+    pub async fn locate(&self, caller: &Caller, mut id: NodeId) -> Result<Located> {
         self.identify(caller).await?;
         self.require_cluster_version(NODE_INDEX).await?;
         for _ in 0..ATTEMPTS {
-            let (found, is_complete) = self.gateway().meta().ask(KeyOfNode { node: id }).await?;
+            let (mut found, is_complete) = self.gateway().meta().ask(KeyOfNode { node: id }).await?;
+            if found.is_none()
+                && let Some(node) = self.present_ids(vec![id]).await?.pop().filter(|node| *node != id)
+            {
+                (id, found) = (node, self.gateway().meta().ask(KeyOfNode { node }).await?.0);
+            }
             let reached = match found {
                 Some((bucket, key)) => self.space_with(caller, bucket, &key).await?.map(|space| (space, key)),
                 None => None,

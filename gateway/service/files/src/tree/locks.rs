@@ -4,7 +4,7 @@
 //! Every change through the file service checks them, also those of the lock's own user in another front end. S3 does not.
 
 use crate::{
-    Caller, Operation, Placed, Space, Via, check_path, fail,
+    Operation, Placed, Space, Via, check_path, fail,
     tree::paths::{Node, quoted},
 };
 use holdfast_core::file_changes::makes_backup;
@@ -227,13 +227,9 @@ impl Space {
     }
 
     async fn lapsed_locks_of(&self, user: &str, name: &str, locks: &[Lock]) -> Vec<String> {
-        let holder = Caller { user: user.to_owned(), device: None, peer: self.caller.peer, via: Via::WebDav };
-        let opened = self.files.open(&holder, name).await;
-        let may_write = |lock: &Lock| match &opened {
-            Ok(space) => [lock.prefix.as_str(), lock.prefix.trim_end_matches('/')]
-                .iter()
-                .any(|key| space.is_allowed(Operation::Write, Some(key.as_bytes()))),
-            Err(error) => !matches!(error.kind(), ErrorKind::NotFound | ErrorKind::Unauthenticated),
+        let allows = self.write_access_of(user, name).await;
+        let may_write = |lock: &Lock| {
+            allows(lock.prefix.as_bytes()) || allows(lock.prefix.trim_end_matches('/').as_bytes())
         };
         let held = locks.iter().filter(|lock| lock.user == user && lock.space == name);
         held.filter(|lock| !may_write(lock)).map(|lock| lock.token.clone()).collect()

@@ -15,7 +15,7 @@ use holdfast_meta_raft_machine::{
 const NAME_BYTES_MAX: usize = 255;
 
 /// The highest number that [`OnConflict::KeepBoth`] tries.
-const COPIES_MAX: u32 = 1000;
+pub(crate) const COPIES_MAX: u32 = 1000;
 
 /// Attempts at a change that loses races with other changes.
 pub(crate) const ATTEMPTS: usize = 16;
@@ -61,6 +61,13 @@ pub(crate) enum Node {
 }
 
 impl Node {
+    pub(crate) fn id(&self) -> NodeId {
+        match self {
+            Self::File(file) => file.version.node,
+            Self::Folder(node) => *node,
+        }
+    }
+
     pub(crate) fn entry(&self, path: &[u8]) -> Entry {
         let (node, file) = match self {
             Self::Folder(node) => (*node, None),

@@ -57,7 +57,7 @@ pub(crate) struct Original {
     /// Its last version with content.
     pub file: Object,
     /// The key that it has now, or `None` if it is deleted.
-    backup: Option<Vec<u8>>,
+    pub backup: Option<Vec<u8>>,
 }
 
 /// The record of a rename to a backup name.

@@ -1,10 +1,10 @@
 //! Moves and copies files and folders, within a space or between two.
 //!
 //! A move within one bucket is a single commit. A copy refers to the stored chunks of its source, unless the encryption
-//! key or the pool differs. A move between buckets copies and then deletes, a page of files at a time.
+//! key or the pool differs. A move between buckets is a [`SpaceMove`].
 
 use crate::{
-    Deleted, OnConflict, Operation, Placed, Placement, Space, fail,
+    OnConflict, Operation, Placed, Placement, Space, fail,
     trash::delete::BATCH,
     tree::{
         custom_properties::CUSTOM_PROPERTIES,
@@ -12,6 +12,7 @@ use crate::{
             ATTEMPTS, Destination, Node, explain, kept_changing, lost_race, not_found, quoted, with_slash,
         },
         save::{Arrival, inherit, is_fresh, is_only_about_save, mark_backup},
+        space_move::SpaceMove,
         walk::{Step, Walk},
     },
 };
@@ -132,9 +133,16 @@ impl Transfer<'_> {
             let node = self.source.node_at(self.from).await?.ok_or_else(|| not_found(self.from))?;
             self.check(&key, &node)?;
             let is_folder = matches!(node, Node::Folder(_));
-            let destination = self.target.destination(self.to, self.placement, is_folder).await?;
-            replaced |= destination.existing.is_some();
             let renames = self.is_move && self.is_same_bucket();
+            let mut across = match self.is_move && !renames {
+                true => Some(SpaceMove::new(self.source, &key, self.target, self.placement).await?),
+                false => None,
+            };
+            let destination = match &mut across {
+                Some(across) => across.choose_destination(&node, self.to).await?,
+                None => self.target.destination(self.to, self.placement, is_folder).await?,
+            };
+            replaced |= destination.existing.is_some();
             // A transfer of several commits must not meet a lock halfway.
             if self.is_move && (!renames || is_folder && destination.existing.is_some()) {
                 self.source.require_unlocked(&key).await?;
@@ -142,11 +150,10 @@ impl Transfer<'_> {
             if destination.existing.is_some() || (self.is_move && !renames) {
                 self.check_content(&key, &node, &destination.key, renames).await?;
             }
-            let sets_aside = renames
-                && makes_backup(&key, &destination.key)
-                && !self.source.bucket.config.object_lock
-                && self.target.is_allowed(Operation::Delete, Some(&destination.key))
-                && self.source.recognizes_saves().await?;
+            if let Some(across) = &across {
+                across.check_room(&node, &destination).await?;
+            }
+            let sets_aside = renames && self.makes_backup(&key, &destination.key).await?;
             let done = match (&node, &destination.existing) {
                 (Node::File(_), Some(backup @ Node::File(_))) if sets_aside => {
                     // The original must keep its identity, so the backup of the previous save makes way.
@@ -165,7 +172,10 @@ impl Transfer<'_> {
                 {
                     self.rename_over(&key, file, &destination.key, old).await
                 }
-                (Node::File(file), Some(Node::File(_))) => self.copy_file(&key, file, &destination).await,
+                (Node::File(file), Some(Node::File(old))) => match across {
+                    Some(across) => across.replace(file, old).await,
+                    None => self.copy_file(&key, file, &destination).await,
+                },
                 (_, Some(_)) => {
                     if renames && is_folder {
                         self.source.may_move(&with_slash(&key), &with_slash(&destination.key)).await?;
@@ -174,8 +184,11 @@ impl Transfer<'_> {
                     continue;
                 }
                 (_, None) if renames => self.rename(&key, &node, &destination).await,
-                (Node::File(file), None) => self.copy_file(&key, file, &destination).await,
-                (Node::Folder(node), None) => self.copy_folder(&key, *node, &destination).await,
+                (_, None) => match (across, &node) {
+                    (Some(across), _) => across.run(&node).await,
+                    (None, Node::File(file)) => self.copy_file(&key, file, &destination).await,
+                    (None, Node::Folder(node)) => self.copy_folder(&key, *node, &destination).await,
+                },
             };
             match done {
                 Ok(()) => {
@@ -188,6 +201,14 @@ impl Transfer<'_> {
             }
         }
         Err(kept_changing())
+    }
+
+    /// Whether a rename sets a file aside during a save.
+    async fn makes_backup(&self, from: &[u8], to: &[u8]) -> Result<bool> {
+        Ok(makes_backup(from, to)
+            && !self.source.bucket.config.object_lock
+            && self.target.is_allowed(Operation::Delete, Some(to))
+            && self.source.recognizes_saves().await?)
     }
 
     /// Refuses what cannot succeed, before anything at the destination is deleted.
@@ -311,6 +332,9 @@ impl Transfer<'_> {
         let on = (file.version.node, file.version.id);
         let discard = TreeChange::Discard { path: key.to_vec(), on, kept: destination.key.clone() };
         let comments = self.source.comments_of(key, file.version.node).await?;
+        self.target
+            .require_room_for_comments(original.backup.as_ref().unwrap_or(&original.key), &comments)
+            .await?;
         let is_saved = self.target.commit_save(&original, put, Some(discard)).await?.is_some();
         if is_saved {
             self.target.adopt_comments(&destination.key, comments).await;
@@ -337,22 +361,17 @@ impl Transfer<'_> {
         }
         let mut changes = vec![self.placement.guard(put)];
         let on = (file.version.node, file.version.id);
-        let mut removal = self.is_move.then(|| match saved {
-            Some(_) => TreeChange::Discard { path: key.to_vec(), on, kept: destination.key.clone() },
-            None => TreeChange::RemoveFile { path: key.to_vec(), on },
-        });
-        changes.extend(removal.take_if(|_| self.is_same_bucket()).map(Guarded::from));
-        let merges = self.is_move && self.is_same_bucket();
-        let comments =
-            if merges { self.source.comments_of(key, file.version.node).await? } else { Vec::new() };
+        let mut comments = Vec::new();
+        if self.is_move {
+            changes.push(Guarded::from(match saved {
+                Some(_) => TreeChange::Discard { path: key.to_vec(), on, kept: destination.key.clone() },
+                None => TreeChange::RemoveFile { path: key.to_vec(), on },
+            }));
+            comments = self.source.comments_of(key, file.version.node).await?;
+            self.target.require_room_for_comments(&destination.key, &comments).await?;
+        }
         self.target.commit_guarded(changes).await?;
         self.target.adopt_comments(&destination.key, comments).await;
-        if let Some(removal) = removal {
-            let moved = vec![(key.to_vec(), file.version.node, destination.key.clone())];
-            self.source.carry_comments(self.target, moved).await?;
-            // The copy exists, so a lost race must not start another attempt.
-            self.source.change_all(vec![removal]).await.map_err(explain)?;
-        }
         Ok(())
     }
 
@@ -367,7 +386,6 @@ impl Transfer<'_> {
     async fn copy_content(&self, from: &[u8], node: NodeId, to: &[u8]) -> Result<()> {
         let new_key = |key: &[u8]| [to, &key[from.len()..]].concat();
         let mut walk = Walk::new(from.to_vec(), node);
-        let mut deleted = Deleted { files: 0, deleted_ms: 0 };
         while let Some(steps) = walk.next(self.source).await? {
             let (source, target) =
                 (self.source.reopen_in_place().await?, self.target.reopen_in_place().await?);
@@ -393,16 +411,6 @@ impl Transfer<'_> {
             }
             if !batch.is_empty() {
                 target.commit_guarded(batch).await?;
-            }
-            if self.is_move {
-                let mut moved = Vec::new();
-                for step in &steps {
-                    if let Step::File(key, of) = step {
-                        moved.push((key.clone(), of.0, new_key(key)));
-                    }
-                }
-                source.carry_comments(&target, moved).await?;
-                source.remove_steps(steps, &mut deleted).await?;
             }
         }
         Ok(())

@@ -2,7 +2,7 @@
 
 use crate::{
     Operation, Space, VersionRef,
-    tree::paths::{kept_changing, with_slash},
+    tree::paths::{Node, kept_changing, with_slash},
 };
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_bucket::Result;
@@ -28,17 +28,30 @@ pub(crate) struct Walk {
     open: Vec<(Vec<u8>, NodeId)>,
     /// `None` after the last page.
     after: Option<Vec<u8>>,
+    /// The only step of a walk over one file.
+    file: Option<Step>,
 }
 
 impl Walk {
     /// `key` ends with a slash, or is empty.
     pub(crate) fn new(key: Vec<u8>, node: NodeId) -> Self {
-        Self { open: vec![(key.clone(), node)], root: (key, node), after: Some(Vec::new()) }
+        Self { open: vec![(key.clone(), node)], root: (key, node), after: Some(Vec::new()), file: None }
+    }
+
+    /// A walk over a file or through a folder. `key` has no slash at its end.
+    pub(crate) fn of(key: &[u8], node: &Node) -> Self {
+        let walk = Self::new(with_slash(key), node.id());
+        let Node::File(file) = node else { return walk };
+        Self {
+            after: None,
+            file: Some(Step::File(key.to_vec(), (file.version.node, file.version.id))),
+            ..walk
+        }
     }
 
     /// The next steps. Fails if a folder that is being visited was moved or replaced.
     pub(crate) async fn next(&mut self, space: &Space) -> Result<Option<Vec<Step>>> {
-        let Some(after) = self.after.take() else { return Ok(None) };
+        let Some(after) = self.after.take() else { return Ok(self.file.take().map(|step| vec![step])) };
         let (bucket, base) = (space.bucket.bucket.id, self.root.0.clone());
         let page = space.meta().ask(NamesAfter { bucket, base, after, limit: PAGE }).await?;
         if page.base != Some(self.root.1) {

@@ -1,7 +1,7 @@
 //! Lets the owner of a space see and cancel all unfinished uploads in it, because they count towards the quota.
 
 use crate::{
-    Caller, Files, Operation, Space, Via, fail,
+    Caller, Files, Operation, Space, fail,
     tree::paths::explain,
     uploads::{Plan, format_id, parse_id},
 };
@@ -89,7 +89,7 @@ impl Space {
                 for (key, id, _) in page {
                     let found = self.meta().ask(UploadWith { bucket, key: key.clone(), id }).await?;
                     if let Some(plan) = found.and_then(|(_, extra)| Plan::of(&extra)).filter(is_of_guest)
-                        && self.has_lapsed(plan, &key).await
+                        && !self.write_access_of(&plan.user, &plan.space).await(&key)
                     {
                         self.meta()
                             .request(Request::idempotent(Command::AbortUpload { bucket, key, id }))
@@ -100,17 +100,6 @@ impl Space {
         };
         if let Err(error) = work.await {
             tracing::warn!(%error, "cannot cancel the uploads of a former guest, so they remain until they expire");
-        }
-    }
-
-    async fn has_lapsed(&self, Plan { user, space, .. }: Plan, key: &[u8]) -> bool {
-        match self
-            .files
-            .open(&Caller { user, device: None, peer: self.caller.peer, via: Via::WebDav }, &space)
-            .await
-        {
-            Ok(space) => !space.is_allowed(Operation::Write, Some(key)),
-            Err(error) => matches!(error.kind(), ErrorKind::NotFound | ErrorKind::Unauthenticated),
         }
     }
 }

@@ -7,6 +7,7 @@ use holdfast_gateway_identity::{
     change::{NewUser, create_user},
     groups,
 };
+use holdfast_meta_raft_machine::cluster_version::SPACE_MOVES;
 
 async fn folder(space: &Space, path: &str) -> FolderInfo {
     let entry = space.stat_with_totals(path.as_bytes()).await.expect("an answer");
@@ -80,4 +81,20 @@ async fn listings_and_searches_show_totals_and_only_the_changed_folders_get_new_
     assert_eq!((changed.bytes, changed.files), (10, 2));
     assert_ne!(changed.tag, a.tag);
     assert_eq!(folder(&docs, "other").await, other);
+}
+
+#[tokio::test]
+async fn a_move_to_another_space_keeps_the_address_once_the_upgrade_is_complete() {
+    for version in [SPACE_MOVES - 1, SPACE_MOVES] {
+        let service = Service::start_at(version).await;
+        let (docs, other) = (service.docs().await, service.space("other").await);
+        let (plan, _) = write(&docs, "a/b/plan", "text").await.expect("a file");
+        docs.move_to(b"a", &other, b"c", Placement::default()).await.expect("a move");
+        assert_eq!(read(&other, "c/b/plan").await.expect("the copy"), "text");
+        assert_eq!(docs.stat(b"a").await.expect("an answer"), None);
+        assert_eq!(
+            service.files.locate(&Service::caller("alice"), plan).await.is_ok(),
+            version == SPACE_MOVES
+        );
+    }
 }

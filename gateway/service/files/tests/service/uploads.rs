@@ -7,6 +7,7 @@ use holdfast_gateway_files::{
     Change, Checksum, ChunkedUpload, ErrorKind, NewSpace, OnConflict, Placement, Properties, Result, Role,
     Space, WriteOptions,
 };
+use holdfast_gateway_identity::groups;
 use holdfast_gateway_pipeline::upload::BoxError;
 use holdfast_meta_raft_machine::command::Command;
 
@@ -165,6 +166,23 @@ async fn a_former_editors_upload_is_cancelled() {
     assert_eq!(kind(upload.finish(&shared, b"f", checked()).await), ErrorKind::NotFound);
     assert!(names(&docs, "").await.is_empty());
     assert!(docs.unfinished_uploads(None).await.expect("the uploads").is_empty());
+}
+
+#[tokio::test]
+async fn an_upload_cannot_finish_after_its_user_has_left_the_editors_group() {
+    let service = Service::start().await;
+    let (docs, meta) = (service.docs().await, service.files.gateway().meta());
+    groups::create(meta, "staff").await.expect("a group");
+    groups::add_member(meta, "staff", "bob").await.expect("a member");
+    let docs = docs.reopen().await.expect("the space");
+    for (guest, role) in [("bob", Role::Viewer), ("group:staff", Role::Editor)] {
+        docs.share(b"", guest, role).await.expect("a share");
+    }
+    let shared = service.files.open(&Service::caller("bob"), "docs").await.expect("the share");
+    let upload = staged(&service, "bob", &shared, "u").await;
+    groups::remove_member(meta, "staff", "bob").await.expect("bob leaves");
+    assert_eq!(kind(upload.finish(&shared, b"f", checked()).await), ErrorKind::Denied);
+    assert!(names(&docs, "").await.is_empty());
 }
 
 #[tokio::test]

@@ -298,6 +298,7 @@ impl Space {
             .expect("the state has it")
             .bursts
             .iter()
+            .filter(|burst| !burst.is_rewind)
             .map(|burst| burst.files)
             .collect()
     }
@@ -601,4 +602,15 @@ fn only_damage_to_many_files_is_unusual() {
         space.rewind(&to(then));
         assert_eq!(space.alerts().len(), usize::from(is_unusual), "a rewind after case {number}");
     }
+}
+
+#[test]
+fn a_working_tree_does_not_cover_damage_to_documents() {
+    let mut space = Space::new();
+    space.put(".gitignore", 1);
+    for (user, content) in [("ada", 1), ("eve", 66)] {
+        space.user = user;
+        (0..60).for_each(|n| drop(space.put(&format!("offers/{n}.DOCX"), content)));
+    }
+    assert_eq!(space.alerts(), [60]);
 }

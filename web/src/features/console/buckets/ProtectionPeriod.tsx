@@ -82,7 +82,7 @@ function PeriodDialog({
         onChange={setEntered}
       />
       {erases && (
-        <Notice tone="warning">{t('The history outside the new period is erased for good.')}</Notice>
+        <Notice tone="warning">{t('The history outside the new period is permanently erased.')}</Notice>
       )}
     </ChangeDialog>
   );

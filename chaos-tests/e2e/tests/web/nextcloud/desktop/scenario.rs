@@ -10,7 +10,10 @@ use holdfast_e2e::{
     noise,
 };
 use serde_json::json;
-use std::fs;
+use std::{
+    fs,
+    time::{Duration, UNIX_EPOCH},
+};
 
 /// The smallest that version 3.16 accepts is 5 MB.
 const CHUNK_BYTES: usize = 5 << 20;
@@ -41,6 +44,7 @@ pub(super) fn run(release: Release) {
     scenario.edits_and_deletions_arrive();
     scenario.renames_keep_ids_and_versions();
     scenario.a_conflict_keeps_both_contents();
+    scenario.files_of_equal_size_and_time_are_compared();
     scenario.a_large_file_goes_in_chunks();
     scenario.a_team_folder_survives_local_deletion_and_renaming();
     scenario.unsynced_work_survives_changes_to_a_share();
@@ -121,6 +125,29 @@ impl Scenario {
             fs::metadata(device.root.join("old.txt")).and_then(|found| found.modified()).expect("a time")
         };
         assert_eq!(modified(&self.laptop), modified(disk));
+    }
+
+    fn files_of_equal_size_and_time_are_compared(&self) {
+        for (name, local) in [("equal/same", "price 250"), ("equal/other", "price 100")] {
+            self.desktop.disk.write(name, local);
+            let file = fs::File::open(self.desktop.disk.root.join(name)).expect("the file");
+            file.set_modified(UNIX_EPOCH + Duration::from_secs(1_700_000_000)).expect("a time");
+            let query = [("space", &*self.space), ("path", name), ("modified_ms", "1700000000000")];
+            ok(self.browser.send("PUT", &url("/content", &query), b"price 250"));
+        }
+        self.desktop.sync();
+        self.converge();
+        assert!(self.desktop.file_with("price 100").display().to_string().contains("conflicted copy"));
+        assert_eq!(self.browser.names(&self.space, "equal").len(), 3);
+
+        // The client stores the listed checksum after a remote rename, and must still recognize its own rename.
+        let request = json!({ "space": self.space, "from": "equal/same", "to": "equal/remote" });
+        let moved = ok(self.browser.json("POST", "/files/move", request));
+        self.desktop.sync();
+        rename(&self.desktop.disk, "equal/remote", "equal/local");
+        self.converge();
+        let entry = ok(self.browser.get("/files/entry", &[("space", &self.space), ("path", "equal/local")]));
+        assert_eq!(entry["id"], moved["entry"]["id"]);
     }
 
     fn edits_and_deletions_arrive(&self) {

@@ -77,8 +77,12 @@ impl Service {
 
     /// Creates alice's space `docs` and opens it.
     pub async fn docs(&self) -> Space {
+        self.space("docs").await
+    }
+
+    pub async fn space(&self, name: &str) -> Space {
         let new = NewSpace {
-            name: "docs".to_owned(),
+            name: name.to_owned(),
             versions: 30,
             days: None,
             spacing_seconds: 0,
@@ -87,7 +91,7 @@ impl Service {
         };
         let alice = Self::caller("alice");
         self.files.create_named_space(&alice, new, "").await.expect("the space is created");
-        self.files.open(&alice, "docs").await.expect("the space opens")
+        self.files.open(&alice, name).await.expect("the space opens")
     }
 
     /// The time of a file's current version. Every later change gets a later time.
