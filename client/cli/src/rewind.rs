@@ -18,6 +18,7 @@ struct Totals {
     failed: u64,
     is_cut: bool,
     is_exact: bool,
+    undo_ms: Option<u64>,
 }
 
 impl Totals {
@@ -29,6 +30,7 @@ impl Totals {
         self.failed += u64::from(part.unknown) + u64::from(part.earlier) + part.taken.len() as u64;
         self.is_cut |= part.is_cut;
         self.is_exact |= part.is_exact;
+        self.undo_ms = part.undo_ms;
         for Foreseen { from, to, restores } in part.foreseen {
             let verb = if restores { "restore" } else { "move" };
             match [from, to].map(|path| path.map(|path| name_of(&path).to_string())) {
@@ -53,8 +55,8 @@ impl Totals {
 /// Restores a place to a time. `options` has the user, the device and whether to preview.
 pub async fn run(remote: &Remote<'_>, text: &str, at: &str, options: RestoreTo) -> Result<()> {
     let (api, place) = (&remote.api, remote.any(text).await?);
-    let (name, started_ms) = (place.to_string(), api.now_ms().await?);
-    let at_ms = times::parse_past(at, started_ms)?;
+    let (name, now_ms) = (place.to_string(), api.now_ms().await?);
+    let at_ms = times::parse_past(at, now_ms)?;
     let mut asked = RestoreTo { path: place.bytes().to_vec(), space: place.space, at_ms, ..options };
     let (mut all, progress) = (Totals::default(), ProgressBar::new_spinner());
     let add = |all: &mut Totals, part: Restored| {
@@ -74,7 +76,7 @@ pub async fn run(remote: &Remote<'_>, text: &str, at: &str, options: RestoreTo) 
         api.restore_names(asked.clone(), |part| add(&mut all, part)).await?;
     }
     progress.finish_and_clear();
-    summarize(&all, &asked, started_ms);
+    summarize(&all, &asked);
     if all.failed > 0 {
         let verb = if asked.preview { "cannot" } else { "could not" };
         return plain(format!("{} {verb} be restored to that time", count(all.failed, "file")));
@@ -87,7 +89,7 @@ pub async fn run(remote: &Remote<'_>, text: &str, at: &str, options: RestoreTo) 
     Ok(())
 }
 
-fn summarize(all: &Totals, asked: &RestoreTo, started_ms: u64) {
+fn summarize(all: &Totals, asked: &RestoreTo) {
     let (time, has_changes) = (times::show_with_zone(asked.at_ms), all.files + all.names > 0);
     let [restored, moved, undid] = if asked.preview {
         ["Would restore", "would be moved", "Would undo"]
@@ -111,10 +113,8 @@ fn summarize(all: &Totals, asked: &RestoreTo, started_ms: u64) {
         say!(
             "Only versions and the trash were searched, so files that were deleted permanently are not included"
         );
-    } else if has_changes && !asked.preview {
-        let before = humantime::format_rfc3339_millis(
-            UNIX_EPOCH + Duration::from_millis(started_ms.saturating_sub(1)),
-        );
+    } else if let Some(undo_ms) = all.undo_ms.filter(|_| has_changes && !asked.preview) {
+        let before = humantime::format_rfc3339_millis(UNIX_EPOCH + Duration::from_millis(undo_ms));
         say!("To undo this, restore with --at {before}");
     }
 }

@@ -219,7 +219,7 @@ impl Tree {
     pub async fn reset_spaces(&self, ids: &[u64], cause: Reset) -> Result<()> {
         let _alone = self.abandoning.lock().await;
         for id in ids.iter().copied() {
-            if cause == Reset::Restore {
+            if cause == Reset::Restore || restore::has_lost_files(&self.drafts)? {
                 restore::set_has_lost_files(&self.drafts, true)?;
                 restore::save_lost_files(self, id).await?;
             }
@@ -276,14 +276,14 @@ impl Tree {
     pub async fn check_life(&self) -> Result<()> {
         let life = self.api.life().await?;
         let known = self.store.read(|store| store.setting("life"))?;
-        if known.as_ref() == Some(&life.text()) {
-            // A second caller may have repeated a save, and been interrupted.
-            if let Ok(_idle) = self.abandoning.try_lock() {
-                restore::set_has_lost_files(&self.drafts, false)?;
-            }
+        let is_interrupted = match self.abandoning.try_lock() {
+            Ok(_idle) => restore::has_lost_files(&self.drafts)?,
+            Err(_) => false,
+        };
+        if known.as_ref() == Some(&life.text()) && !is_interrupted {
             return Ok(());
         }
-        if known.is_some_and(|known| !life.follows(&known)) {
+        if is_interrupted || known.is_some_and(|known| !life.follows(&known)) {
             tracing::info!("the server was restored or replaced; listing folders again");
             let ids = Vec::from_iter(self.store.read(Store::spaces)?.iter().map(|space| space.id));
             self.reset_spaces(&ids, Reset::Restore).await?;

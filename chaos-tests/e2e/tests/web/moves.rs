@@ -3,6 +3,7 @@
 use crate::client::{Web, each, ok, refused, url};
 use holdfast_e2e::{client::Response, devices::World};
 use serde_json::{Value, json};
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 /// alice has `docs`, and shares the team space `sales` with bob.
 struct Office {
@@ -55,20 +56,36 @@ fn at(web: &Web, route: &str, space: &str, path: &str) -> Value {
 
 /// A file's versions, with a hash of the content in place of the id.
 fn history(web: &Web, space: &str, path: &str) -> Vec<Value> {
-    let mut versions = at(web, "/versions", space, path).as_array().unwrap().clone();
+    let mut versions = at(web, "/versions", space, path).as_array().expect("a list").clone();
     for version in &mut versions {
         let content = web.get(
             "/content",
-            &[("space", space), ("path", path), ("version", version["id"].as_str().unwrap())],
+            &[("space", space), ("path", path), ("version", version["id"].as_str().expect("an id"))],
         );
         assert_eq!(content.status, 200);
-        version["id"] = json!(blake3::hash(&content.body).to_string());
+        version["id"] = json!(BuildHasherDefault::<DefaultHasher>::new().hash_one(&content.body));
     }
     versions
 }
 
 fn comment(web: &Web, space: &str, path: &str, text: &str) {
     ok(web.json("POST", "/comments", json!({ "space": space, "path": path, "text": text })));
+}
+
+/// Creates `plain`, a bucket without versions that everybody may use.
+pub fn plain_bucket(world: &World) {
+    world.client().create_bucket("plain");
+    set_policy(world, "plain", "Allow", "s3:*");
+}
+
+fn set_policy(world: &World, bucket: &str, effect: &str, action: &str) {
+    let resources = ["", "/*"].map(|keys| format!("arn:aws:s3:::{bucket}{keys}"));
+    let statement = json!({ "Effect": effect, "Principal": "*", "Action": action, "Resource": resources });
+    let policy = json!({ "Version": "2012-10-17", "Statement": [statement] }).to_string();
+    assert_eq!(
+        world.client().request("PUT", &format!("/{bucket}"), &[("policy", "")], policy.as_bytes()).status,
+        204
+    );
 }
 
 fn trash(web: &Web, space: &str) -> Vec<String> {
@@ -141,22 +158,25 @@ fn an_undo_restores_everything_and_leaves_no_copy() {
         let request = office.move_to("docs", moved, "sales");
         let rewind = json!({ "space": "sales", "path": "", "at_ms": world.moment() });
         ok(office.undo(&request));
+        refused(office.undo(&request), 409);
         assert_eq!(state(), before);
         assert_eq!(bob.names("docs/tender", ""), ["empty", "offer"]);
         assert!(trash(bob, "sales").is_empty());
         assert_eq!(each(&ok(bob.json("POST", "/rewind", rewind))["failures"], "reason"), ["erased"]);
         refused(bob.get("/versions", &[("space", "sales"), ("path", path)]), 404);
-        refused(office.undo(&request), 409);
     }
     assert!(world.server.as_ref().unwrap().order(&["audit", "list"]).contains("space.undo-move"));
 
-    assert_eq!(world.client().request("PUT", "/plain", &[], b"").status, 200);
+    plain_bucket(world);
     alice.put("plain", "logs/one", b"no trash");
     comment(alice, "plain", "logs/one", "Kept");
     ok(office.undo(&office.move_to("plain", "logs", "sales")));
     assert_eq!(world.client().get("/plain/logs/one"), b"no trash");
     assert_eq!(each(&at(alice, "/comments", "plain", "logs/one"), "text"), ["Kept"]);
-    assert!(trash(bob, "sales").is_empty());
+    refused(bob.get("/versions", &[("space", "sales"), ("path", "logs/one")]), 404);
+    let request = office.move_to("plain", "logs", "sales");
+    ok(bob.json("POST", "/files/delete", json!({ "space": "sales", "paths": ["logs/one"] })));
+    refused(office.undo(&request), 409);
 }
 
 #[test]
@@ -164,7 +184,9 @@ fn an_undo_changes_nothing_once_either_side_has_changed() {
     let office = Office::new();
     let Office { alice, bob, .. } = &office;
     ok(alice.json("PUT", "/shares", json!({ "space": "docs", "path": "", "user": "bob", "role": "editor" })));
-    for case in ["edit", "add", "folder", "comment", "delete", "purge", "taken", "colleague"] {
+    for case in
+        ["edit", "add", "folder", "comment", "delete", "purge", "taken", "link", "colleague", "policy"]
+    {
         let [first, last, new] = ["a", "y", "z"].map(|name| format!("{case}/{name}"));
         [&first, &last].iter().for_each(|path| drop(alice.put("docs", path, b"text")));
         let request = office.move_to("docs", case, "sales");
@@ -178,6 +200,12 @@ fn an_undo_changes_nothing_once_either_side_has_changed() {
             }
             "purge" => drop(ok(alice.json("POST", "/trash/empty", json!({ "space": "docs" })))),
             "taken" => drop(alice.put("docs", &last, b"another")),
+            "link" => drop(ok(bob.json(
+                "POST",
+                "/links",
+                json!({ "space": "sales", "path": last, "kind": "download" }),
+            ))),
+            "policy" => set_policy(&office.world, "sales", "Deny", "s3:DeleteObjectVersion"),
             _ => {}
         }
         let state = || (office.world.client().list("docs", ""), bob.names("sales", case));
@@ -225,6 +253,26 @@ fn an_interrupted_move_continues_through_any_front_end() {
 }
 
 #[test]
+fn an_unfinished_move_never_replaces_a_file_that_has_moved_and_can_be_undone() {
+    let office = Office::new();
+    let Office { world, alice, .. } = &office;
+    (100..240).for_each(|number| drop(alice.put("docs", &format!("big/all/{number}"), b"moved")));
+    office.set_quota("sales", 137);
+    refused(office.try_move("docs", "big", "sales"), 507);
+    office.set_quota("sales", 1000);
+    ok(alice.json("POST", "/files/undelete", json!({ "space": "docs", "paths": ["big/all/100"] })));
+    alice.put("docs", "big/all/100", b"restored and edited");
+    assert!(refused(office.try_move("docs", "big", "sales"), 409).contains("has another \"100\""));
+    assert_eq!(world.client().get("/sales/big/all/100"), b"moved");
+
+    // This one is copied, but was not removed yet.
+    ok(alice.json("POST", "/files/delete", json!({ "space": "docs", "paths": ["big/all/210"] })));
+    let id = &at(alice, "/files/entry", "sales", "big")["id"];
+    ok(office.undo(&json!({ "space": "docs", "from": "big", "to_space": "sales", "to": "big", "id": id })));
+    assert_eq!(["docs", "sales"].map(|space| world.client().list(space, "").len()), [139, 0]);
+}
+
+#[test]
 fn a_guest_takes_only_the_versions_of_the_share_and_the_quota_must_hold_them() {
     let office = Office::new();
     let Office { world, alice, bob } = &office;
@@ -247,6 +295,13 @@ fn a_guest_takes_only_the_versions_of_the_share_and_the_quota_must_hold_them() {
     assert_eq!(history(alice, "docs", "plan"), before[..2]);
     ok(office.undo(&request));
     assert_eq!(history(bob, "own", "out/plan"), before);
+
+    // The guest still sees the history that she brings.
+    (0..2).for_each(|draft| drop(alice.put("sales", "notes", &[draft])));
+    comment(bob, "sales", "notes", "Good");
+    office.move_to("sales", "notes", "own/out");
+    assert_eq!(history(alice, "own/out", "notes").len(), 2);
+    assert_eq!(each(&at(alice, "/comments", "own/out", "notes"), "text"), ["Good"]);
 }
 
 #[test]
@@ -258,4 +313,59 @@ fn repeated_moves_cannot_fill_a_space_with_comments() {
     let refusal =
         trips.map(|(from, to)| office.try_move(from, "note", to)).find(|response| response.status != 200);
     assert!(refused(refusal.expect("the limit applies"), 507).contains("too many comments"));
+}
+
+#[test]
+fn a_new_file_with_the_name_of_a_moved_one_is_another_file() {
+    let office = Office::new();
+    let Office { world, alice, .. } = &office;
+    let mut moved = Vec::new();
+    for text in ["web 1", "web 2", "S3 3", "S3 4"] {
+        match text.starts_with("web") {
+            true => drop(alice.put("docs", "scan", text.as_bytes())),
+            false => world.client().put("/docs/scan", text.as_bytes()),
+        }
+        let id = at(alice, "/files/entry", "docs", "scan")["id"].clone();
+        let request = json!({ "space": "docs", "from": "scan", "to_space": "sales", "to": "scan", "on_conflict": "keep_both" });
+        moved.push((id, ok(alice.json("POST", "/files/move", request))["path"].clone(), text));
+    }
+    for (id, path, text) in moved {
+        assert_eq!(ok(alice.get("/files/by-id", &[("id", id.as_str().unwrap())]))["path"], path);
+        let path = path.as_str().unwrap();
+        assert_eq!(alice.get("/content", &[("space", "sales"), ("path", path)]).text(), text);
+        assert_eq!(history(alice, "sales", path).len(), 1);
+    }
+}
+
+#[test]
+fn versions_from_before_a_deletion_move_only_if_one_was_restored_and_count_from_the_move() {
+    let office = Office::new();
+    let Office { world, alice, .. } = &office;
+    world.operate(&["protection", "set", "sales", "--days", "0"]);
+    let (s3, mut at_ms) = (world.client(), 0);
+    for (name, last, versions) in [("reused", "other", 1), ("restored", "one", 3)] {
+        let key = format!("/docs/{name}");
+        ["one", "two"].iter().for_each(|text| s3.put(&key, text.as_bytes()));
+        at_ms = world.moment();
+        s3.delete(&key);
+        s3.put(&key, last.as_bytes());
+        office.move_to("docs", name, "sales");
+        assert_eq!(history(alice, "sales", name).len(), versions, "{name}");
+    }
+    ok(alice.json("POST", "/rewind", json!({ "space": "sales", "path": "", "at_ms": at_ms })));
+    assert_eq!(alice.names("sales", ""), ["reused"]);
+}
+
+#[test]
+fn concurrent_moves_to_one_name_keep_every_file() {
+    let office = Office::new();
+    let (alice, names) = (&office.alice, ["a", "b", "c", "d", "e", "f"]);
+    names.iter().for_each(|name| drop(alice.put("docs", name, b"text")));
+    std::thread::scope(|scope| {
+        for name in names {
+            let request = json!({ "space": "docs", "from": name, "to_space": "sales", "to": "x", "on_conflict": "keep_both" });
+            scope.spawn(|| ok(alice.json("POST", "/files/move", request)));
+        }
+    });
+    assert_eq!(alice.names("sales", "").len(), names.len());
 }

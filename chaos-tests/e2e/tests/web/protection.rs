@@ -22,7 +22,7 @@ fn purge(web: &Web, space: &str, path: &str) {
 }
 
 fn alerts(web: &Web) -> Vec<Value> {
-    let all = ok(web.get("/notifications", &[]))["notifications"].as_array().unwrap().clone();
+    let all = ok(web.get("/notifications", &[]))["notifications"].as_array().expect("a list").clone();
     all.into_iter().filter(|item| item["kind"] == "unusual_changes").collect()
 }
 
@@ -30,11 +30,11 @@ fn alerts(web: &Web) -> Vec<Value> {
 fn emptying_a_space_by_a_rewind_a_move_or_its_deletion_raises_an_alert() {
     let world = World::new();
     let (alice, laptop, s3) = (Web::alice(&world), world.device("laptop"), world.client());
-    assert_eq!(s3.request("PUT", "/plain", &[], b"").status, 200);
+    crate::moves::plain_bucket(&world);
     for space in ["tidied", "rewound", "taken", "deleted"] {
         laptop.run(&["spaces", "create", space]);
         let empty = to(space, world.moment());
-        (0..60).for_each(|number| drop(s3.put(&format!("/{space}/all/{number}"), b"work")));
+        (0..60).for_each(|number| s3.put(&format!("/{space}/all/{number}"), b"work"));
         let target = if space == "tidied" { "docs" } else { "plain" };
         match space {
             "rewound" => assert!(reasons(&alice, "/rewind", &empty).is_empty()),
@@ -94,7 +94,11 @@ fn a_lock_stops_a_rewind_unless_its_holders_changes_are_undone() {
         assert_eq!(reasons(&alice, route, &request), ["refused"]);
     }
     request["user"] = json!("alice");
-    assert!(reasons(&alice, "/rewind", &request).is_empty());
+    let saved_ms =
+        ok(alice.get("/versions", &[("space", "docs"), ("path", "plan")]))[0]["modified_ms"].clone();
+    let result = ok(alice.json("POST", "/rewind", request));
+    // The time for an undo comes from the log, whatever the gateway's clock says.
+    assert_eq!([&result["complete"], &result["started_ms"]], [&json!(true), &saved_ms]);
     assert_eq!(world.client().get("/docs/plan"), b"good");
 }
 

@@ -33,6 +33,10 @@ fn a_transfer_that_would_lose_data_changes_nothing() {
     );
     assert_eq!(s3.list("docs", ""), before);
 
+    ["/docs/inner/e", "/docs/inner/e/f"].iter().for_each(|key| s3.put(key, b"content"));
+    assert!(
+        refused(alice.json("POST", "/files/move", across("inner")), 409).contains("both a file and a folder")
+    );
     assert_eq!(s3.with_headers("PUT", "/docs/tagged", &[("x-amz-tagging", "k=v")], b"x").status, 200);
     ok(alice.json("POST", "/files/move", across("tagged")));
     assert_eq!(s3.request("GET", "/other/tagged", &[("tagging", "")], b"").elements("Key"), ["k"]);

@@ -33,7 +33,8 @@ fn restored(report: RestoreReport) -> Reply {
     let (unknown, earlier) =
         (report.count(&[Failure::Erased, Failure::Pruned]), report.count(&[Failure::Thinned]));
     let taken = report.skipped().collect();
-    let RestoreReport { files, after, removed, failures, foreseen, is_exact, names, is_cut } = report;
+    let RestoreReport { files, after, removed, failures, foreseen, is_exact, undo_ms, names, is_cut } =
+        report;
     let failures =
         failures.into_iter().map(|(path, why)| NotRestored { path, reason: why.to_string() }).collect();
     let foreseen =
@@ -50,6 +51,7 @@ fn restored(report: RestoreReport) -> Reply {
         failures,
         foreseen,
         is_exact,
+        undo_ms,
     })
 }
 

@@ -36,7 +36,7 @@ impl Shared {
 
 impl Space {
     /// Whether directories are shared with the caller, and not the whole bucket.
-    fn is_guest(&self) -> bool {
+    pub(crate) fn is_guest(&self) -> bool {
         !self.shares.is_empty() && self.shares.iter().all(|share| !share.path.is_empty())
     }
 

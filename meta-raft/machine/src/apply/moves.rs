@@ -5,7 +5,7 @@ use crate::{
     attached::{Holder, counter},
     command::{Changed, Condition, MoveStep, MovedVersion, Precondition},
     keys::{self, Tree},
-    moves::{arrival_key, forward_key},
+    moves::{ARRIVED, GIVES_WAY, MOVED_AWAY, arrival_key, forward_key},
     query,
     records::{Arrival, Change, Extra, REPLICATION, Versioning},
 };
@@ -24,7 +24,8 @@ impl<V: View + ?Sized> Tx<'_, V> {
     ) -> Step<Option<Changed>> {
         self.cause.is_routine_move = !matches!(step, MoveStep::Forward { is_routine: false, .. });
         match step {
-            MoveStep::Copy(moved) => {
+            MoveStep::Copy(mut moved) => {
+                moved.extra.documents.insert(ARRIVED.to_owned(), self.wall_ms.to_string());
                 let baseline = self.baseline(bucket)?;
                 let changed = match moved.depth {
                     0 => self.arrive(bucket, key, *moved, looks)?,
@@ -32,11 +33,36 @@ impl<V: View + ?Sized> Tx<'_, V> {
                 };
                 self.check_growth(bucket, baseline).map(|()| changed)
             }
-            MoveStep::Forward { node, forward, .. } => {
+            MoveStep::Forward { node, forward, may_give_way, .. } => {
+                if let Some((_, marker)) =
+                    self.walk(Tree::Hidden, bucket, key)?.file.filter(|(found, _)| *found == node)
+                {
+                    let mut extra = query::extra(&self.kv, bucket, node, marker.version)?;
+                    extra
+                        .documents
+                        .insert(MOVED_AWAY.to_owned(), if may_give_way { GIVES_WAY } else { "" }.to_owned());
+                    self.write(keys::extra(bucket, node, marker.version), &extra);
+                }
                 self.write(forward_key(node), &forward);
                 Ok(Some(Changed { node, version: None }))
             }
             MoveStep::Withdraw { on, attached } => self.withdraw(bucket, key, on, attached),
+        }
+    }
+
+    /// Keeps a new file from taking over the id, history and links of one that was moved away. Returns whether the deleted
+    /// file at `key`, which has this marker, was renamed for that.
+    pub(super) fn clear_moved(
+        &mut self,
+        bucket: BucketId,
+        key: &[u8],
+        (node, marker): (NodeId, VersionId),
+    ) -> Step<bool> {
+        let documents = query::extra(&self.kv, bucket, node, marker)?.documents;
+        match documents.get(MOVED_AWAY).filter(|_| self.cause.rewound.is_none()) {
+            Some(text) if text == GIVES_WAY => self.clear_hidden(bucket, key, &mut 0).map(|()| true),
+            Some(_) => self.move_links(bucket, key, None).map(|()| false),
+            None => Ok(false),
         }
     }
 
@@ -71,7 +97,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         Ok(self.read(&arrival_key(node, current.version))?.map(|arrival| (node, current.version, arrival)))
     }
 
-    /// The version has never been current here, so it gets no journal record, and no guest of a folder sees it.
+    /// The version has never been current here, so it gets no journal record.
     fn add_earlier(&mut self, bucket: BucketId, key: &[u8], moved: MovedVersion) -> Step<Option<Changed>> {
         let MovedVersion { original, depth, saved_ms, object, extra } = moved;
         let Some((node, current, arrival)) = self.arrived(bucket, key)? else { return Ok(None) };

@@ -137,7 +137,12 @@ impl<V: View + ?Sized> Tx<'_, V> {
         if (draft.extra.retention.is_some() || draft.extra.legal_hold) && !config.object_lock {
             return Err(Rejection::BucketState.into());
         }
-        let place = self.find(config.versioning, bucket, key)?;
+        let mut place = self.find(config.versioning, bucket, key)?;
+        if let Some((node, marker)) = &place.hidden.file
+            && self.clear_moved(bucket, key, (*node, marker.version))?
+        {
+            place = self.find(config.versioning, bucket, key)?;
+        }
         check(condition, place.live.file.as_ref().map(|(_, current)| current))?;
         let import = imports::take(&mut draft.extra)?;
         self.check_import(bucket, place.newest(), import.as_ref())?;

@@ -55,8 +55,15 @@ pub enum TreeChange {
 pub enum MoveStep {
     /// Adds a version of a moved file.
     Copy(Box<MovedVersion>),
-    /// Records where a node goes. If the move `is_routine`, the command's deletions raise no alert.
-    Forward { node: NodeId, forward: Forward, is_routine: bool },
+    /// Records where a node goes. For a file, it follows the removal.
+    Forward {
+        node: NodeId,
+        forward: Forward,
+        /// The command's deletions raise no alert.
+        is_routine: bool,
+        /// No policy depends on the original's name, so it can be renamed in the trash.
+        may_give_way: bool,
+    },
     /// Erases the versions that a move has added, also from the protection period. The file must still have the
     /// version with which it arrived, and this number of attached records.
     Withdraw { on: (NodeId, VersionId), attached: u64 },

@@ -59,6 +59,8 @@ pub struct Cursor {
     /// The records `from..end` are undone.
     pub(super) from: u64,
     pub(super) end: u64,
+    /// The time of the last of them, to which a rewind undoes this one. A gateway's clock can differ from the log's.
+    pub undo_ms: u64,
     pub(super) root: Option<Root>,
     pub(super) authors: Option<Authors>,
     pass: Pass,
@@ -145,6 +147,10 @@ pub fn start(
     Ok(Some(Cursor {
         from,
         end: state.next,
+        undo_ms: state.time_of(
+            if state.floor < state.next { log.record(state.next - 1)?.stamp } else { state.since },
+            now,
+        ),
         has_match: request.authors.is_none() && root.as_ref().is_none_or(|root| root.node.is_some()),
         root,
         authors: request.authors.clone(),

@@ -141,6 +141,7 @@ struct Rewound {
 
 impl Rewound {
     fn add(&mut self, report: RestoreReport) {
+        self.started_ms = report.undo_ms.unwrap_or(self.started_ms);
         self.files += u64::from(report.files);
         self.removed += u64::from(report.removed);
         self.names += u64::from(report.names);

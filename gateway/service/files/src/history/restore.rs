@@ -16,9 +16,10 @@ use holdfast_gateway_bucket::{
 };
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_meta_raft_machine::{
-    ask::{LookedUp, Object, VersionsOf},
+    ask::{DocumentsOf, LookedUp, Object, VersionsOf},
     command::{Changed, Command, Demand, NewContent, NewObject, Precondition, TreeChange},
     list::VersionShown,
+    moves::ARRIVED,
     records::{Content, ENCRYPTION, ENDED_IN, Extra, FileAction, STORAGE_CLASS, VersionName, Versioning},
 };
 use holdfast_proto::sync::REPLACED_MARK;
@@ -47,6 +48,8 @@ pub struct RestoreReport {
     pub foreseen: Vec<Foreseen>,
     /// The protection period covers the time, so purged files are included.
     pub is_exact: bool,
+    /// A restore to this time undoes this one. Set if it is exact.
+    pub undo_ms: Option<u64>,
     /// Renames that were undone, and directories that were removed or created again.
     pub names: u32,
     /// The journal may be too short to undo all renames.
@@ -69,7 +72,8 @@ impl RestoreReport {
 /// What a restored version takes over from its original. Locks, the label and the state of replication stay behind.
 pub(crate) fn inherited(mut original: Extra) -> Extra {
     original.documents.retain(|name, _| {
-        !name.starts_with("replica") && ![VERSION_NAME, ENDED_IN, "imported"].contains(&name.as_str())
+        !name.starts_with("replica")
+            && ![VERSION_NAME, ENDED_IN, ARRIVED, "imported"].contains(&name.as_str())
     });
     Extra { documents: original.documents, tags: original.tags, ..Extra::default() }
 }
@@ -439,8 +443,13 @@ impl Space {
         let marker = walk.marker.or((!walk.after.is_empty()).then_some(VersionName::BEHIND_ALL));
         self.require(Operation::ListHistory, None)?;
         let (shown, truncated) = self.seen(prefix, walk.after.clone(), marker).await?;
+        let wanted = shown.iter().map(|shown| (shown.key.clone(), Some(shown.name))).collect();
+        let query = DocumentsOf { bucket: self.bucket.bucket.id, wanted, name: ARRIVED.to_owned() };
         let mut done = Vec::new();
-        for version in shown {
+        for (mut version, arrived) in shown.into_iter().zip(self.meta().ask(query).await?) {
+            // A version from another space was not here before its move.
+            version.modified_ms =
+                version.modified_ms.max(arrived.and_then(|text| text.parse().ok()).unwrap_or(0));
             (walk.after, walk.marker) = (version.key.clone(), Some(version.name));
             if walk.open.as_ref().is_none_or(|open| open.newest.key != version.key) {
                 walk.finish(&mut done);

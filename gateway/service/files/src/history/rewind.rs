@@ -289,8 +289,10 @@ impl Rewinder {
         if after.is_empty() && (!request.is_preview || !self.space.is_allowed(Operation::ListHistory, None)) {
             self.audit(request, Ok(())).await?;
         }
-        let (mut report, started) =
-            (RestoreReport { is_exact: true, ..RestoreReport::default() }, Instant::now());
+        let (mut report, started) = (
+            RestoreReport { is_exact: true, undo_ms: Some(cursor.undo_ms), ..RestoreReport::default() },
+            Instant::now(),
+        );
         let (locks, had_failures) = (self.locks(request).await?, cursor.has_failures);
         while started.elapsed() < STEP_TIME && report.failures.is_empty() && report.foreseen.is_empty() {
             let query = RewindPage { bucket: self.space.bucket.bucket.id, cursor };

@@ -25,6 +25,7 @@ use holdfast_meta_raft_machine::{
     ask::{LookedUp, Object, VersionsOf},
     cluster_version::SAVES_AND_LOCKS,
     command::{Changed, Guarded, TreeChange, Within},
+    moves::MOVED_AWAY,
     records::{AUTHOR, ENDED_IN, Extra, FILE},
     trash::ACTION,
 };
@@ -274,6 +275,7 @@ impl Space {
         newest.extra.marker
             // A save would remove the marker, and an S3 client counts on its markers.
             && newest.extra.documents.contains_key(ACTION)
+            && !newest.extra.documents.contains_key(MOVED_AWAY)
             && self.keeps_versions()
             && is_recent(newest.version.modified_ms, within_ms)
             && author.is_some_and(|author| author.user == self.auth.author().user)

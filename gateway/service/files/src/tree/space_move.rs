@@ -39,6 +39,9 @@ pub(crate) struct SpaceMove {
     is_resumed: bool,
     /// The files go back to where they came from, and leave nothing in the trash.
     is_undo: bool,
+    /// Guests see only the history from within their share. If the caller is one, the history counts as made in these
+    /// folders of the target, which are written as in `ENDED_IN`.
+    shared_folders: Option<String>,
     /// Changes of the target that are not committed yet.
     pending: Vec<Guarded>,
     /// The nodes of this page's copies, by key.
@@ -83,6 +86,7 @@ impl SpaceMove {
             placement,
             is_resumed: false,
             is_undo: false,
+            shared_folders: None,
             pending: Vec::new(),
             copies: BTreeMap::new(),
             comment_credit: 0,
@@ -99,6 +103,9 @@ impl SpaceMove {
             None => self.target.destination(path, self.placement, matches!(node, Node::Folder(_))).await?,
         };
         self.to.clone_from(&destination.key);
+        if self.target.is_guest() {
+            self.shared_folders = Some(self.target.comment_audience(&self.to).await?.0);
+        }
         Ok(destination)
     }
 
@@ -107,11 +114,12 @@ impl SpaceMove {
             return Ok(None);
         }
         let forward = self.source.forward_of(node.id()).await?;
-        if let Node::File(_) = node {
+        if let Node::File(file) = node {
             let Some(Node::File(copy)) = self.target.node_with_key(&key).await? else { return Ok(None) };
             let arrival = self.target.arrival_of(version_of(&copy)).await?;
-            let is_unfinished = arrival.is_some_and(|(arrival, _)| arrival.original.node == node.id())
-                && forward.is_none_or(|forward| forward.to != copy.version.node);
+            let is_unfinished = arrival.is_some_and(|(arrival, _)| {
+                (arrival.original.node, arrival.original.version) == version_of(file)
+            }) && forward.is_none_or(|forward| forward.to != copy.version.node);
             return Ok(is_unfinished.then_some(key));
         }
         let Some(forward) = forward.filter(|forward| !forward.is_complete) else { return Ok(None) };
@@ -182,7 +190,7 @@ impl SpaceMove {
     /// Moves a file or folder to a free name.
     #[boxed]
     pub(crate) async fn run(mut self: Box<Self>, node: &Node) -> Result<()> {
-        let Node::Folder(folder) = *node else { return self.move_all(node.id()).await.map_err(explain) };
+        let Node::Folder(folder) = *node else { return self.move_all(node.id()).await };
         if !self.is_resumed {
             let create = TreeChange::MakeDirectory { path: with_slash(&self.to) };
             let copy = self.target.commit_guarded(vec![self.placement.guard(create)]).await?.node;
@@ -191,7 +199,7 @@ impl SpaceMove {
             }
         }
         self.placement.create_parents = false;
-        self.move_all(folder).await.map_err(explain).map_err(|error| {
+        self.move_all(folder).await.map_err(|error| {
             use ErrorKind::{Conflict, Denied, Invalid, Quota};
             if !self.is_recorded || !matches!(error.kind(), Conflict | Denied | Invalid | Quota) {
                 return error;
@@ -206,9 +214,12 @@ impl SpaceMove {
     async fn move_all(&mut self, id: NodeId) -> Result<()> {
         for _ in 0..ATTEMPTS {
             let node = self.source.node_with_key(&self.from).await?.filter(|node| node.id() == id);
-            match self.move_pages(&node.ok_or_else(kept_changing)?).await {
+            let node = node.ok_or_else(kept_changing)?;
+            match self.move_pages(&node).await {
+                // Nothing is copied yet, so the caller can choose another name.
+                Err(error) if matches!(node, Node::File(_)) && self.copies.is_empty() => return Err(error),
                 Err(error) if lost_race(&error) && self.is_recorded => self.is_resumed = true,
-                done => return done,
+                done => return done.map_err(explain),
             }
             self.pending.clear();
         }
@@ -248,7 +259,12 @@ impl SpaceMove {
         let is_routine = self.is_undo || (stays_with_owner && Period::applies_to(&self.target.bucket.config));
         Some(TreeChange::Transfer {
             path: key.to_vec(),
-            step: MoveStep::Forward { node, forward, is_routine },
+            step: MoveStep::Forward {
+                node,
+                forward,
+                is_routine,
+                may_give_way: !self.source.policies_vary_under(key),
+            },
         })
     }
 
@@ -272,10 +288,10 @@ impl SpaceMove {
                     }
                     Step::Leave(key, node) => {
                         changes.push(TreeChange::RemoveDirectory { node: *node, path: key.clone() });
-                        changes.extend(
-                            self.is_undo
-                                .then(|| TreeChange::PurgeDirectory { node: *node, path: key.clone() }),
-                        );
+                        // Without an original, nothing proves that the move has created this folder.
+                        if self.is_undo && self.target.keeps_versions() {
+                            changes.push(TreeChange::PurgeDirectory { node: *node, path: key.clone() });
+                        }
                         (key, *node, self.target.directory_at(&self.new_key(key)).await?)
                     }
                 };

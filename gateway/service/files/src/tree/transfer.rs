@@ -270,9 +270,10 @@ impl Transfer<'_> {
         Ok(())
     }
 
-    /// S3 clients can store bytes under a folder's own key, and a copy of the folder would not have them.
+    /// S3 clients can store bytes under a folder's own key or name, and a copy of the folder would not have them.
     async fn require_plain_folder(&self, key: Vec<u8>) -> Result<()> {
         let name = quoted(&key[..key.len() - 1]);
+        self.source.require_unambiguous(&self.source.to_path(key[..key.len() - 1].to_vec())).await?;
         let (_, found) =
             self.source.gateway().lookup(&self.source.bucket.bucket.name, Some((key, None))).await?;
         if matches!(found, LookedUp::Found(object) if !object.extra.marker && object.version.bytes > 0) {

@@ -89,7 +89,8 @@ impl Space {
                 for (key, id, _) in page {
                     let found = self.meta().ask(UploadWith { bucket, key: key.clone(), id }).await?;
                     if let Some(plan) = found.and_then(|(_, extra)| Plan::of(&extra)).filter(is_of_guest)
-                        && !self.write_access_of(&plan.user, &plan.space).await(&key)
+                        && let may_write = self.write_access_of(&plan.user, &plan.space).await
+                        && !may_write(&key)
                     {
                         self.meta()
                             .request(Request::idempotent(Command::AbortUpload { bucket, key, id }))

@@ -89,12 +89,14 @@ async fn a_move_to_another_space_keeps_the_address_once_the_upgrade_is_complete(
         let service = Service::start_at(version).await;
         let (docs, other) = (service.docs().await, service.space("other").await);
         let (plan, _) = write(&docs, "a/b/plan", "text").await.expect("a file");
-        docs.move_to(b"a", &other, b"c", Placement::default()).await.expect("a move");
+        let moved = docs.move_to(b"a", &other, b"c", Placement::default()).await.expect("a move");
         assert_eq!(read(&other, "c/b/plan").await.expect("the copy"), "text");
         assert_eq!(docs.stat(b"a").await.expect("an answer"), None);
         assert_eq!(
             service.files.locate(&Service::caller("alice"), plan).await.is_ok(),
             version == SPACE_MOVES
         );
+        docs.undo_move_to(b"a", &other, b"c", moved.entry.node).await.expect("an undo");
+        assert_eq!(read(&docs, "a/b/plan").await.expect("the file"), "text");
     }
 }

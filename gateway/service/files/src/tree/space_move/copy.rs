@@ -71,6 +71,7 @@ impl SpaceMove {
                     && !shared
                         .as_ref()
                         .is_some_and(|own| own.hides(source, key, extra, extra.documents.get(ENDED_IN)))
+                    && !extra.marker
                     && !Encryption::is_by_client(extra)
             };
             for (found, depth) in
@@ -157,6 +158,12 @@ impl SpaceMove {
                     .documents
                     .retain(|name, _| name != AUTHOR && (depth == 0 || !name.starts_with(REPLICATION)));
                 extra.documents.extend(kept.into_iter().flatten());
+                extra.documents.extend(
+                    self.shared_folders
+                        .clone()
+                        .filter(|_| depth > 0)
+                        .map(|folders| (ENDED_IN.to_owned(), folders)),
+                );
                 let moved = MovedVersion { original, depth, saved_ms, object: *object, extra };
                 change = TreeChange::Transfer { path: path.clone(), step: MoveStep::Copy(Box::new(moved)) };
             }
@@ -185,6 +192,10 @@ impl SpaceMove {
             self.copies.insert(path, copy.0);
             return Ok(Some(copy));
         }
+        // That move was complete, so the source is a restored or another file.
+        if self.source.forward_of(original.node).await?.is_some_and(|forward| forward.to == copy.0) {
+            return differs(&path);
+        }
         let mut removal = match self.target.withdrawal(&path, copy, &self.source, key).await {
             Err(error) if error.kind() == ErrorKind::Conflict => return differs(&path),
             removal => removal?,
@@ -198,7 +209,12 @@ impl SpaceMove {
     /// The comments that go with a file.
     pub(super) async fn comments(&self, key: &[u8], node: NodeId) -> Result<Vec<(String, StoredComment)>> {
         let mut comments = self.source.comments_of(key, node).await?;
-        self.source.hide_comments(key, &mut comments).await.map(|()| comments)
+        self.source.hide_comments(key, &mut comments).await?;
+        for (_, comment) in &mut comments {
+            (comment.folders, comment.file_shares) =
+                (self.shared_folders.clone().unwrap_or_default(), Vec::new());
+        }
+        Ok(comments)
     }
 
     #[boxed]

@@ -4,7 +4,7 @@
 
 use super::SpaceMove;
 use crate::{
-    Operation, Placement, Space, VersionRef, fail,
+    Operation, Placement, SharingCounts, Space, VersionRef, fail,
     trash::undelete::Selection,
     tree::{
         paths::{Node, explain, quoted, with_slash},
@@ -14,12 +14,12 @@ use crate::{
 use holdfast_boxed::boxed;
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_bucket::{ErrorKind, Result};
-use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_identity::attached;
 use holdfast_meta_raft_machine::{
     ask::{LookedUp, VersionsOf},
     cluster_version::SPACE_MOVES,
     command::{MoveStep, TreeChange},
+    moves::{ARRIVED, MOVED_AWAY},
 };
 
 /// For this long, the user who moved a file can erase its copy. That is the only way in which a member takes something
@@ -34,9 +34,9 @@ fn refuse<T>(key: &[u8], reason: &str) -> Result<T> {
     )
 }
 
-const CHANGED: &str = "has been added or changed since";
+const CHANGED: &str = "is new, has changed or has replaced a file";
 const GONE: &str = "has been moved or deleted since";
-const NO_ORIGINAL: &str = "has left the trash, or its old name is taken";
+const NO_ORIGINAL: &str = "was renamed, has left the trash, or has lost its old name";
 
 impl Space {
     /// Takes back the move from the path `from` to the path `to` in `target`, where it has the id `node`.
@@ -53,10 +53,12 @@ impl Space {
             return refuse(to, GONE);
         };
         let placement = Placement { create_parents: true, ..Placement::default() };
-        if self.bucket.bucket.id == target.bucket.bucket.id {
+        if self.bucket.bucket.id == target.bucket.bucket.id || self.gateway().is_before(SPACE_MOVES).await? {
             return target.move_to(to, self, from, placement).await.map(drop);
         }
-        self.files.require_cluster_version(SPACE_MOVES).await?;
+        if target.count_sharing(std::slice::from_ref(to)).await? != SharingCounts::default() {
+            return refuse(to, "has been shared since");
+        }
         let mut undo = SpaceMove::new(target, &target.entry_key(to)?, self, placement).await?;
         (undo.to, undo.is_undo) = (self.entry_key(from)?, true);
         undo.check_copies(&copy).await?;
@@ -77,7 +79,19 @@ impl Space {
         Ok(found.iter().any(Option::is_some))
     }
 
-    /// The change that erases the copy at `key`, unless it is locked or has a comment that the file in `other` lacks.
+    /// Whoever may delete a copy may erase it, unless the space's rules forbid deleting permanently.
+    fn require_withdrawal(&self, key: &[u8]) -> Result<()> {
+        let (action, _) = Operation::Purge.actions();
+        if self.bucket.config.object_lock
+            || self.auth.is_denied_on(action, Some(&String::from_utf8_lossy(key)), None)
+            || (self.is_purge_reserved() && self.require_purge(key).is_err())
+        {
+            return refuse(key, "is in a space where you may not delete permanently");
+        }
+        self.require_detach(key)
+    }
+
+    /// The change that erases the copy at `key`, unless it has a comment that the file in `other` lacks.
     #[boxed]
     pub(super) async fn withdrawal(
         &self,
@@ -86,12 +100,7 @@ impl Space {
         other: &Self,
         other_key: &[u8],
     ) -> Result<TreeChange> {
-        self.require_detach(key)?;
-        if self.bucket.config.object_lock
-            && self.readable_version(key, on).await?.1.is_locked(unix_ms(), false)
-        {
-            return refuse(key, "is under Object Lock");
-        }
+        self.require_withdrawal(key)?;
         let attached =
             attached::counts(self.gateway().meta(), &[self.holder_of(on.0)]).await?.into_iter().sum();
         if attached > 0
@@ -108,11 +117,15 @@ impl SpaceMove {
     #[boxed]
     async fn check_copies(&self, copy: &Node) -> Result<()> {
         self.source.require_unlocked(&self.from).await?;
+        let deleted = self.source.trash_entries(&with_slash(&self.from), Vec::new()).await?.entries;
+        if let Some(entry) = deleted.iter().find(|entry| entry.extra.documents.contains_key(ARRIVED)) {
+            return refuse(&entry.key, GONE);
+        }
         let (mut walk, has_trash) = (Walk::of(&self.from, copy), self.target.keeps_versions());
         while let Some(steps) = walk.next(&self.source).await? {
             for step in steps {
                 let (Step::Enter(key) | Step::File(key, _) | Step::Leave(key, _)) = &step;
-                self.source.require_detach(key)?;
+                self.source.require_withdrawal(key)?;
                 self.target.require(Operation::Write, Some(&self.new_key(key)))?;
                 match step {
                     Step::File(ref key, on) => {
@@ -132,15 +145,20 @@ impl SpaceMove {
                             self.source.withdrawal(key, on, &self.target, &self.new_key(key)).await?;
                         }
                     }
-                    Step::Leave(ref key, node) if has_trash => self.action_of(key, node).await.map(drop)?,
-                    Step::Enter(_) | Step::Leave(..) => {}
+                    Step::Leave(ref key, node) => {
+                        // An unfinished move has left some folders in place.
+                        if has_trash && self.target.directory_at(&self.new_key(key)).await?.is_none() {
+                            self.action_of(key, node).await?;
+                        }
+                    }
+                    Step::Enter(_) => {}
                 }
             }
         }
         Ok(())
     }
 
-    /// The original of the copy at `key`, and whether it is in the trash. It must still have the moved version.
+    /// The original of the copy at `key`, and whether the move still has it in the trash. It must still have the moved version.
     async fn original_file(&self, key: &[u8], on: VersionRef) -> Result<(NodeId, bool)> {
         let Some((arrival, _)) = self.source.arrival_of(on).await? else { return refuse(key, CHANGED) };
         let (original, name) = (arrival.original, &self.target.bucket.bucket.name);
@@ -151,7 +169,7 @@ impl SpaceMove {
             // A new file with the name of a deleted one continues its node.
             && self.target.comments_since(&self.new_key(key), original.node).await? < original.version.0
         {
-            return Ok((original.node, file.extra.marker));
+            return Ok((original.node, file.extra.documents.contains_key(MOVED_AWAY)));
         }
         refuse(key, NO_ORIGINAL)
     }
