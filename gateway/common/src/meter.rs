@@ -45,6 +45,7 @@ struct State {
     reservations: Vec<Reservation>,
     /// The caller's shares of the download memory: without a bandwidth limit, and with one.
     download_shares: Option<(Share, Share)>,
+    upload_share: Option<Share>,
     counted: Option<Arc<Running>>,
 }
 
@@ -96,6 +97,15 @@ impl Meter {
     /// Keeps a reservation until the response has been sent.
     pub fn hold(&self, reservation: Reservation) {
         self.state().reservations.push(reservation);
+    }
+
+    /// Makes the request's upload take a unit of `share` while it holds buffers.
+    pub fn set_upload_share(&self, share: Share) {
+        self.state().upload_share = Some(share);
+    }
+
+    pub fn upload_share(&self) -> Option<Share> {
+        self.state().upload_share.clone()
     }
 
     /// Makes the request's downloads take their memory from `share`, or from `paced` under a bandwidth limit.

@@ -57,12 +57,6 @@ use tokio::{
 };
 use tokio_io_timeout::TimeoutStream;
 
-/// Connections that are served at once; more wait in the listener's queue.
-pub(crate) const CONNECTIONS_MAX: usize = 4096;
-
-/// Connections of one address: whoever holds them and says nothing keeps no others out.
-const CONNECTIONS_OF_ONE: usize = CONNECTIONS_MAX / 4 * 3;
-
 /// Requests of one connection of HTTP/2 at once.
 const STREAMS_MAX: u32 = 128;
 
@@ -82,12 +76,6 @@ const CONNECTION_WINDOW: u32 = 2 << 20;
 /// How long requests may go on after the process was told to stop.
 const DRAIN: Duration = Duration::from_secs(20);
 
-/// Requests that are worked on at once, of all connections together; more are asked to come again.
-const REQUESTS_MAX: usize = CONNECTIONS_MAX / 8 * 7;
-
-/// The same of one address.
-const REQUESTS_OF_ONE: usize = REQUESTS_MAX / 4 * 3;
-
 /// How a door is called, and whether it speaks TLS.
 #[derive(Clone)]
 pub struct Doorway {
@@ -97,6 +85,8 @@ pub struct Doorway {
     /// How long an HTTP/1 connection may be idle between requests.
     pub idle_timeout: Duration,
     pub web_path: BasePath,
+    /// Connections that are served at once; more wait in the listener's queue.
+    pub connections: usize,
 }
 
 /// The services that both listeners use.
@@ -119,7 +109,7 @@ pub async fn serve(
     closing: Arc<AtomicBool>,
     mut stop: BoxFuture<'static, ()>,
 ) {
-    let Doorway { domains, tls, proxies, idle_timeout, web_path } = doorway;
+    let Doorway { domains, tls, proxies, idle_timeout, web_path, connections } = doorway;
     let Services { files, previews, nextcloud } = services;
     let gateway = files.gateway().clone();
     let (links, logged) = (Links::new(files.clone(), previews.clone()), files.clone());
@@ -140,19 +130,20 @@ pub async fn serve(
         )
     });
     let routes = Routes { iam: Iam::new(gateway.meta().clone(), gateway.identities.clone()), links, minio };
-    let front = Front::new(gateway.clone(), domains, Arc::new(routes), (REQUESTS_MAX, REQUESTS_OF_ONE));
+    // The remaining connections can be told to try again. One address gets three quarters of each limit.
+    let requests = connections / 8 * 7;
+    let front = Front::new(gateway.clone(), domains, Arc::new(routes), (requests, requests / 4 * 3));
     let server = Connections {
         front,
         web: None,
         engine: gateway.engine.clone(),
-        streams: Streams::new(),
+        streams: Streams::new(2 * connections),
         proxies,
         idle_timeout,
         closing,
     };
     let graceful = GracefulShutdown::new();
-    let (connections, of_address) =
-        (Arc::new(Semaphore::new(CONNECTIONS_MAX)), Seats::new(CONNECTIONS_OF_ONE));
+    let (connections, of_address) = (Arc::new(Semaphore::new(connections)), Seats::new(connections / 4 * 3));
     let mut tasks = JoinSet::new();
     tasks.spawn(previews.maintain());
     if let Some(tls) = tls.clone() {

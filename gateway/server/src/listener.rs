@@ -1,13 +1,15 @@
 //! Taking connections.
 
-use crate::connections::CONNECTIONS_MAX;
 use std::{net::SocketAddr, time::Duration};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 
 /// How long a listener waits after it could not take a connection.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
-/// A listener with room in its queue for as many connections as are served. The usual 128 overflow when a program opens its
+/// The kernel lowers this to `net.core.somaxconn`.
+const BACKLOG: u32 = 65_535;
+
+/// A listener with a long queue. The usual 128 overflow when a program opens its
 /// pool, and each connection beyond them waits a second for its SYN to be sent again.
 ///
 /// # Errors
@@ -16,7 +18,7 @@ pub fn listen(address: SocketAddr) -> std::io::Result<TcpListener> {
     let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
     socket.set_reuseaddr(true)?;
     socket.bind(address)?;
-    socket.listen(CONNECTIONS_MAX as u32)
+    socket.listen(BACKLOG)
 }
 
 /// A connection with small answers sent at once; `None` where there is none after all.

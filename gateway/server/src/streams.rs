@@ -16,16 +16,11 @@ use std::{
 };
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// Streams of all connections: 512 MiB, where each has a piece of 64 KiB that nobody takes.
-const STREAMS_OF_ALL: usize = 8192;
-
-/// The same of one address: more than it may have requests.
-const STREAMS_OF_ONE: usize = STREAMS_OF_ALL / 8 * 3;
-
 /// The places that streams have.
 #[derive(Clone)]
 pub struct Streams {
     all: Arc<Semaphore>,
+    count: usize,
     of_address: Seats<IpAddr>,
 }
 
@@ -49,8 +44,9 @@ fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl Streams {
-    pub fn new() -> Self {
-        Self { all: Arc::new(Semaphore::new(STREAMS_OF_ALL)), of_address: Seats::new(STREAMS_OF_ONE) }
+    /// Each of `count` streams can hold 64 KiB that nobody takes. An address may have more of them than requests.
+    pub fn new(count: usize) -> Self {
+        Self { all: Arc::new(Semaphore::new(count)), count, of_address: Seats::new(count / 8 * 3) }
     }
 
     pub fn of_connection(&self, address: IpAddr) -> Arc<OfConnection> {
@@ -77,7 +73,7 @@ impl OfConnection {
             tokio::time::sleep(patience / 8).await;
             let has_stalled = lock(&self.places).iter().filter_map(Weak::upgrade).any(is_stalled);
             if has_stalled
-                && (self.streams.all.available_permits() < STREAMS_OF_ALL / 2 || self.take().is_none())
+                && (self.streams.all.available_permits() < self.streams.count / 2 || self.take().is_none())
             {
                 return;
             }

@@ -81,6 +81,7 @@ const ROLE_KEYS: [(Role, &str, &[&str]); 5] = [
             "s3",
             "sync",
             "sync_connections",
+            "http_connections",
             "web",
             "web_path",
             "nextcloud_apps",

@@ -138,7 +138,7 @@ impl DoorConfig {
     ///
     /// # Errors
     /// If the certificate files cannot be used.
-    pub fn open(&self, acme: Option<Acme>) -> Result<Doorway, TlsError> {
+    pub fn open(&self, acme: Option<Acme>, connections: u32) -> Result<Doorway, TlsError> {
         let tls = acme.map(DoorTls::with_acme).or_else(|| self.tls.clone().map(DoorTls::new)).transpose()?;
         let domains = self.domains.clone();
         let domains = match self.public_url.clone().or_else(|| self.acme.as_ref().map(|acme| acme.url(443))) {
@@ -151,6 +151,7 @@ impl DoorConfig {
             proxies: self.proxies.clone(),
             idle_timeout: self.idle_timeout,
             web_path: self.web_path.clone(),
+            connections: connections as usize,
         })
     }
 

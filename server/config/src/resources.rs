@@ -1,4 +1,4 @@
-//! The settings for memory budgets, the read cache, the disks' indexes, the metadata log, sync connections and SIMD kernels.
+//! The settings for memory budgets, the read cache, the disks' indexes, the metadata log, connections and SIMD kernels.
 
 use super::{file::File, from_str, memory};
 use holdfast_core::{
@@ -7,7 +7,7 @@ use holdfast_core::{
 };
 use holdfast_gateway_pipeline::ReadCacheConfig;
 use rustix::process::{Resource, getrlimit};
-use std::path::PathBuf;
+use std::{ops::RangeInclusive, path::PathBuf};
 
 /// The smallest budget. It holds a few large transfers.
 const BUDGET_MIN: u64 = 64 * MIB;
@@ -26,7 +26,13 @@ const SYNC_CONNECTIONS_BASE: u64 = 20_000;
 
 /// The largest default. Idle connections also cost processor time, which does not grow with the memory.
 const SYNC_CONNECTIONS_DEFAULT_MAX: u64 = 200_000;
-const SYNC_CONNECTIONS_MAX: u32 = 1_000_000;
+const CONNECTIONS_MAX: u32 = 1_000_000;
+
+/// The range of the default number of HTTP connections.
+const HTTP_CONNECTIONS_DEFAULT: RangeInclusive<u64> = 4096..=200_000;
+
+/// With fewer, the shares of one address would round down to nothing.
+const HTTP_CONNECTIONS_MIN: u32 = 64;
 
 /// The settings from flags, variables or a file. Those that are not set get defaults from the host's memory.
 #[derive(Debug, Clone, Default, clap::Args)]
@@ -61,6 +67,9 @@ pub struct Resources {
     /// Connections of sync clients on this gateway [default: 20000, or more on a large host]
     #[arg(long, value_name = "COUNT", env = "HOLDFAST_SYNC_CONNECTIONS", value_parser = sync_connections)]
     sync_connections: Option<u32>,
+    /// Connections to the S3 and web ports of this gateway [default: 4096, or more on a large host]
+    #[arg(long, value_name = "COUNT", env = "HOLDFAST_HTTP_CONNECTIONS", value_parser = http_connections)]
+    http_connections: Option<u32>,
     /// Widest vector instructions for MD5 and erasure coding: auto, avx2 or portable [default: auto]
     #[arg(long, value_name = "LEVEL", env = "HOLDFAST_SIMD", value_parser = from_str::<SimdLevel>)]
     simd: Option<SimdLevel>,
@@ -79,6 +88,7 @@ pub struct Budgets {
     pub index_dir: Option<PathBuf>,
     pub read_cache: ReadCacheConfig,
     pub sync_connections: u32,
+    pub http_connections: u32,
     pub simd: SimdLevel,
 }
 
@@ -97,6 +107,7 @@ impl Resources {
             read_cache_dir: self.read_cache_dir.clone().or_else(|| file.read_cache_dir.clone()),
             read_cache_dir_size: self.read_cache_dir_size.or(file.read_cache_dir_size),
             sync_connections: self.sync_connections.or(file.sync_connections),
+            http_connections: self.http_connections.or(file.http_connections),
             simd: self.simd.or(file.simd),
         }
     }
@@ -111,6 +122,7 @@ impl Resources {
         // Small hosts get a larger share, so that a few slow clients cannot use up a transfer budget.
         let transfers = share(32, 4 * GIB).max(share(8, 256 * MIB));
         let dir_size = self.read_cache_dir_size.unwrap_or(CACHE_DIR_DEFAULT);
+        let open_files = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
         Budgets {
             upload: self.upload_memory.unwrap_or(transfers),
             download: self.download_memory.unwrap_or(transfers),
@@ -122,9 +134,10 @@ impl Resources {
                 memory_bytes: self.read_cache.unwrap_or((memory / 16).clamp(CACHE_MIN, 16 * GIB)),
                 disk: self.read_cache_dir.clone().map(|dir| (dir, dir_size)),
             },
-            sync_connections: self.sync_connections.unwrap_or_else(|| {
-                default_sync_connections(memory, getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX))
-            }),
+            sync_connections: self
+                .sync_connections
+                .unwrap_or_else(|| default_sync_connections(memory, open_files)),
+            http_connections: self.http_connections.unwrap_or(default_http_connections(memory, open_files)),
             simd: self.simd.unwrap_or_default(),
         }
     }
@@ -146,17 +159,23 @@ impl File<'_> {
             read_cache: self.size("read_cache", read_cache),
             read_cache_dir: self.path("read_cache_dir"),
             read_cache_dir_size: self.size("read_cache_dir_size", cache_dir_size),
-            sync_connections: self.number("sync_connections").and_then(|count| {
-                let checked = sync_connections(&count.to_string());
-                checked
-                    .map_err(|error| {
-                        self.error("sync_connections", &format!("{error} (in `sync_connections`)"))
-                    })
-                    .ok()
-            }),
+            sync_connections: self.connections("sync_connections", sync_connections),
+            http_connections: self.connections("http_connections", http_connections),
             simd: self.parsed("simd", from_str),
         }
     }
+
+    fn connections(&mut self, key: &'static str, parse: fn(&str) -> Result<u32, String>) -> Option<u32> {
+        parse(&self.number(key)?.to_string())
+            .map_err(|error| self.error(key, &format!("{error} (in `{key}`)")))
+            .ok()
+    }
+}
+
+/// One for each MiB, which a fast client's buffers can reach, and three quarters of the open files.
+fn default_http_connections(memory: u64, open_files: u64) -> u32 {
+    let (min, max) = HTTP_CONNECTIONS_DEFAULT.into_inner();
+    (memory / MIB).min(open_files / 4 * 3).clamp(min, max) as u32
 }
 
 /// Above the base, connections get about a fifth of the memory and half of the open files: one over WebSocket needs a file.
@@ -167,8 +186,16 @@ fn default_sync_connections(memory: u64, open_files: u64) -> u32 {
 }
 
 fn sync_connections(text: &str) -> Result<u32, String> {
-    let count = text.trim().parse().ok().filter(|count| (1..=SYNC_CONNECTIONS_MAX).contains(count));
-    count.ok_or_else(|| format!("{text:?} is not a number from 1 to {SYNC_CONNECTIONS_MAX}"))
+    connections_from(text, 1)
+}
+
+fn http_connections(text: &str) -> Result<u32, String> {
+    connections_from(text, HTTP_CONNECTIONS_MIN)
+}
+
+fn connections_from(text: &str, min: u32) -> Result<u32, String> {
+    let count = text.trim().parse().ok().filter(|count| (min..=CONNECTIONS_MAX).contains(count));
+    count.ok_or_else(|| format!("{text:?} is not a number from {min} to {CONNECTIONS_MAX}"))
 }
 
 pub(super) fn size_between(text: &str, min: u64, max: u64) -> Result<u64, String> {
@@ -224,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn sync_connections_follow_the_memory_and_the_open_files_unless_they_are_set() {
+    fn connections_follow_the_memory_and_the_open_files_unless_they_are_set() {
         let hosts = [
             (512 * MIB, 1 << 19),
             (GIB, 1024),
@@ -234,6 +261,11 @@ mod tests {
         ];
         let defaults = hosts.map(|(memory, files)| default_sync_connections(memory, files));
         assert_eq!(defaults, [10_485, 20_000, 65_536, 30_000, 200_000]);
+        assert_eq!(
+            hosts.map(|(memory, files)| default_http_connections(memory, files)),
+            [4096, 4096, 16_384, 16_384, 200_000]
+        );
+        assert_eq!(default_http_connections(24 * GIB, 20_000), 15_000);
         assert_eq!(read("sync_connections = 500").expect("valid").budgets_for(GIB).sync_connections, 500);
     }
 
@@ -254,6 +286,7 @@ mod tests {
             ("read_cache = \"lots\"", "is not a size"),
             ("metadata_cache = true", "must be a size"),
             ("sync_connections = 0", "from 1 to 1000000 (in `sync_connections`)"),
+            ("http_connections = 8", "from 64 to 1000000 (in `http_connections`)"),
             ("simd = \"sse\"", "portable"),
         ] {
             let error = read(line).expect_err(line);

@@ -390,7 +390,7 @@ fn connections_that_say_nothing_are_closed() {
 
 #[test]
 fn whoever_holds_many_connections_keeps_no_others_out() {
-    let (_dir, server) = server();
+    let (_dir, server) = with_secret_and(&["--http-connections", "4096"]);
     let script = "import resource, socket, sys\n\
         resource.setrlimit(resource.RLIMIT_NOFILE, (8192, resource.getrlimit(resource.RLIMIT_NOFILE)[1]))\n\
         host, port = sys.argv[1].split(':')\n\

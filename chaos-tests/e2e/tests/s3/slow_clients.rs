@@ -61,7 +61,7 @@ impl Drop for Slow {
 /// A server with a bucket that everybody may read and write.
 fn open() -> (tempfile::TempDir, Server, Client) {
     let dir = tempfile::tempdir().expect("a temporary directory");
-    let server = Server::start(&dir.path().join("data"), &[]);
+    let server = Server::start(&dir.path().join("data"), &["--http-connections", "4096"]);
     let client = server.client();
     let made = client.with_headers("PUT", "/open", &[("x-amz-acl", "public-read-write")], b"");
     assert_eq!(made.status, 200, "{}", made.text());

@@ -244,6 +244,7 @@ pub fn engine(error: EngineError) -> S3Error {
         }
         EngineError::ShuttingDown
         | EngineError::CacheDir { .. }
+        | EngineError::Spool(_)
         | EngineError::Thread(_)
         | EngineError::Archive(_)
         | EngineError::Meta(MetaError::Stopped) => {

@@ -130,6 +130,13 @@ impl BodyDigest {
         }
     }
 
+    /// A hint that no piece will come for a while, so that other bodies do not wait for this one.
+    pub(crate) fn pause(&self) {
+        if let Md5Of::Lanes(stream) = &self.md5 {
+            stream.pause();
+        }
+    }
+
     pub async fn update(&mut self, piece: &Bytes) {
         match &mut self.md5 {
             Md5Of::Inline(md5) => md5.update(piece),

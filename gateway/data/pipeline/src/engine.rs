@@ -8,6 +8,7 @@ use crate::{
     packer::Packer,
     placement::{DeviceSlots, Placement},
     read_cache::{ReadCache, ReadCacheConfig},
+    upload::spool::{DISK_RESERVE, Spool},
 };
 use holdfast_boxed::boxed;
 use holdfast_core::{
@@ -53,8 +54,10 @@ pub struct EngineConfig {
     pub inline_max: usize,
     /// Memory for bodies on their way to the disks. Past it uploads wait.
     pub upload_budget_mib: usize,
-    /// Streaming uploads that are admitted at once; others wait.
+    /// Streaming uploads that hold buffers at once; others wait for their turn.
     pub uploads_max: usize,
+    /// Where slow uploads keep their bytes when memory is short.
+    pub spool_dir: Option<PathBuf>,
     /// Memory for bodies on their way to clients.
     pub download_budget_mib: usize,
     pub read_cache: ReadCacheConfig,
@@ -78,6 +81,7 @@ impl EngineConfig {
             inline_max: 1 << 10,
             upload_budget_mib: 256,
             uploads_max: 128,
+            spool_dir: None,
             download_budget_mib: 256,
             read_cache: ReadCacheConfig::default(),
             write_patience: Duration::from_secs(2),
@@ -121,6 +125,8 @@ pub enum EngineError {
     Meta(#[from] MetaError),
     #[error(transparent)]
     Kv(#[from] KvError),
+    #[error("cannot read an upload back from the temporary file in the gateway's data directory: {0}")]
+    Spool(#[source] std::io::Error),
     #[error("cannot start a thread: {0}")]
     Thread(#[source] std::io::Error),
     #[error("cannot use {dir} for the read cache: {source}. Make it writable, or change `read_cache_dir`")]
@@ -182,6 +188,9 @@ pub struct Resources {
     pub upload_memory: Arc<Semaphore>,
     /// One permit a streaming upload.
     pub upload_slots: Arc<Semaphore>,
+    pub(crate) spool: Spool,
+    /// One permit for each KiB of the spool.
+    pub(crate) spool_room: Semaphore,
     /// One permit a MiB of download buffers.
     pub download_memory: Arc<Semaphore>,
 }
@@ -197,7 +206,10 @@ impl Engine {
         devices: DeviceSlots,
         metrics: GatewayMetrics,
     ) -> Result<Self, EngineError> {
+        let spool = Spool::new(config.upload_budget_mib, config.spool_dir.as_deref(), DISK_RESERVE);
         let resources = Arc::new(Resources {
+            spool_room: Semaphore::new(spool.capacity_kib() as usize),
+            spool,
             md5: Md5Lanes::start().map_err(EngineError::Thread)?,
             buffers: BufferPool::for_packs((config.upload_budget_mib / 8).min(IDLE_BUFFERS_MAX)),
             read_cache: ReadCache::open(&config.read_cache, metrics.read_cache.clone())?,
@@ -250,6 +262,11 @@ impl Engine {
     /// If the metadata cannot be read.
     pub async fn load_placement(&self) -> Result<(), MetaError> {
         if self.shared.placement.table().is_empty() { self.refresh_placement().await } else { Ok(()) }
+    }
+
+    /// The sum of [`spool_kib`](crate::upload::spool_kib) over all uploads is at most this.
+    pub fn spool_capacity_kib(&self) -> u32 {
+        self.shared.spool.capacity_kib()
     }
 
     /// Whether readers wait for memory that others hold who take long.

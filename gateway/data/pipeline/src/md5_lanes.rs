@@ -28,7 +28,6 @@ const ROOM: usize = ((BACKLOG_MIB as usize) << 20) / ROOM_UNIT;
 const URGENT_BELOW: usize = ROOM / 4;
 
 /// How long bytes wait for other lanes to fill. Busy uploads take turns, so this must be longer than a turn of them all.
-/// It is shorter than the second after which a quiet upload gives its memory back.
 const FILL_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// The same once their body has ended. They are then digested while the body's last pack is written.
@@ -40,6 +39,7 @@ const ROUND_BLOCKS: usize = 512;
 enum Message {
     Bytes { stream: u64, bytes: Bytes, room: OwnedSemaphorePermit },
     Ended { stream: u64 },
+    Pause { stream: u64 },
     Finish { stream: u64, answer: oneshot::Sender<[u8; 16]> },
     Forget { stream: u64 },
 }
@@ -89,6 +89,11 @@ impl Md5Stream {
     /// Says that the digest will soon be needed.
     pub fn body_ended(&self) {
         let _thread_is_there = self.queue.send(Message::Ended { stream: self.id });
+    }
+
+    /// Frees the backlog, and takes the body out of the rounds until its next bytes.
+    pub fn pause(&self) {
+        let _thread_is_there = self.queue.send(Message::Pause { stream: self.id });
     }
 
     /// The digest of all bytes; `None` where the process is ending.
@@ -149,9 +154,9 @@ impl Stream {
 
 fn run(messages: &Receiver<Message>) {
     let kernel = Kernel::detect();
-    let mut streams: BTreeMap<u64, Stream> = BTreeMap::new();
+    let (mut streams, mut paused) = (BTreeMap::new(), BTreeMap::new());
     loop {
-        messages.try_iter().for_each(|message| take(&mut streams, message));
+        messages.try_iter().for_each(|message| take(&mut streams, &mut paused, message));
         let due = streams.values().filter_map(Stream::due);
         let (ready, due) = (due.clone().count(), due.min());
         let starts = (ready > 0 && ready >= streams.len().min(LANES))
@@ -163,7 +168,7 @@ fn run(messages: &Receiver<Message>) {
                 None => messages.recv().map_err(RecvTimeoutError::from),
             };
             match message {
-                Ok(message) => take(&mut streams, message),
+                Ok(message) => take(&mut streams, &mut paused, message),
                 Err(RecvTimeoutError::Timeout) => {}
                 Err(RecvTimeoutError::Disconnected) => return,
             }
@@ -182,16 +187,23 @@ fn run(messages: &Receiver<Message>) {
     }
 }
 
-fn take(streams: &mut BTreeMap<u64, Stream>, message: Message) {
+fn take(streams: &mut BTreeMap<u64, Stream>, paused: &mut BTreeMap<u64, Md5>, message: Message) {
+    let (Message::Bytes { stream: id, .. }
+    | Message::Ended { stream: id }
+    | Message::Pause { stream: id }
+    | Message::Finish { stream: id, .. }
+    | Message::Forget { stream: id }) = message;
+    let resume = || Stream { md5: paused.remove(&id).unwrap_or_default(), ..Stream::default() };
+    let stream = streams.entry(id).or_insert_with(resume);
     match message {
-        Message::Bytes { stream, bytes, room } => {
-            streams.entry(stream).or_default().pending.push_back((bytes, (room, Instant::now())));
+        Message::Bytes { bytes, room, .. } => stream.pending.push_back((bytes, (room, Instant::now()))),
+        Message::Ended { .. } => stream.has_ended = true,
+        Message::Finish { answer, .. } => stream.answer = Some(answer),
+        Message::Pause { .. } => {
+            stream.pending.iter().for_each(|(bytes, _)| stream.md5.update(bytes));
+            paused.extend(streams.remove(&id).map(|stream| (id, stream.md5)));
         }
-        Message::Ended { stream } => streams.entry(stream).or_default().has_ended = true,
-        Message::Finish { stream, answer } => streams.entry(stream).or_default().answer = Some(answer),
-        Message::Forget { stream } => {
-            streams.remove(&stream);
-        }
+        Message::Forget { .. } => drop(streams.remove(&id)),
     }
 }
 
@@ -232,9 +244,13 @@ mod tests {
     fn bytes_wait_less_for_other_lanes_once_their_body_has_ended() {
         let mut streams = BTreeMap::new();
         let room = Arc::new(Semaphore::new(ROOM)).try_acquire_owned().expect("a permit");
-        take(&mut streams, Message::Bytes { stream: 1, bytes: Bytes::from_static(b"piece"), room });
+        take(
+            &mut streams,
+            &mut BTreeMap::new(),
+            Message::Bytes { stream: 1, bytes: Bytes::from_static(b"piece"), room },
+        );
         let before = streams[&1].due().expect("pending bytes");
-        take(&mut streams, Message::Ended { stream: 1 });
+        take(&mut streams, &mut BTreeMap::new(), Message::Ended { stream: 1 });
         assert_eq!(streams[&1].due(), Some(before - (FILL_TIMEOUT - ENDED_FILL_TIMEOUT)));
     }
 
@@ -247,6 +263,9 @@ mod tests {
             async move {
                 for piece in body(n).chunks(1 + n * 777) {
                     stream.update(Bytes::copy_from_slice(piece)).await;
+                    if piece[0] % 5 == 0 {
+                        stream.pause();
+                    }
                 }
                 stream.finish().await
             }

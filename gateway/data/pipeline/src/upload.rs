@@ -1,11 +1,13 @@
 //! Bodies to durable chunks.
 //!
 //! Three ways, by size: tiny bodies go inline into the commit, small ones share packs through the
-//! [`Packer`](crate::packer::Packer), large ones fill packs of their own while they arrive. Memory is taken from budgets
-//! before bytes are read: past them, clients wait.
+//! [`Packer`](crate::packer::Packer), large ones fill packs of their own while they arrive. Buffers are taken from a budget,
+//! and only while the client [keeps up](intake).
 
+mod intake;
 mod lease;
 mod segment;
+pub(crate) mod spool;
 mod stream;
 
 use crate::{
@@ -13,7 +15,7 @@ use crate::{
     engine::{Engine, EngineError, MIB, Shared, new_segment_id},
     packer::Registration,
 };
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use futures::{Stream, StreamExt};
 use holdfast_boxed::boxed;
 use holdfast_core::{
@@ -26,24 +28,18 @@ use holdfast_meta_raft_machine::{
     command::{Command, NewContent, Outcome, Rejection, Request},
     records::{CONTENT, Checksum, ChecksumAlgorithm, ChunkRef, Extra, PLAIN_CHUNK, SegmentRef, Version},
 };
+use intake::Intake;
+pub use intake::spool_kib;
 pub use lease::{Lease, LeaseKeeper};
 pub use segment::NewSegment;
-use std::time::Duration;
 use stream::StreamIngest;
 use tokio::sync::OwnedSemaphorePermit;
 
 /// Bodies of known length up to this are taken whole and share packs; larger ones stream.
 const SMALL_MAX: usize = MIB;
 
-/// How long a body may be slow when there is no room for others: not so many MiB of memory, or no upload more.
-const STALLED_AMONG_OTHERS: Duration = Duration::from_secs(10);
+/// With fewer MiB of upload memory left, some uploads wait.
 const ROOM: usize = 16;
-
-/// Bytes a second that whoever keeps others waiting must send at least.
-const RATE_MIN: u64 = 64 << 10;
-
-/// How long an upload waits for room before its client is asked to come again.
-const ROOM_PATIENCE: Duration = Duration::from_secs(30);
 
 /// Times that a commit is tried whose chunks are not there: a small body's are written again meanwhile.
 const COMMIT_RETRIES: u32 = 4;
@@ -96,56 +92,6 @@ impl Ingested {
     }
 }
 
-/// How fast a client sends, by the time that it was waited for: what takes long here is not its fault.
-#[derive(Default)]
-struct Pace {
-    waited: Duration,
-    bytes: u64,
-}
-
-impl Pace {
-    /// The next piece of a body, if it comes soon enough: `None` where it does not.
-    ///
-    /// # Errors
-    /// Where the body cannot be read, or comes too slowly for those who wait.
-    async fn next<S>(
-        &mut self,
-        shared: &Shared,
-        body: &mut S,
-        patience: Duration,
-    ) -> Result<Option<Option<Bytes>>, EngineError>
-    where
-        S: Stream<Item = Result<Bytes, BoxError>> + Unpin,
-    {
-        let begun = tokio::time::Instant::now();
-        let next = tokio::time::timeout(patience, body.next()).await;
-        self.waited += begun.elapsed();
-        let piece = next.ok().map(Option::transpose).transpose().map_err(EngineError::Body)?;
-        self.bytes += piece.iter().flatten().map(Bytes::len).sum::<usize>() as u64;
-        let is_slow = self.waited >= STALLED_AMONG_OTHERS && self.bytes < self.waited.as_secs() * RATE_MIN;
-        match is_slow && shared.is_short_of_room() {
-            true => Err(EngineError::Stalled),
-            false => Ok(piece),
-        }
-    }
-
-    /// The next piece of a body; an error where none comes for long.
-    async fn piece<S>(&mut self, shared: &Shared, body: &mut S) -> Result<Option<Bytes>, EngineError>
-    where
-        S: Stream<Item = Result<Bytes, BoxError>> + Unpin,
-    {
-        let mut left = shared.config.client_timeout;
-        while !left.is_zero() {
-            let wait = left.min(STALLED_AMONG_OTHERS);
-            if let Some(piece) = self.next(shared, body, wait).await? {
-                return Ok(piece);
-            }
-            left -= wait;
-        }
-        Err(EngineError::Stalled)
-    }
-}
-
 impl Shared {
     pub fn is_short_of_room(&self) -> bool {
         self.upload_memory.available_permits() < ROOM || self.upload_slots.available_permits() == 0
@@ -153,9 +99,7 @@ impl Shared {
 
     /// Memory for an upload, once there is some.
     async fn room(&self, mib: u32) -> Result<OwnedSemaphorePermit, EngineError> {
-        let memory = self.upload_memory.clone().acquire_many_owned(mib);
-        let memory = tokio::time::timeout(ROOM_PATIENCE, memory).await.map_err(|_| EngineError::Busy)?;
-        memory.map_err(|_| EngineError::ShuttingDown)
+        self.upload_memory.clone().acquire_many_owned(mib).await.map_err(|_| EngineError::ShuttingDown)
     }
 }
 
@@ -168,49 +112,53 @@ impl Engine {
     where
         S: Stream<Item = Result<Bytes, BoxError>> + Send + Unpin,
     {
-        match incoming.length.and_then(|length| usize::try_from(length).ok()) {
-            Some(length) if length <= SMALL_MAX => self.ingest_small(incoming, length, inline).await,
-            Some(_) | None => StreamIngest::start(self, &incoming).await?.run(incoming).await,
+        let Incoming { mut body, length, limit, digest, seal, pool, chunker } = incoming;
+        let small = length.filter(|length| *length <= SMALL_MAX as u64);
+        let limit = small.map_or(limit, |length| length.min(limit));
+        let (mut intake, domain) =
+            (Intake::start(&self.shared, &mut body, length, limit).await?, self.domain(pool));
+        match small {
+            Some(length) => {
+                self.ingest_small(&mut intake, digest, length as usize, inline, seal, domain).await
+            }
+            None => {
+                Box::pin(
+                    StreamIngest::start(&self.shared, seal, domain, chunker).await?.run(&mut intake, digest),
+                )
+                .await
+            }
         }
     }
 
-    async fn ingest_small<S>(
+    async fn ingest_small(
         &self,
-        incoming: Incoming<'_, S>,
+        intake: &mut Intake<'_>,
+        digest: &mut BodyDigest,
         length: usize,
         inline: bool,
-    ) -> Result<Ingested, EngineError>
-    where
-        S: Stream<Item = Result<Bytes, BoxError>> + Send + Unpin,
-    {
+        seal: Option<&Seal>,
+        domain: DomainId,
+    ) -> Result<Ingested, EngineError> {
         // The body, perhaps its sealed form, and its copy in a pack, at least a piece of what the network gives.
-        let copies = if incoming.seal.is_some() { 3 } else { 2 };
+        let copies = if seal.is_some() { 3 } else { 2 };
         let permits = (copies * length).div_ceil(MIB).max(1) as u32;
-        let memory = self.shared.room(permits).await?;
-        let Incoming { mut body, digest, limit, seal, pool, .. } = incoming;
-        // One piece is kept as it is; more are joined.
-        let mut first: Option<Bytes> = None;
-        let (mut joined, mut pace) = (BytesMut::new(), Pace::default());
-        loop {
-            let Some(piece) = pace.piece(&self.shared, &mut body).await? else { break };
-            digest.update(&piece).await;
-            let so_far = first.as_ref().map_or(0, Bytes::len) + joined.len() + piece.len();
-            if so_far > length || so_far as u64 > limit {
-                return Err(EngineError::TooLarge);
+        let memory = loop {
+            let memory = intake.wait_for(self.shared.room(permits)).await?;
+            if intake.keeps_up(usize::MAX).await? {
+                break memory;
             }
-            match first.take() {
-                None if joined.is_empty() => first = Some(piece),
-                None => joined.extend_from_slice(&piece),
-                Some(before) => {
-                    joined.reserve(length);
-                    joined.extend_from_slice(&before);
-                    joined.extend_from_slice(&piece);
-                }
-            }
+            drop(memory);
+            intake.spool(0).await?;
+        };
+        let mut pieces = Vec::new();
+        while let Some(piece) = intake.take().await? {
+            pieces.push(piece);
         }
+        let whole =
+            <[Bytes; 1]>::try_from(pieces).map_or_else(|pieces| pieces.concat().into(), |[only]| only);
+        digest.update(&whole).await;
         digest.body_ended();
-        let whole = first.unwrap_or_else(|| joined.freeze());
-        let mut ingested = self.ingest_bytes(whole, inline, seal, self.domain(pool)).await?;
+        let mut ingested = self.ingest_bytes(whole, inline, seal, domain).await?;
         ingested._memory = Some(memory);
         Ok(ingested)
     }

@@ -9,7 +9,7 @@ use holdfast_gateway_common::{
     budget::{Budget, Reservation},
     meter::Meter,
 };
-use holdfast_gateway_pipeline::engine::EngineConfig;
+use holdfast_gateway_pipeline::{Engine, upload::spool_kib};
 use std::{net::IpAddr, time::Duration};
 use thiserror::Error;
 
@@ -18,9 +18,6 @@ const WAIT_MAX: Duration = Duration::from_secs(50);
 
 /// Memory is counted in KiB.
 const UNIT: u64 = 1 << 10;
-
-/// An upload up to this size is not counted: it ends soon, and waits for upload memory by itself.
-const SMALL_UPLOAD_BYTES: u64 = 1 << 20;
 
 /// Upload memory follows the host's memory, so it also sets the number of converter processes: one for so many MiB.
 const MIB_PER_THUMBNAIL_PROCESS: u32 = 128;
@@ -76,7 +73,9 @@ pub(crate) struct Budgets {
     /// In MiB, as the pipeline counts.
     downloads: Budget<Party>,
     paced_downloads: Budget<Party>,
+    /// In KiB of the spool.
     uploads: Budget<Party>,
+    upload_slots: Budget<Party>,
     listings: Budget<Party>,
     searches: Budget<Party>,
     thumbnails: Budget<Party>,
@@ -87,7 +86,8 @@ pub(crate) struct Budgets {
 }
 
 impl Budgets {
-    pub(crate) fn new(config: &EngineConfig) -> Self {
+    pub(crate) fn new(engine: &Engine) -> Self {
+        let config = engine.config();
         let count = |number: usize| number.min(1 << 28) as u32;
         let cores = count(std::thread::available_parallelism().map_or(2, usize::from).max(2));
         let memory = count(config.upload_budget_mib.saturating_mul(1024));
@@ -100,7 +100,8 @@ impl Budgets {
             downloads: Budget::new(download * 3 / 4, None),
             // These free their memory only at the limited rate, so half of it is kept from them.
             paced_downloads: Budget::new(download / 4, Some(download / 2)),
-            uploads: Budget::new(count(config.uploads_max) / 4 * 3, None),
+            uploads: Budget::new(engine.spool_capacity_kib() / 4 * 3, None),
+            upload_slots: Budget::new(count(config.uploads_max) / 4 * 3, None),
             listings: Budget::new(2 * cores, None),
             searches: Budget::new(cores / 2, None),
             // One more request can wait for another party's result.
@@ -116,7 +117,7 @@ impl Budgets {
     fn of(&self, work: Work) -> (&Budget<Party>, &'static str, u64) {
         match work {
             Work::Download(_) => (&self.downloads, "downloads", 0),
-            Work::Upload(bytes) => (&self.uploads, "uploads", u64::from(bytes > SMALL_UPLOAD_BYTES)),
+            Work::Upload(bytes) => (&self.uploads, "uploads", u64::from(spool_kib(bytes))),
             Work::Listing => (&self.listings, "listings", 1),
             Work::Search => (&self.searches, "searches", 1),
             Work::Thumbnail => (&self.thumbnails, "thumbnails", 1),
@@ -159,6 +160,9 @@ impl Gateway {
             return Ok(());
         }
         let meter = Meter::current();
+        if let Work::Upload(_) = work {
+            meter.set_upload_share(self.budgets.upload_slots.share_of(party));
+        }
         if meter.is_first(name) {
             meter.hold(self.reserve(party, work).await?);
         }

@@ -161,6 +161,7 @@ fn engine_kind(error: &EngineError) -> ErrorKind {
         | EngineError::Archive(_)
         | EngineError::Kv(_)
         | EngineError::CacheDir { .. }
+        | EngineError::Spool(_)
         | EngineError::Thread(_) => ErrorKind::Internal,
     }
 }

@@ -35,7 +35,7 @@ impl Ports {
         let sync = |address| Bound::to(address).map_err(io_at(listening("sync", address)));
         let (gateway, meta) = (config.roles.has(Role::Gateway), config.roles.has(Role::Meta));
         if gateway {
-            config.door.open(None)?;
+            config.door.open(None, config.resources.budgets().http_connections)?;
         }
         Ok(Self {
             s3: gateway.then(|| tcp("s3", config.s3)).transpose()?,

@@ -430,6 +430,7 @@ impl Host {
             upload_budget_mib,
             // An upload that waits for memory keeps about 2 MiB outside the budget.
             uploads_max: upload_budget_mib / 2,
+            spool_dir: Some(self.config.data.clone()),
             download_budget_mib: (self.budgets.download / MIB) as usize,
             read_cache: self.budgets.read_cache.clone(),
             foreground: self.foreground.clone(),

@@ -46,6 +46,21 @@ impl LeaseKeeper {
         if due { self.hold(shared).await } else { Ok(()) }
     }
 
+    /// Keeps the lease while the upload waits.
+    pub(super) async fn keep_during<T>(
+        &mut self,
+        shared: &Arc<Shared>,
+        wait: impl Future<Output = Result<T, EngineError>>,
+    ) -> Result<T, EngineError> {
+        let mut wait = std::pin::pin!(wait);
+        loop {
+            self.keep(shared).await?;
+            if let Ok(result) = tokio::time::timeout(Duration::from_secs(1), &mut wait).await {
+                return result;
+            }
+        }
+    }
+
     /// Takes the lease, or renews it.
     ///
     /// # Errors

@@ -1,22 +1,25 @@
 //! Large bodies, while they arrive.
 //!
 //! Bytes gather until chunks can be cut from them; chunks that are new fill a pack; a full pack is written while the next
-//! one fills. A stalled body gives its memory back: what is whole is written, and less than one chunk is kept.
+//! one fills. A slow body gives its memory back: its pack is written, and the rest goes to the spool.
 
-use super::{BoxError, Incoming, Ingested, NewSegment, Pace, ROOM_PATIENCE, lease::LeaseKeeper};
+use super::{Ingested, NewSegment, intake::Intake, lease::LeaseKeeper, spool::Spooled};
 use crate::{
-    engine::{Engine, EngineError, MIB, Shared, new_segment_id},
+    digest::BodyDigest,
+    engine::{EngineError, MIB, Shared, new_segment_id},
     md5_lanes::BACKLOG_MIB,
     packer::Registration,
 };
-use bytes::Bytes;
-use futures::Stream;
 use holdfast_core::{
-    chunker::BodyChunker,
+    chunker::{BodyChunker, ChunkerProfile},
     ids::{ChunkId, DomainId},
     limits::{CHUNK_BYTES_MAX, SEGMENT_CHUNKS_MAX},
 };
-use holdfast_gateway_common::seal::Seal;
+use holdfast_gateway_common::{
+    budget::{Reservation, Share},
+    meter::Meter,
+    seal::Seal,
+};
 use holdfast_gateway_object::PackBuilder;
 use holdfast_meta_raft_machine::{
     command::{NewContent, Outcome},
@@ -27,7 +30,7 @@ use std::{
     borrow::Cow,
     collections::{HashSet, VecDeque},
     sync::Arc,
-    time::Duration,
+    time::{Duration, Instant},
 };
 use tokio::{
     sync::{OwnedSemaphorePermit, SemaphorePermit},
@@ -50,21 +53,18 @@ const PACK_MIB: u32 = 6;
 /// Packs of one upload that are written at once, if the memory budget allows it.
 const WRITING_MAX: usize = 2;
 
-/// A body that sends nothing for so long gives its memory to others.
-const QUIET_AFTER: Duration = Duration::from_secs(1);
+/// How long an upload keeps its slot while others wait for one.
+const TURN: Duration = Duration::from_secs(5);
 
 /// A chunk: its id, what is stored of it, and what it was before that.
 type Chunk<'a> = (ChunkId, Cow<'a, [u8]>, &'a [u8]);
 
 pub struct StreamIngest<'a> {
     shared: &'a Arc<Shared>,
-    limit: u64,
     seal: Option<&'a Seal>,
     domain: DomainId,
     chunker: BodyChunker,
-    _slot: SemaphorePermit<'a>,
     memory: Option<OwnedSemaphorePermit>,
-    pace: Pace,
     window: Vec<u8>,
     bytes: u64,
     builder: Option<PackBuilder>,
@@ -84,20 +84,18 @@ pub struct StreamIngest<'a> {
 }
 
 impl<'a> StreamIngest<'a> {
-    /// Waits until there is room for one more upload.
-    pub async fn start<S>(engine: &'a Engine, incoming: &Incoming<'a, S>) -> Result<Self, EngineError> {
-        let shared = &engine.shared;
-        let slot = tokio::time::timeout(ROOM_PATIENCE, shared.upload_slots.acquire()).await;
-        let slot = slot.map_err(|_| EngineError::Busy)?.map_err(|_| EngineError::ShuttingDown)?;
+    pub async fn start(
+        shared: &'a Arc<Shared>,
+        seal: Option<&'a Seal>,
+        domain: DomainId,
+        chunker: ChunkerProfile,
+    ) -> Result<Self, EngineError> {
         Ok(Self {
             shared,
-            limit: incoming.limit,
-            seal: incoming.seal,
-            domain: engine.domain(incoming.pool),
-            chunker: BodyChunker::new(incoming.chunker),
-            _slot: slot,
+            seal,
+            domain,
+            chunker: BodyChunker::new(chunker),
             memory: None,
-            pace: Pace::default(),
             window: Vec::new(),
             bytes: 0,
             builder: None,
@@ -112,50 +110,69 @@ impl<'a> StreamIngest<'a> {
         })
     }
 
-    pub async fn run<S>(mut self, incoming: Incoming<'a, S>) -> Result<Ingested, EngineError>
-    where
-        S: Stream<Item = Result<Bytes, BoxError>> + Send + Unpin,
-    {
-        let Incoming { mut body, digest, .. } = incoming;
+    pub(super) async fn run(
+        mut self,
+        intake: &mut Intake<'_>,
+        digest: &mut BodyDigest,
+    ) -> Result<Ingested, EngineError> {
+        let (mut parked, share) = (Spooled::default(), Meter::current().upload_share());
         loop {
-            let piece = self.next(&mut body).await?;
-            let Some(piece) = piece else { break };
-            self.bytes += piece.len() as u64;
-            if self.bytes > self.limit {
-                return Err(EngineError::TooLarge);
+            let (slot, since) = (intake.wait_for(self.take_slot(share.as_ref())).await?, Instant::now());
+            while let Some(piece) = parked.pop().await? {
+                self.take(&piece).await?;
             }
-            // The MD5 backlog is part of this upload's memory.
-            self.activate().await?;
-            digest.update(&piece).await;
-            // A copy's pieces are whole chunks. Large ones would grow the window beyond its share of the budget.
-            for part in piece.chunks(MIB) {
-                self.take(part).await?;
+            let is_slow = loop {
+                while let Some(piece) = intake.take().await? {
+                    self.bytes += piece.len() as u64;
+                    digest.update(&piece).await;
+                    // A copy's pieces are whole chunks. Large ones would grow the window beyond its share of the budget.
+                    for part in piece.chunks(MIB) {
+                        self.take(part).await?;
+                    }
+                }
+                if intake.has_ended() {
+                    digest.body_ended();
+                    return self.finish().await;
+                }
+                let others_wait = self.shared.upload_slots.available_permits() == 0
+                    || share.as_ref().is_some_and(Share::is_used_up);
+                if others_wait && since.elapsed() > TURN {
+                    break false;
+                }
+                if !intake.keeps_up(1).await? {
+                    break true;
+                }
+            };
+            self.park(&mut parked, digest).await?;
+            drop(slot);
+            if is_slow {
+                self.lease.keep_during(self.shared, intake.spool(parked.bytes())).await?;
             }
         }
-        digest.body_ended();
-        self.finish().await
     }
 
-    /// The next piece. While the body is quiet, its memory goes to others and its lease is renewed.
-    async fn next<S>(&mut self, body: &mut S) -> Result<Option<Bytes>, EngineError>
-    where
-        S: Stream<Item = Result<Bytes, BoxError>> + Send + Unpin,
-    {
-        let quiet_max = self.shared.config.client_timeout.as_secs().div_ceil(QUIET_AFTER.as_secs());
-        for _ in 0..quiet_max {
-            match self.pace.next(self.shared, body, QUIET_AFTER).await? {
-                Some(piece) => return Ok(piece),
-                None => self.give_way().await?,
-            }
-        }
-        Err(EngineError::Stalled)
+    /// Waits for one of the caller's slots, one of the gateway's, and memory.
+    async fn take_slot(
+        &mut self,
+        share: Option<&Share>,
+    ) -> Result<(Reservation, SemaphorePermit<'a>), EngineError> {
+        let shared = self.shared;
+        let slot = self.lease.keep_during(shared, async {
+            let own = match share {
+                Some(share) => share.reserve(1).await,
+                None => Reservation::default(),
+            };
+            Ok((own, shared.upload_slots.acquire().await.map_err(|_| EngineError::ShuttingDown)?))
+        });
+        let slot = slot.await?;
+        self.activate().await.map(|()| slot)
     }
 
     /// Memory for bytes that are about to be kept.
     async fn activate(&mut self) -> Result<(), EngineError> {
         if self.memory.is_none() {
             let mib = ACTIVE_MIB + if self.seal.is_some() { SEALED_MIB } else { 0 };
-            self.memory = Some(self.shared.room(mib).await?);
+            self.memory = Some(self.lease.keep_during(self.shared, self.shared.room(mib)).await?);
         }
         Ok(())
     }
@@ -166,16 +183,17 @@ impl<'a> StreamIngest<'a> {
         if self.window.len() >= WINDOW { self.cut(false).await } else { Ok(()) }
     }
 
-    /// The body is quiet: everything but the beginning of a chunk goes to the disks, and memory to others.
-    async fn give_way(&mut self) -> Result<(), EngineError> {
-        if self.memory.is_some() {
+    /// Gives up all buffers. A pack that was begun is written, and the other bytes go to `parked`.
+    async fn park(&mut self, parked: &mut Spooled, digest: &BodyDigest) -> Result<(), EngineError> {
+        if self.builder.is_some() {
             self.cut(false).await?;
             self.flush().await?;
-            self.settle().await?;
-            self.window.shrink_to_fit();
-            self.memory = None;
         }
-        self.lease.keep(self.shared).await
+        self.settle().await?;
+        digest.pause();
+        parked.push(&self.shared.spool, &std::mem::take(&mut self.window)).await?;
+        self.memory = None;
+        Ok(())
     }
 
     /// Cuts what can be cut off the window; all of it where it is the `last`.

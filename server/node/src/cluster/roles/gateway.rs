@@ -80,7 +80,8 @@ pub(super) async fn start(
             WebApp::new(files.clone(), search, previews.clone(), endpoints, console, host.stopped.clone());
         (listener, app, tunnels)
     });
-    let (doorway, stop) = (host.config.door.open(acme)?, Box::pin(until(host.stopped.clone())));
+    let (doorway, stop) =
+        (host.config.door.open(acme, host.budgets.http_connections)?, Box::pin(until(host.stopped.clone())));
     let services = Services { files, previews, nextcloud };
     Ok(tokio::spawn(serve(listener, web, services, minio, doorway, host.closing.clone(), stop)))
 }
