@@ -214,6 +214,14 @@ impl Client {
         self.try_request(method, path, &[], headers, body).expect("the server answers")
     }
 
+    /// Sends the head of a PUT. The caller sends its body.
+    pub fn begin_put(&self, path: &str, headers: &[(&str, &str)], length: usize) -> TcpStream {
+        let mut stream = TcpStream::connect(&self.address).expect("the server listens");
+        let head = self.head("s3", "PUT", path, &[], headers, length) + "connection: close\r\n\r\n";
+        stream.write_all(head.as_bytes()).expect("the connection is open");
+        stream
+    }
+
     pub fn create_bucket(&self, bucket: &str) {
         let response = self.request("PUT", &format!("/{bucket}"), &[], b"");
         assert_eq!(response.status, 200, "{}", response.text());

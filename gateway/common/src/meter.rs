@@ -46,6 +46,7 @@ struct State {
     /// The caller's shares of the download memory: without a bandwidth limit, and with one.
     download_shares: Option<(Share, Share)>,
     upload_share: Option<Share>,
+    body_bytes: Option<u64>,
     counted: Option<Arc<Running>>,
 }
 
@@ -108,6 +109,11 @@ impl Meter {
         self.state().upload_share.clone()
     }
 
+    /// The bytes of the request's body that have arrived, before any decoding. `None` if no more are expected.
+    pub fn body_bytes(&self) -> Option<u64> {
+        self.state().body_bytes
+    }
+
     /// Makes the request's downloads take their memory from `share`, or from `paced` under a bandwidth limit.
     pub fn set_download_shares(&self, share: Share, paced: Share) {
         self.state().download_shares = Some((share, paced));
@@ -167,7 +173,7 @@ pub struct Paced<B> {
 }
 
 impl<B> Paced<B> {
-    pub fn new(body: B, meter: Meter) -> Self {
+    fn new(body: B, meter: Meter) -> Self {
         Self { body, meter, rest: Bytes::new(), wait: None, _sending: None }
     }
 
@@ -183,37 +189,55 @@ impl<B> Paced<B> {
     }
 }
 
-impl<B: Body<Data = Bytes> + Unpin> Body for Paced<B> {
-    type Data = Bytes;
-    type Error = B::Error;
+impl<B: Body<Data = Bytes> + Unpin> Paced<B> {
+    /// A body that also counts its [bytes](Meter::body_bytes).
+    pub fn request(body: B, meter: Meter) -> Self {
+        meter.state().body_bytes = (!body.is_end_stream()).then_some(0);
+        Self::new(body, meter)
+    }
 
-    fn poll_frame(
-        self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-    ) -> Poll<Option<Result<Frame<Bytes>, B::Error>>> {
-        let this = self.get_mut();
-        if this.rest.is_empty() {
+    fn poll_paced(&mut self, context: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, B::Error>>> {
+        if self.rest.is_empty() {
             // A body such as a ZIP archive starts downloads while it is sent.
             let polled =
-                CURRENT.sync_scope(this.meter.clone(), || Pin::new(&mut this.body).poll_frame(context));
+                CURRENT.sync_scope(self.meter.clone(), || Pin::new(&mut self.body).poll_frame(context));
             match ready!(polled) {
-                Some(Ok(frame)) if this.meter.is_paced() => match frame.into_data() {
-                    Ok(data) => this.rest = data,
+                Some(Ok(frame)) if self.meter.is_paced() => match frame.into_data() {
+                    Ok(data) => self.rest = data,
                     Err(trailers) => return Poll::Ready(Some(Ok(trailers))),
                 },
                 other => return Poll::Ready(other),
             }
         }
-        let bytes = this.rest.len().min(PIECE_BYTES);
-        if this.wait.is_none() {
-            let delay = this.meter.delay(bytes);
-            this.wait = (!delay.is_zero()).then(|| Box::pin(sleep(delay)));
+        let bytes = self.rest.len().min(PIECE_BYTES);
+        if self.wait.is_none() {
+            let delay = self.meter.delay(bytes);
+            self.wait = (!delay.is_zero()).then(|| Box::pin(sleep(delay)));
         }
-        if let Some(wait) = &mut this.wait {
+        if let Some(wait) = &mut self.wait {
             ready!(wait.as_mut().poll(context));
         }
-        this.wait = None;
-        Poll::Ready(Some(Ok(Frame::data(this.rest.split_to(bytes)))))
+        self.wait = None;
+        Poll::Ready(Some(Ok(Frame::data(self.rest.split_to(bytes)))))
+    }
+}
+
+impl<B: Body<Data = Bytes> + Unpin> Body for Paced<B> {
+    type Data = Bytes;
+    type Error = B::Error;
+
+    fn poll_frame(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<Bytes>, B::Error>>> {
+        let frame = ready!(self.poll_paced(context));
+        let data = frame
+            .as_ref()
+            .and_then(|frame| frame.as_ref().ok()?.data_ref())
+            .filter(|_| !self.is_end_stream());
+        let count = &mut self.meter.state().body_bytes;
+        *count = count.zip(data).map(|(count, data)| count + data.len() as u64);
+        Poll::Ready(frame)
     }
 
     fn is_end_stream(&self) -> bool {

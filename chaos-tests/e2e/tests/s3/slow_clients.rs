@@ -60,8 +60,12 @@ impl Drop for Slow {
 
 /// A server with a bucket that everybody may read and write.
 fn open() -> (tempfile::TempDir, Server, Client) {
+    open_with(&["--http-connections", "4096"])
+}
+
+fn open_with(flags: &[&str]) -> (tempfile::TempDir, Server, Client) {
     let dir = tempfile::tempdir().expect("a temporary directory");
-    let server = Server::start(&dir.path().join("data"), &["--http-connections", "4096"]);
+    let server = Server::start(&dir.path().join("data"), flags);
     let client = server.client();
     let made = client.with_headers("PUT", "/open", &[("x-amz-acl", "public-read-write")], b"");
     assert_eq!(made.status, 200, "{}", made.text());
@@ -82,6 +86,67 @@ fn uploads_that_trickle_keep_no_others_from_theirs() {
         }
         drop(slow);
     }
+}
+
+#[test]
+fn long_uploads_that_keep_up_take_turns_at_the_memory() {
+    let (_dir, server, client) = open_with(&["--upload-memory", "64MiB"]);
+    let request =
+        format!("PUT /open/long HTTP/1.1\r\nhost: {}\r\ncontent-length: {}\r\n\r\n", server.s3, 1 << 30);
+    let send = |stream: &mut TcpStream| stream.write_all(&vec![7; 200_000]).expect("it is not cut off");
+    let _long = [(); 6].map(|()| Slow::start(&server, 1, &request, Duration::from_millis(100), send));
+    common::eventually("the uploads run", || server.metric("holdfast_chunk_bytes_total") > 8e6);
+    client.put("/open/other", b"small");
+}
+
+#[test]
+fn waiting_copies_leave_the_download_memory_to_running_ones() {
+    let (_dir, _server, client) = open_with(&["--upload-memory", "64MiB", "--download-memory", "64MiB"]);
+    client.put("/open/source", &noise(1, 6 << 20));
+    let id = client.request("POST", "/open/copy", &[("uploads", "")], b"").elements("UploadId").concat();
+    let copy = |part: u32| {
+        let query = [("partNumber", &part.to_string()[..]), ("uploadId", &id)];
+        let answer = client
+            .try_request("PUT", "/open/copy", &query, &[("x-amz-copy-source", "/open/source")], b"")
+            .expect("an answer");
+        assert_eq!(answer.elements("ETag").len(), 1, "{}", answer.text());
+    };
+    std::thread::scope(|scope| (1..=60).for_each(|part| drop(scope.spawn(move || copy(part)))));
+}
+
+#[test]
+fn a_chunk_may_take_longer_than_the_client_timeout() {
+    let (_dir, _server, client) = open_with(&["--client-timeout", "4s"]);
+    let body = [b"8000\r\n", &noise(1, 0x8000)[..], b"\r\n0\r\n\r\n"].concat();
+    let headers = [
+        ("x-amz-content-sha256", "STREAMING-UNSIGNED-PAYLOAD-TRAILER"),
+        ("x-amz-decoded-content-length", "32768"),
+    ];
+    let mut stream = client.begin_put("/open/slow", &headers, body.len());
+    for piece in body.chunks(1000) {
+        stream.write_all(piece).expect("it is not cut off");
+        std::thread::park_timeout(Duration::from_millis(200));
+    }
+    let answer = std::io::read_to_string(stream).expect("an answer");
+    assert!(answer.starts_with("HTTP/1.1 200"), "{answer}");
+    assert!(client.get("/open/slow") == noise(1, 0x8000));
+}
+
+#[test]
+fn large_signed_chunks_are_read_only_with_an_upload_slot() {
+    let (_dir, _server, client) = open_with(&["--upload-memory", "64MiB"]);
+    let headers = [
+        ("x-amz-content-sha256", "STREAMING-AWS4-HMAC-SHA256-PAYLOAD"),
+        ("x-amz-decoded-content-length", "16777216"),
+    ];
+    let unfinished = format!("1000000;chunk-signature={:064}\r\n{}", 0, "x".repeat(15 << 20));
+    let send = |seconds| {
+        let mut stream = client.begin_put("/open/large", &headers, 17 << 20);
+        stream.set_write_timeout(Some(Duration::from_secs(seconds)))?;
+        stream.write_all(unfinished.as_bytes()).map(|()| stream)
+    };
+    let _with_slots = [30; 32].map(|seconds| send(seconds).expect("a slot is free"));
+    assert_eq!(send(1).expect_err("no slot is free").kind(), std::io::ErrorKind::WouldBlock);
 }
 
 #[test]

@@ -15,7 +15,6 @@ use super::{
     upload_checksums,
     versions::{is_foreign, parse_version, shown_version, written_version},
 };
-use futures::StreamExt;
 use holdfast_core::limits::PUT_BYTES_MAX;
 use holdfast_gateway_bucket::{
     Action, BucketView,
@@ -386,10 +385,8 @@ pub async fn upload_part_copy(
         ));
     }
     // With the same chunk size, a range's chunks are found again by their content: only its two ends are stored anew.
-    let content =
-        door.engine.content(source.bucket.bucket.id, version, range, opening.map(|opening| opening.seal));
-    let content = content.await.map_err(error::engine)?;
-    let body = Box::pin(content.map(|piece| piece.map_err(|error: EngineError| Box::new(error).into())));
+    let body =
+        door.engine.copy_source(source.bucket.bucket.id, version, range, opening.map(|opening| opening.seal));
     let expected = Expected::new(&HeaderMap::new(), None, Some(upload_checksums::kept(&upload).0), None)?;
     let mut digest = expected.digest(&door.engine, Some(length));
     let seal = encryption.as_ref().map(|encryption| &encryption.seal);
@@ -405,7 +402,10 @@ pub async fn upload_part_copy(
     };
     let ingesting = Box::pin(engine.ingest(incoming, false));
     let authorize = || source.recheck(door, &scene, &input.key);
-    let ingested = unless_revoked(ingesting, RECHECK_AFTER, authorize).await?.map_err(error::engine)?;
+    let ingested = unless_revoked(ingesting, RECHECK_AFTER, authorize)
+        .await?
+        .map_err(EngineError::of_body)
+        .map_err(error::engine)?;
     let Verified { md5, kept: checksum, .. } = expected.verify(digest).await?;
     source.recheck(door, &scene, &input.key).await?;
     put_part(

@@ -42,6 +42,9 @@ const READERS_ROOM: usize = 16;
 /// Pack buffers that are kept for reuse, however large the upload budget is.
 const IDLE_BUFFERS_MAX: usize = 48;
 
+/// The spool's memory. Beyond it, the page cache does the same job.
+const SPOOL_MIB_MAX: usize = 64;
+
 /// The default of [`EngineConfig::client_timeout`].
 pub const CLIENT_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -189,8 +192,6 @@ pub struct Resources {
     /// One permit a streaming upload.
     pub upload_slots: Arc<Semaphore>,
     pub(crate) spool: Spool,
-    /// One permit for each KiB of the spool.
-    pub(crate) spool_room: Semaphore,
     /// One permit a MiB of download buffers.
     pub download_memory: Arc<Semaphore>,
 }
@@ -206,10 +207,12 @@ impl Engine {
         devices: DeviceSlots,
         metrics: GatewayMetrics,
     ) -> Result<Self, EngineError> {
-        let spool = Spool::new(config.upload_budget_mib, config.spool_dir.as_deref(), DISK_RESERVE);
         let resources = Arc::new(Resources {
-            spool_room: Semaphore::new(spool.capacity_kib() as usize),
-            spool,
+            spool: Spool::new(
+                (config.upload_budget_mib / 4).min(SPOOL_MIB_MAX) * MIB,
+                config.spool_dir.as_deref(),
+                DISK_RESERVE,
+            ),
             md5: Md5Lanes::start().map_err(EngineError::Thread)?,
             buffers: BufferPool::for_packs((config.upload_budget_mib / 8).min(IDLE_BUFFERS_MAX)),
             read_cache: ReadCache::open(&config.read_cache, metrics.read_cache.clone())?,
@@ -262,11 +265,6 @@ impl Engine {
     /// If the metadata cannot be read.
     pub async fn load_placement(&self) -> Result<(), MetaError> {
         if self.shared.placement.table().is_empty() { self.refresh_placement().await } else { Ok(()) }
-    }
-
-    /// The sum of [`spool_kib`](crate::upload::spool_kib) over all uploads is at most this.
-    pub fn spool_capacity_kib(&self) -> u32 {
-        self.shared.spool.capacity_kib()
     }
 
     /// Whether readers wait for memory that others hold who take long.

@@ -16,7 +16,7 @@ use crate::{
     packer::Registration,
 };
 use bytes::Bytes;
-use futures::{Stream, StreamExt};
+use futures::{Stream, StreamExt, TryStreamExt, stream::BoxStream};
 use holdfast_boxed::boxed;
 use holdfast_core::{
     chunker::ChunkerProfile,
@@ -29,9 +29,9 @@ use holdfast_meta_raft_machine::{
     records::{CONTENT, Checksum, ChecksumAlgorithm, ChunkRef, Extra, PLAIN_CHUNK, SegmentRef, Version},
 };
 use intake::Intake;
-pub use intake::spool_kib;
 pub use lease::{Lease, LeaseKeeper};
 pub use segment::NewSegment;
+use std::ops::Range;
 use stream::StreamIngest;
 use tokio::sync::OwnedSemaphorePermit;
 
@@ -115,8 +115,7 @@ impl Engine {
         let Incoming { mut body, length, limit, digest, seal, pool, chunker } = incoming;
         let small = length.filter(|length| *length <= SMALL_MAX as u64);
         let limit = small.map_or(limit, |length| length.min(limit));
-        let (mut intake, domain) =
-            (Intake::start(&self.shared, &mut body, length, limit).await?, self.domain(pool));
+        let (mut intake, domain) = (Intake::start(&self.shared, &mut body, limit).await?, self.domain(pool));
         match small {
             Some(length) => {
                 self.ingest_small(&mut intake, digest, length as usize, inline, seal, domain).await
@@ -143,7 +142,7 @@ impl Engine {
         let copies = if seal.is_some() { 3 } else { 2 };
         let permits = (copies * length).div_ceil(MIB).max(1) as u32;
         let memory = loop {
-            let memory = intake.wait_for(self.shared.room(permits)).await?;
+            let memory = intake.wait_for_memory(permits).await?;
             if intake.keeps_up(usize::MAX).await? {
                 break memory;
             }
@@ -246,6 +245,18 @@ impl Engine {
         Ok(Checksum { algorithm, value: sum.finish(), composite_parts: None })
     }
 
+    /// A version's bytes as the body of an upload. Reading starts only when the upload has its turn: otherwise waiting copies
+    /// would hold the download memory that the running ones need. See [`EngineError::of_body`] for its errors.
+    pub fn copy_source<'a>(
+        &'a self,
+        bucket: BucketId,
+        version: &'a Version,
+        range: Range<u64>,
+        seal: Option<Seal>,
+    ) -> BoxStream<'a, Result<Bytes, BoxError>> {
+        futures::stream::once(self.content(bucket, version, range, seal)).try_flatten().err_into().boxed()
+    }
+
     /// Writes a version's bytes again, opened with one key and sealed with another, or in another pool. The copy is in this
     /// pipeline's partition, wherever `bucket` is.
     ///
@@ -261,8 +272,7 @@ impl Engine {
         pool: PoolId,
         chunker: ChunkerProfile,
     ) -> Result<Ingested, EngineError> {
-        let content = self.content(bucket, version, 0..version.bytes, from).await?;
-        let body = Box::pin(content.map(|piece| piece.map_err(|error| Box::new(error).into())));
+        let body = self.copy_source(bucket, version, 0..version.bytes, from);
         let mut digest = BodyDigest::new(&self.shared.md5, Some(version.bytes), [None, None]);
         let length = Some(version.bytes);
         let incoming =

@@ -9,7 +9,7 @@ use holdfast_gateway_common::{
     budget::{Budget, Reservation},
     meter::Meter,
 };
-use holdfast_gateway_pipeline::{Engine, upload::spool_kib};
+use holdfast_gateway_pipeline::engine::EngineConfig;
 use std::{net::IpAddr, time::Duration};
 use thiserror::Error;
 
@@ -53,7 +53,7 @@ pub enum Work {
     /// A download of so many bytes. `u64::MAX` if the size is unknown. It is never refused: a party's downloads take
     /// turns at its share of the download memory, piece by piece.
     Download(u64),
-    /// An upload of so many bytes. `u64::MAX` if the size is unknown.
+    /// An upload of so many bytes. `u64::MAX` if the size is unknown. The pipeline takes the party's slots as needed.
     Upload(u64),
     Listing,
     Search,
@@ -73,9 +73,7 @@ pub(crate) struct Budgets {
     /// In MiB, as the pipeline counts.
     downloads: Budget<Party>,
     paced_downloads: Budget<Party>,
-    /// In KiB of the spool.
     uploads: Budget<Party>,
-    upload_slots: Budget<Party>,
     listings: Budget<Party>,
     searches: Budget<Party>,
     thumbnails: Budget<Party>,
@@ -86,8 +84,7 @@ pub(crate) struct Budgets {
 }
 
 impl Budgets {
-    pub(crate) fn new(engine: &Engine) -> Self {
-        let config = engine.config();
+    pub(crate) fn new(config: &EngineConfig) -> Self {
         let count = |number: usize| number.min(1 << 28) as u32;
         let cores = count(std::thread::available_parallelism().map_or(2, usize::from).max(2));
         let memory = count(config.upload_budget_mib.saturating_mul(1024));
@@ -100,8 +97,7 @@ impl Budgets {
             downloads: Budget::new(download * 3 / 4, None),
             // These free their memory only at the limited rate, so half of it is kept from them.
             paced_downloads: Budget::new(download / 4, Some(download / 2)),
-            uploads: Budget::new(engine.spool_capacity_kib() / 4 * 3, None),
-            upload_slots: Budget::new(count(config.uploads_max) / 4 * 3, None),
+            uploads: Budget::new(count(config.uploads_max) / 4 * 3, None),
             listings: Budget::new(2 * cores, None),
             searches: Budget::new(cores / 2, None),
             // One more request can wait for another party's result.
@@ -117,7 +113,7 @@ impl Budgets {
     fn of(&self, work: Work) -> (&Budget<Party>, &'static str, u64) {
         match work {
             Work::Download(_) => (&self.downloads, "downloads", 0),
-            Work::Upload(bytes) => (&self.uploads, "uploads", u64::from(spool_kib(bytes))),
+            Work::Upload(_) => (&self.uploads, "uploads", 0),
             Work::Listing => (&self.listings, "listings", 1),
             Work::Search => (&self.searches, "searches", 1),
             Work::Thumbnail => (&self.thumbnails, "thumbnails", 1),
@@ -155,14 +151,14 @@ impl Gateway {
             let (plain, paced) = (&self.budgets.downloads, &self.budgets.paced_downloads);
             Meter::current().set_download_shares(plain.share_of(party), paced.share_of(party));
         }
+        if matches!(work, Work::Upload(bytes) if bytes > SMALL_BODY as u64) {
+            Meter::current().set_upload_share(self.budgets.uploads.share_of(party));
+        }
         let (_, name, units) = self.budgets.of(work);
         if units == 0 {
             return Ok(());
         }
         let meter = Meter::current();
-        if let Work::Upload(_) = work {
-            meter.set_upload_share(self.budgets.upload_slots.share_of(party));
-        }
         if meter.is_first(name) {
             meter.hold(self.reserve(party, work).await?);
         }

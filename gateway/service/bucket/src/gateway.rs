@@ -60,7 +60,7 @@ impl Gateway {
     pub fn new(engine: Engine, owner: Credentials) -> Self {
         Self(Arc::new(GatewayState {
             identities: Authenticator::new(engine.meta(), owner),
-            budgets: Arc::new(Budgets::new(&engine)),
+            budgets: Arc::new(Budgets::new(engine.config())),
             rates: Arc::default(),
             callers: Arc::default(),
             engine,

@@ -91,7 +91,7 @@ impl RequestBody {
             waits,
             is_large: body.size_hint().lower() > UNREAD_MAX,
         };
-        let body = Paced::new(Timed { body, deadline: BodyDeadline::default() }, Meter::current());
+        let body = Paced::request(Timed { body, deadline: BodyDeadline::default() }, Meter::current());
         (Self { body: Some(body), rest: rest.clone(), is_alone: version <= Version::HTTP_11 }, rest)
     }
 }

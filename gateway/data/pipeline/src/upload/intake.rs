@@ -1,15 +1,18 @@
 //! Reads a body. An upload holds buffers only while its client keeps up. Otherwise its bytes gather in the
 //! [spool](super::spool), and it takes buffers again when there are enough for a pack.
+//!
+//! An upload that has memory outside both the budget and the spool is *pinned*: it keeps a slot to its end, which bounds that
+//! memory. Waits are in the order of the caller's slot, the gateway's slot, and memory.
 
-use super::{BoxError, spool::Spooled};
+use super::{BoxError, SMALL_MAX, spool::Spooled, stream::WINDOW};
 use crate::engine::{EngineError, MIB, Shared};
 use bytes::Bytes;
 use futures::{Stream, StreamExt};
 use holdfast_core::limits::PACK_BYTES;
-use holdfast_gateway_common::SMALL_BODY;
-use std::{collections::VecDeque, sync::Arc, time::Duration};
+use holdfast_gateway_common::{budget::Reservation, meter::Meter};
+use std::{collections::VecDeque, future::poll_fn, sync::Arc, task::Poll, time::Duration};
 use tokio::{
-    sync::SemaphorePermit,
+    sync::{OwnedSemaphorePermit, SemaphorePermit},
     time::{Instant, timeout},
 };
 
@@ -30,16 +33,26 @@ const SPOOLED_BYTES: usize = PACK_BYTES - MIB / 2;
 /// How long a new upload waits for room before its client is asked to try again.
 const ROOM_PATIENCE: Duration = Duration::from_secs(30);
 
-/// The KiB of the spool that are set aside for a body, so that it is not refused halfway.
-pub fn spool_kib(length: u64) -> u32 {
-    if length <= SMALL_BODY as u64 { 0 } else { (length.min(PACK_BYTES as u64) >> 10) as u32 }
-}
+/// Bytes that a decoder may hold back without a slot. A signed chunk is passed on only when it is whole.
+const UNDECODED_MAX: u64 = 512 << 10;
+
+/// While the gateway has no free slot, a pinned upload must send at this rate, after some grace.
+const PINNED_BYTES_PER_SECOND: u64 = 64 << 10;
+const PINNED_GRACE: Duration = Duration::from_secs(10);
+
+/// How often a silent client is checked before it times out.
+const SILENCE_CHECKS: u32 = 12;
 
 pub(super) struct Intake<'a> {
     shared: &'a Arc<Shared>,
     body: &'a mut (dyn Stream<Item = Result<Bytes, BoxError>> + Send + Unpin),
-    /// Bytes that may still come.
-    allowed: u64,
+    meter: Meter,
+    limit: u64,
+    received: u64,
+    /// The meter's count when the last piece came.
+    decoded_to: Option<u64>,
+    /// The time spent waiting for the client.
+    waited: Duration,
     credit: Duration,
     /// What was received and not taken yet. The spooled bytes are the older ones.
     spooled: Spooled,
@@ -47,8 +60,8 @@ pub(super) struct Intake<'a> {
     has_ended: bool,
     /// The client has sent so little that it can be asked to try again.
     is_new: bool,
-    /// `None` for a small body, which stays in memory. The limit on connections bounds those.
-    room: Option<SemaphorePermit<'a>>,
+    is_pinned: bool,
+    slot: Option<(Reservation, SemaphorePermit<'a>)>,
 }
 
 impl<'a> Intake<'a> {
@@ -56,27 +69,29 @@ impl<'a> Intake<'a> {
     pub async fn start(
         shared: &'a Arc<Shared>,
         body: &'a mut (dyn Stream<Item = Result<Bytes, BoxError>> + Send + Unpin),
-        length: Option<u64>,
         limit: u64,
     ) -> Result<Self, EngineError> {
-        let room = match spool_kib(length.unwrap_or(limit)) {
-            0 => None,
-            kib => timeout(ROOM_PATIENCE, shared.spool_room.acquire_many(kib))
-                .await
-                .map_err(|_| EngineError::Busy)?
-                .ok(),
-        };
+        let meter = Meter::current();
         let mut intake = Self {
             shared,
             body,
-            allowed: limit,
+            limit,
+            received: 0,
+            decoded_to: meter.body_bytes(),
+            waited: Duration::ZERO,
             credit: CREDIT,
             spooled: Spooled::default(),
             pieces: VecDeque::new(),
             has_ended: false,
             is_new: true,
-            room,
+            // A copy holds download memory from its first read.
+            is_pinned: limit > SMALL_MAX as u64 && meter.body_bytes().is_none(),
+            slot: None,
+            meter,
         };
+        if intake.is_pinned {
+            return Ok(intake);
+        }
         intake.receive_patiently().await?;
         if !intake.keeps_up(PROBE_BYTES).await? {
             intake.spool(0).await?;
@@ -88,24 +103,66 @@ impl<'a> Intake<'a> {
         self.has_ended
     }
 
-    /// Waits for buffers. Only a new upload gives up.
-    pub async fn wait_for<T>(
-        &mut self,
-        room: impl Future<Output = Result<T, EngineError>>,
-    ) -> Result<T, EngineError> {
-        let patience = if std::mem::take(&mut self.is_new) { ROOM_PATIENCE } else { Duration::MAX };
-        timeout(patience, room).await.map_err(|_| EngineError::Busy)?
+    /// Only a new upload gives up waiting for buffers.
+    fn patience(&self) -> Duration {
+        if self.is_new { ROOM_PATIENCE } else { Duration::MAX }
+    }
+
+    pub async fn wait_for_memory(&mut self, mib: u32) -> Result<OwnedSemaphorePermit, EngineError> {
+        let memory = timeout(self.patience(), self.shared.room(mib)).await;
+        self.is_new = false;
+        memory.map_err(|_| EngineError::Busy)?
+    }
+
+    /// Waits for a slot and for memory.
+    pub async fn wait_for_turn(&mut self, mib: u32) -> Result<OwnedSemaphorePermit, EngineError> {
+        self.take_slot(self.patience()).await?;
+        self.wait_for_memory(mib).await
+    }
+
+    pub fn others_wait(&self) -> bool {
+        self.shared.upload_slots.available_permits() == 0
+            || self.shared.upload_memory.available_permits() == 0
+            || self.meter.upload_share().is_some_and(|share| share.is_used_up())
+    }
+
+    pub fn end_turn(&mut self, parked: &Spooled) {
+        self.is_pinned |= parked.overflows();
+        if !self.is_pinned {
+            self.slot = None;
+        }
+    }
+
+    #[holdfast_boxed::boxed]
+    async fn take_slot(&mut self, patience: Duration) -> Result<(), EngineError> {
+        if self.slot.is_some() {
+            return Ok(());
+        }
+        let (shared, share) = (self.shared, self.meter.upload_share());
+        let slot = async {
+            let own = match share {
+                Some(share) => share.reserve(1).await,
+                None => Reservation::default(),
+            };
+            Some((own, shared.upload_slots.acquire().await.ok()?))
+        };
+        let Ok(slot) = timeout(patience, slot).await else {
+            shared.metrics.throttled.with_label_values(&["uploads"]).inc();
+            return Err(EngineError::Busy);
+        };
+        self.slot = Some(slot.ok_or(EngineError::ShuttingDown)?);
+        Ok(())
     }
 
     /// Reads until so many bytes wait or the body ends. False if the client is too slow for that.
     pub async fn keeps_up(&mut self, bytes: usize) -> Result<bool, EngineError> {
         while !self.has_ended && self.pieces.iter().map(Bytes::len).sum::<usize>() < bytes {
-            let (begun, allowed) = (Instant::now(), self.allowed);
+            let (waited, received) = (self.waited, self.received);
             if self.pieces.len() >= PIECES_MAX || self.credit.is_zero() || !self.receive(self.credit).await? {
                 return Ok(false);
             }
-            let earned = Duration::from_secs_f64((allowed - self.allowed) as f64 / BYTES_PER_SECOND);
-            self.credit = (self.credit + earned).saturating_sub(begun.elapsed()).min(CREDIT_MAX);
+            let earned = Duration::from_secs_f64((self.received - received) as f64 / BYTES_PER_SECOND);
+            self.credit = (self.credit + earned).saturating_sub(self.waited - waited).min(CREDIT_MAX);
         }
         Ok(true)
     }
@@ -116,12 +173,11 @@ impl<'a> Intake<'a> {
         (self.is_new, self.credit) = (false, CREDIT);
         loop {
             while let Some(piece) = self.pieces.pop_front() {
-                match self.room {
-                    Some(_) => self.spooled.push(&self.shared.spool, &piece).await?,
-                    None => self.spooled.keep(&piece),
-                }
+                self.spooled.push(&self.shared.spool, &piece).await?;
             }
-            if self.has_ended || held + self.spooled.bytes() >= SPOOLED_BYTES {
+            self.is_pinned |= self.spooled.overflows();
+            let enough = if self.is_pinned { WINDOW } else { SPOOLED_BYTES };
+            if self.has_ended || held + self.spooled.bytes() >= enough {
                 return Ok(());
             }
             self.receive_patiently().await?;
@@ -133,24 +189,53 @@ impl<'a> Intake<'a> {
         Ok(self.spooled.pop().await?.or_else(|| self.pieces.pop_front()))
     }
 
-    /// Whether a piece or the end came in time.
+    /// Whether a piece or the end came in time. It stops early if the upload becomes pinned.
     async fn receive(&mut self, patience: Duration) -> Result<bool, EngineError> {
-        let Ok(next) = timeout(patience, self.body.next()).await else { return Ok(false) };
+        let next = poll_fn(|context| match self.body.poll_next_unpin(context) {
+            Poll::Pending if !self.is_pinned && self.undecoded_bytes() > UNDECODED_MAX => {
+                self.is_pinned = true;
+                Poll::Ready(None)
+            }
+            Poll::Pending => Poll::Pending,
+            Poll::Ready(next) => Poll::Ready(Some(next)),
+        });
+        let (begun, next) = (Instant::now(), timeout(patience, next).await);
+        self.waited += begun.elapsed();
+        let Ok(Some(next)) = next else { return Ok(false) };
         match next.transpose().map_err(EngineError::Body)? {
             Some(piece) => {
-                self.allowed = self.allowed.checked_sub(piece.len() as u64).ok_or(EngineError::TooLarge)?;
+                (self.received, self.decoded_to) =
+                    (self.received + piece.len() as u64, self.meter.body_bytes());
                 self.pieces.push_back(piece);
             }
             None => self.has_ended = true,
         }
-        Ok(true)
+        if self.received > self.limit { Err(EngineError::TooLarge) } else { Ok(true) }
+    }
+
+    fn undecoded_bytes(&self) -> u64 {
+        self.meter.body_bytes().zip(self.decoded_to).map_or(0, |(now, then)| now.saturating_sub(then))
     }
 
     async fn receive_patiently(&mut self) -> Result<(), EngineError> {
-        if self.receive(self.shared.config.client_timeout).await? {
-            Ok(())
-        } else {
-            Err(EngineError::Stalled)
+        let mut silent_checks = 0;
+        while silent_checks < SILENCE_CHECKS && !self.blocks_others() {
+            if self.is_pinned {
+                self.take_slot(ROOM_PATIENCE).await?;
+            }
+            let before = self.meter.body_bytes();
+            if self.receive(self.shared.config.client_timeout / SILENCE_CHECKS).await? {
+                return Ok(());
+            }
+            silent_checks = if self.meter.body_bytes() == before { silent_checks + 1 } else { 0 };
         }
+        Err(EngineError::Stalled)
+    }
+
+    fn blocks_others(&self) -> bool {
+        self.slot.is_some()
+            && self.shared.upload_slots.available_permits() == 0
+            && self.waited >= PINNED_GRACE
+            && self.received + self.undecoded_bytes() < self.waited.as_secs() * PINNED_BYTES_PER_SECOND
     }
 }

@@ -5,7 +5,10 @@
 
 use crate::engine::{EngineError, MIB};
 use bytes::Bytes;
-use holdfast_gateway_common::seal::{Purpose, SEAL_BYTES, Seal};
+use holdfast_gateway_common::{
+    SMALL_BODY,
+    seal::{Purpose, SEAL_BYTES, Seal},
+};
 use std::{
     collections::{BTreeSet, VecDeque},
     fs::File,
@@ -20,7 +23,6 @@ use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore},
 };
 
-/// An upload keeps less than this outside all budgets.
 const BLOCK_BYTES: usize = 16 << 10;
 
 /// The file grows and shrinks in steps of this many blocks.
@@ -35,10 +37,7 @@ const THREADS: usize = 8;
 pub struct Spool {
     /// One permit for each block in memory.
     memory: Arc<Semaphore>,
-    /// With this many permits left, blocks go to the file. The rest of the memory stands in if that fails.
-    spare_blocks: usize,
     file: Option<Arc<SpoolFile>>,
-    capacity: u64,
 }
 
 struct SpoolFile {
@@ -65,7 +64,11 @@ struct Stored {
 }
 
 enum Block {
-    Memory { bytes: Vec<u8>, _permit: OwnedSemaphorePermit },
+    /// It has no permit if the spool was full.
+    Memory {
+        bytes: Vec<u8>,
+        permit: Option<OwnedSemaphorePermit>,
+    },
     File(Stored),
 }
 
@@ -78,29 +81,16 @@ pub struct Spooled {
 
 impl Spool {
     /// Without a usable directory, it has only its memory.
-    pub fn new(memory_mib: usize, dir: Option<&Path>, reserve: u64) -> Self {
-        let opened = dir.map(|dir| SpoolFile::create(dir, reserve)).transpose().unwrap_or_else(|error| {
+    pub fn new(memory_bytes: usize, dir: Option<&Path>, reserve: u64) -> Self {
+        let file = dir.map(|dir| SpoolFile::create(dir, reserve)).transpose().unwrap_or_else(|error| {
             tracing::warn!(%error, "cannot create a temporary file in the data directory, so fewer slow uploads fit at once");
             None
         });
-        let (blocks, (file, disk_bytes)) =
-            (memory_mib * MIB / BLOCK_BYTES, opened.filter(|(_, bytes)| *bytes > 0).unzip());
-        Self {
-            memory: Arc::new(Semaphore::new(blocks)),
-            spare_blocks: blocks / 4 * 3,
-            file: file.map(Arc::new),
-            capacity: (memory_mib * MIB) as u64 + disk_bytes.unwrap_or(0),
-        }
-    }
-
-    /// What it can hold, by the free space at the start.
-    pub fn capacity_kib(&self) -> u32 {
-        u32::try_from(self.capacity >> 10).unwrap_or(u32::MAX)
+        Self { memory: Arc::new(Semaphore::new(memory_bytes / BLOCK_BYTES)), file: file.map(Arc::new) }
     }
 
     async fn store(&self, mut blocks: Vec<Vec<u8>>) -> Result<Vec<Block>, EngineError> {
-        if let Some(file) = self.file.clone().filter(|_| self.memory.available_permits() <= self.spare_blocks)
-        {
+        if let Some(file) = self.file.clone().filter(|_| self.memory.available_permits() < blocks.len()) {
             let threads = file.threads.clone();
             let write =
                 move || (blocks.iter().map(|bytes| file.write(bytes).map(Block::File)).collect(), blocks);
@@ -108,14 +98,13 @@ impl Spool {
                 (Ok(stored), _) => return Ok(stored),
                 (Err::<_, io::Error>(error), unwritten) => {
                     static WARNED: Once = Once::new();
-                    WARNED.call_once(|| tracing::warn!(%error, "cannot keep slow uploads in the data directory, so they use memory"));
+                    WARNED.call_once(|| tracing::warn!(%error, "cannot keep slow uploads in the data directory, so fewer fit at once"));
                     blocks = unwritten;
                 }
             }
         }
-        let keep =
-            |bytes| Some(Block::Memory { bytes, _permit: self.memory.clone().try_acquire_owned().ok()? });
-        blocks.into_iter().map(keep).collect::<Option<_>>().ok_or(EngineError::Busy)
+        let keep = |bytes| Block::Memory { bytes, permit: self.memory.clone().try_acquire_owned().ok() };
+        Ok(blocks.into_iter().map(keep).collect())
     }
 }
 
@@ -131,20 +120,17 @@ async fn blocking<T: Send + 'static>(
     task.await.map_err(|_| EngineError::ShuttingDown)
 }
 
-fn spare_bytes(file: &File, reserve: u64) -> io::Result<u64> {
-    let disk = rustix::fs::fstatvfs(file)?;
-    Ok(disk.f_bavail.saturating_mul(disk.f_frsize).saturating_sub(reserve))
-}
-
 impl SpoolFile {
-    /// The file, and the size that it may be expected to reach.
-    fn create(dir: &Path, reserve: u64) -> io::Result<(Self, u64)> {
+    fn create(dir: &Path, reserve: u64) -> io::Result<Self> {
         let (file, seal) = (tempfile::tempfile_in(dir)?, Seal::new(Purpose::Brought, &rand::random()));
-        let bytes = spare_bytes(&file, reserve)? / 2;
-        Ok((
-            Self { file, reserve, seal, threads: Arc::new(Semaphore::new(THREADS)), slots: Mutex::default() },
-            bytes,
-        ))
+        Ok(Self { file, reserve, seal, threads: Arc::new(Semaphore::new(THREADS)), slots: Mutex::default() })
+    }
+
+    /// The file takes at most half of the free space beyond the reserve.
+    fn may_grow_beyond(&self, blocks: u64) -> io::Result<bool> {
+        let disk = rustix::fs::fstatvfs(&self.file)?;
+        Ok(disk.f_bavail.saturating_mul(disk.f_frsize).saturating_sub(self.reserve)
+            > blocks * BLOCK_BYTES as u64)
     }
 
     fn slots(&self) -> MutexGuard<'_, Slots> {
@@ -157,7 +143,7 @@ impl SpoolFile {
         if let Some(slot) = slots.free.pop_first() {
             return Ok(slot);
         }
-        if slots.end.is_multiple_of(STEP_BLOCKS) && spare_bytes(&self.file, self.reserve)? == 0 {
+        if slots.end.is_multiple_of(STEP_BLOCKS) && !self.may_grow_beyond(slots.end)? {
             return Err(io::ErrorKind::StorageFull.into());
         }
         slots.end += 1;
@@ -202,7 +188,7 @@ impl Spooled {
         self.blocks.len() * BLOCK_BYTES + self.tail.len()
     }
 
-    /// Appends bytes. After an error, some are missing.
+    /// Appends bytes, also if they [overflow](Self::overflows).
     pub async fn push(&mut self, spool: &Spool, mut bytes: &[u8]) -> Result<(), EngineError> {
         let mut full = Vec::new();
         while !bytes.is_empty() {
@@ -219,9 +205,10 @@ impl Spooled {
         Ok(())
     }
 
-    /// Appends bytes that stay outside the spool. No [`push`](Self::push) may follow.
-    pub fn keep(&mut self, bytes: &[u8]) {
-        self.tail.extend_from_slice(bytes);
+    /// Whether more has found no room in the spool than any request may keep in memory.
+    pub fn overflows(&self) -> bool {
+        let outside = self.blocks.iter().filter(|block| matches!(block, Block::Memory { permit: None, .. }));
+        outside.count() * BLOCK_BYTES > SMALL_BODY
     }
 
     /// Removes about a MiB of the oldest bytes.
@@ -278,8 +265,8 @@ mod tests {
 
     /// A spool that puts blocks into its file after 256 KiB.
     fn small_spool() -> (Spool, Arc<SpoolFile>) {
-        let spool = Spool::new(1, Some(&std::env::temp_dir()), 0);
-        let file = spool.file.clone().expect("the temporary directory has free space");
+        let spool = Spool::new(MIB / 4, Some(&std::env::temp_dir()), 0);
+        let file = spool.file.clone().expect("the temporary directory is writable");
         (spool, file)
     }
 
@@ -299,7 +286,7 @@ mod tests {
             assert_eq!(spooled.bytes(), expected.len());
         }
         assert!(uploads.iter().all(|(_, expected)| expected.is_empty()));
-        assert_eq!((file.file.metadata().expect("a size").len(), spool.memory.available_permits()), (0, 64));
+        assert_eq!((file.file.metadata().expect("a size").len(), spool.memory.available_permits()), (0, 16));
     }
 
     #[tokio::test]
@@ -316,14 +303,17 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn memory_stands_in_for_a_failing_disk_up_to_its_limit() {
-        let ((mut spool, _), mut spooled) = (small_spool(), Spooled::default());
+    async fn a_failing_or_full_disk_loses_no_bytes() {
+        let (mut failing, _) = small_spool();
         let read_only = File::open(std::env::temp_dir()).expect("a directory");
-        spool.file.as_mut().and_then(Arc::get_mut).expect("it is unused").file = read_only;
-        for _ in 0..4 {
-            spooled.push(&spool, &vec![7; MIB / 4]).await.expect("memory");
+        failing.file.as_mut().and_then(Arc::get_mut).expect("it is unused").file = read_only;
+        for spool in [failing, Spool::new(MIB / 4, Some(&std::env::temp_dir()), u64::MAX)] {
+            let mut spooled = Spooled::default();
+            for step in 0..4 {
+                spooled.push(&spool, &vec![7; MIB / 4]).await.expect("memory");
+                assert_eq!(spooled.overflows(), step > 0);
+            }
+            assert!(spooled.pop().await.expect("a read").expect("bytes") == vec![7; MIB]);
         }
-        assert!(matches!(Spooled::default().push(&spool, &[0; BLOCK_BYTES]).await, Err(EngineError::Busy)));
-        assert!(spooled.pop().await.expect("a read").expect("bytes") == vec![7; MIB]);
     }
 }

@@ -15,11 +15,7 @@ use holdfast_core::{
     ids::{ChunkId, DomainId},
     limits::{CHUNK_BYTES_MAX, SEGMENT_CHUNKS_MAX},
 };
-use holdfast_gateway_common::{
-    budget::{Reservation, Share},
-    meter::Meter,
-    seal::Seal,
-};
+use holdfast_gateway_common::seal::Seal;
 use holdfast_gateway_object::PackBuilder;
 use holdfast_meta_raft_machine::{
     command::{NewContent, Outcome},
@@ -32,13 +28,10 @@ use std::{
     sync::Arc,
     time::{Duration, Instant},
 };
-use tokio::{
-    sync::{OwnedSemaphorePermit, SemaphorePermit},
-    task::JoinHandle,
-};
+use tokio::{sync::OwnedSemaphorePermit, task::JoinHandle};
 
 /// Bytes that gather before chunks are cut: several chunks are looked up at once.
-const WINDOW: usize = 2 << 20;
+pub(super) const WINDOW: usize = 2 << 20;
 const _: () = assert!(WINDOW >= CHUNK_BYTES_MAX, "a full window holds a whole chunk");
 
 /// MiB that an upload holds while it has bytes in memory: window, pack, parity, and what waits for its MD5.
@@ -53,7 +46,7 @@ const PACK_MIB: u32 = 6;
 /// Packs of one upload that are written at once, if the memory budget allows it.
 const WRITING_MAX: usize = 2;
 
-/// How long an upload keeps its slot while others wait for one.
+/// How long an upload keeps its buffers while others wait.
 const TURN: Duration = Duration::from_secs(5);
 
 /// A chunk: its id, what is stored of it, and what it was before that.
@@ -115,9 +108,11 @@ impl<'a> StreamIngest<'a> {
         intake: &mut Intake<'_>,
         digest: &mut BodyDigest,
     ) -> Result<Ingested, EngineError> {
-        let (mut parked, share) = (Spooled::default(), Meter::current().upload_share());
+        let mut parked = Spooled::default();
         loop {
-            let (slot, since) = (intake.wait_for(self.take_slot(share.as_ref())).await?, Instant::now());
+            let turn = intake.wait_for_turn(self.active_mib());
+            self.memory = Some(self.lease.keep_during(self.shared, turn).await?);
+            let since = Instant::now();
             while let Some(piece) = parked.pop().await? {
                 self.take(&piece).await?;
             }
@@ -134,9 +129,7 @@ impl<'a> StreamIngest<'a> {
                     digest.body_ended();
                     return self.finish().await;
                 }
-                let others_wait = self.shared.upload_slots.available_permits() == 0
-                    || share.as_ref().is_some_and(Share::is_used_up);
-                if others_wait && since.elapsed() > TURN {
+                if since.elapsed() > TURN && intake.others_wait() {
                     break false;
                 }
                 if !intake.keeps_up(1).await? {
@@ -144,34 +137,21 @@ impl<'a> StreamIngest<'a> {
                 }
             };
             self.park(&mut parked, digest).await?;
-            drop(slot);
+            intake.end_turn(&parked);
             if is_slow {
                 self.lease.keep_during(self.shared, intake.spool(parked.bytes())).await?;
             }
         }
     }
 
-    /// Waits for one of the caller's slots, one of the gateway's, and memory.
-    async fn take_slot(
-        &mut self,
-        share: Option<&Share>,
-    ) -> Result<(Reservation, SemaphorePermit<'a>), EngineError> {
-        let shared = self.shared;
-        let slot = self.lease.keep_during(shared, async {
-            let own = match share {
-                Some(share) => share.reserve(1).await,
-                None => Reservation::default(),
-            };
-            Ok((own, shared.upload_slots.acquire().await.map_err(|_| EngineError::ShuttingDown)?))
-        });
-        let slot = slot.await?;
-        self.activate().await.map(|()| slot)
+    fn active_mib(&self) -> u32 {
+        ACTIVE_MIB + if self.seal.is_some() { SEALED_MIB } else { 0 }
     }
 
     /// Memory for bytes that are about to be kept.
     async fn activate(&mut self) -> Result<(), EngineError> {
         if self.memory.is_none() {
-            let mib = ACTIVE_MIB + if self.seal.is_some() { SEALED_MIB } else { 0 };
+            let mib = self.active_mib();
             self.memory = Some(self.lease.keep_during(self.shared, self.shared.room(mib)).await?);
         }
         Ok(())
