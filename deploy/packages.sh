@@ -3,6 +3,7 @@
 #   build, test, fuzz, dist   the make targets of the same names
 #   run                       programs for PDF search and common previews; a failure is only a warning
 #   test-all                  what the long tests need in addition to "test"
+#   bench-peers               what the simulated hard disks need in addition to "test"
 #   deploy-quick              the quick tests in deploy/tests; "test" includes it
 #   deploy                    the tests of the Debian packages and the image
 #   cross, wine               building for Windows and macOS, and running Windows programs
@@ -96,6 +97,9 @@ deploy-quick)
     wish docker-compose
     wish qemu-user qemu-x86_64
     ;;
+bench-peers)
+    want xfsprogs "command -v mkfs.xfs || test -x /usr/sbin/mkfs.xfs"
+    ;;
 fuzz)
     want g++ "command -v c++"
     ;;
@@ -130,7 +134,7 @@ wine)
     ;;
 unpack) ;;
 *)
-    echo "usage: $0 build|run|test|test-all|fuzz|dist|deploy-quick|deploy|cross|wine|unpack PACKAGE..." >&2
+    echo "usage: $0 build|run|test|test-all|bench-peers|fuzz|dist|deploy-quick|deploy|cross|wine|unpack PACKAGE..." >&2
     exit 2
     ;;
 esac

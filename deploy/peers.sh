@@ -3,6 +3,9 @@
 # directory that holds their programs. Does nothing, and needs no network, when they are installed.
 set -euo pipefail
 
+# Only root runs the rows on simulated hard disks.
+[ "$(id -u)" -ne 0 ] || "$(dirname "$0")/packages.sh" bench-peers >&2
+
 prefix="${XDG_CACHE_HOME:-$HOME/.cache}/holdfast/peers"
 if ! [ -x "$prefix/bin/minio" ] || ! [ -x "$prefix/bin/weed" ] || ! [ -x "$prefix/bin/syncthing" ]; then
     if ! command -v micromamba >/dev/null; then

@@ -2,9 +2,10 @@
 
 use crate::{
     data::{Content, KIB, MIB},
+    hdd::Disks,
     options::Config,
     process::{self, parallel},
-    report::Sample,
+    report::{Sample, Unit},
     s3::{Connection, PAGE_KEYS},
     systems::System,
 };
@@ -73,6 +74,10 @@ impl Load {
             Operation::Range(_) => RANGE_BYTES,
             Operation::List(_) => 0,
         }
+    }
+
+    pub fn unit(self) -> Unit {
+        if self.request_bytes() >= MIB { Unit::Throughput } else { Unit::Requests }
     }
 
     /// Uploads and verifies the data set of a read workload, and warms the system up.
@@ -170,6 +175,8 @@ pub fn drive(
     let endpoint = &system.endpoint;
     let connections = (0..connections).map(|_| Connection::open(endpoint)).collect::<io::Result<Vec<_>>>()?;
     let next = AtomicU64::new(0);
+    let take_disk_work = || system.disks.as_ref().map(Disks::take_work);
+    let _before_the_run = take_disk_work();
     let (cpu_before, start) = (process::cpu_s(&system.pids), Instant::now());
     let counts = parallel(connections, |mut connection| {
         let mut rng = Rng::new(NEXT_SEED.fetch_add(1, Ordering::Relaxed));
@@ -190,5 +197,6 @@ pub fn drive(
         seconds: start.elapsed().as_secs_f64(),
         cpu_s: process::cpu_s(&system.pids) - cpu_before,
         timed_out: false,
+        disk_work: take_disk_work(),
     })
 }

@@ -6,6 +6,7 @@ mod backup;
 mod chart;
 mod data;
 mod disk;
+mod hdd;
 mod hosts;
 mod link;
 mod load;
@@ -41,8 +42,8 @@ fn run(options: Options) -> io::Result<ExitCode> {
         print!("{}", rows::list(file_bytes));
         return Ok(ExitCode::SUCCESS);
     }
-    let rows =
-        rows::select(&options.rows, options.baseline.is_some(), file_bytes).map_err(io::Error::other)?;
+    let rows = rows::select(&options.rows, options.baseline.is_some(), sandbox::is_root(), file_bytes)
+        .map_err(io::Error::other)?;
     let config = Config::new(&options, &rows)?;
     let Some(scratch) = &options.sandbox else { return sandbox::run_self() };
     sandbox::exit_with_parent();

@@ -12,7 +12,7 @@ use std::{
 ///
 /// HOLDFAST_BIN_DIR selects the directory of `holdfast` and `hf`; the default is the directory of this program. Other
 /// settings, such as HOLDFAST_SIMD, reach the servers, and HF_ variables, such as HF_TRANSPORT, reach `hf`. Data goes to
-/// TMPDIR, which needs 30 GB.
+/// TMPDIR, which needs 30 GB. The rows on simulated hard disks (hdd-*) run only as root.
 #[derive(Parser)]
 #[command(name = "holdfast-bench-peers")]
 pub struct Options {

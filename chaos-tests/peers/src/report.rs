@@ -2,6 +2,7 @@
 
 use crate::{
     chart::{self, Bar},
+    hdd::{self, model::DiskWork},
     options::{Against, Config},
     process,
     rows::{Row, Work},
@@ -19,6 +20,8 @@ pub struct Sample {
     pub cpu_s: f64,
     /// The run was stopped at its time limit. The counts are its progress until then.
     pub timed_out: bool,
+    /// Only simulated disks count their work.
+    pub disk_work: Option<DiskWork>,
 }
 
 #[derive(Clone, Copy)]
@@ -75,6 +78,12 @@ impl Outcome {
 }
 
 impl Side {
+    /// The median of a count of the simulated disks, divided by the requests.
+    fn per_request(&self, count: fn(DiskWork) -> u64) -> Option<f64> {
+        let of_run = |sample: &Sample| Some(count(sample.disk_work?) as f64 / sample.operations as f64);
+        self.samples.iter().map(of_run).collect::<Option<_>>().map(median)
+    }
+
     fn timeouts(&self) -> usize {
         self.samples.iter().filter(|sample| sample.timed_out).count()
     }
@@ -170,7 +179,11 @@ impl Comparison {
                 0 => String::new(),
                 count => format!(", {count} of {} runs unfinished", side.samples.len()),
             };
-            format!("{figure} {unit}{range}{timeouts} | {} {cpu_unit}", number(self.cpu(side)))
+            let counts = side.per_request(|work| work.seeks).zip(side.per_request(|work| work.flushes));
+            let disks = counts.map_or(String::new(), |(seeks, flushes)| {
+                format!(", {seeks:.1} seeks and {flushes:.1} flushes per request")
+            });
+            format!("{figure} {unit}{range}{timeouts}{disks} | {} {cpu_unit}", number(self.cpu(side)))
         };
         let hits = self.hit_ratio.map(|ratio| format!(" ({:.0} % hits)", ratio * 100.0)).unwrap_or_default();
         let ours = format!("| {title}{hits} | {} |", cells(&self.sides[0]));
@@ -201,6 +214,9 @@ impl Comparison {
                 "runs": self.figures(side),
                 "cpu_runs": self.cpu_figures(side),
                 "unfinished_runs": side.timeouts(),
+                "seeks_per_request": side.per_request(|work| work.seeks),
+                "flushes_per_request": side.per_request(|work| work.flushes),
+                "disk_bytes_per_request": side.per_request(|work| work.bytes),
             })
         };
         json!({
@@ -250,6 +266,9 @@ impl Report {
         );
         if rows.iter().any(|row| matches!(row.work, Work::SlowSync(_))) {
             method += &format!(" {}", config.link.describe());
+        }
+        if rows.iter().any(Row::uses_hdds) {
+            method += &format!(" {}", hdd::METHOD);
         }
         for (owner, variables) in [("hf", &client_variables()), ("The baseline's hf", &config.baseline_env)] {
             for (name, value) in variables {
@@ -351,8 +370,14 @@ mod tests {
 
     /// Runs that each move 1 GB in one operation.
     fn side(label: &'static str, seconds: &[f64], cpu_s: f64) -> Side {
-        let sample =
-            |&seconds: &f64| Sample { operations: 1, bytes: 1_000_000_000, seconds, cpu_s, timed_out: false };
+        let sample = |&seconds: &f64| Sample {
+            operations: 1,
+            bytes: 1_000_000_000,
+            seconds,
+            cpu_s,
+            timed_out: false,
+            disk_work: None,
+        };
         Side { label, samples: seconds.iter().map(sample).collect() }
     }
 

@@ -2,6 +2,7 @@
 
 use crate::{
     data::{KIB, MIB, size_text},
+    hdd::device::{EXT4, Format, XFS},
     load::{DataSet, Load, Operation, RANGE_BYTES},
     report::Target,
     sync::SyncWork,
@@ -22,6 +23,12 @@ pub enum Work {
         topology: Topology,
         cached: bool,
     },
+    /// One process on simulated hard disks.
+    Hdd {
+        load: Load,
+        format: Format,
+    },
+    HddNightly,
     Sync(SyncWork),
     /// Sync over the emulated link.
     SlowSync(SyncWork),
@@ -53,8 +60,16 @@ const LOADS: [(Operation, u64); 11] = [
     (Operation::List(LISTED), 1),
 ];
 
+const HDD_LOADS: [(Operation, u64); 5] = [
+    (Operation::Put(16 * MIB), 1),
+    (Operation::Put(16 * MIB), 8),
+    (Operation::Put(64 * KIB), 1),
+    (Operation::Get(LARGE), 1),
+    (Operation::Get(LARGE), 8),
+];
+
 /// The rows that run by default against the peers, with their targets.
-const PEER_ROWS: [(&str, Option<Target>); 22] = [
+const PEER_ROWS: [(&str, Option<Target>); 33] = [
     ("put-16m-x8", Some(Target { ratio: 1.5, no_more_cpu: true })),
     ("put-16m-x1", at_least(1.2)),
     ("get-16m-x8", at_least(1.2)),
@@ -72,9 +87,20 @@ const PEER_ROWS: [(&str, Option<Target>); 22] = [
     ("cluster-get-4k-x32-cached", at_least(6.0)),
     ("hosts-put-16m-x8", at_least(1.2)),
     ("hosts-get-16m-x8", at_least(1.2)),
+    ("hdd-xfs-put-16m-x1", at_least(1.3)),
+    ("hdd-xfs-put-16m-x8", at_least(1.3)),
+    ("hdd-xfs-put-64k-x1", at_least(1.5)),
+    ("hdd-xfs-get-16m-x1", at_least(1.2)),
+    ("hdd-xfs-get-16m-x8", at_least(1.2)),
+    ("hdd-ext4-put-16m-x1", at_least(1.3)),
+    ("hdd-ext4-put-16m-x8", at_least(1.3)),
+    ("hdd-ext4-put-64k-x1", at_least(1.5)),
+    ("hdd-ext4-get-16m-x1", at_least(1.2)),
+    ("hdd-ext4-get-16m-x8", at_least(1.2)),
     ("sync-1g", at_least(1.5)),
     ("link-sync-files", at_least(10.0)),
     ("link-sync-1g", at_least(1.5)),
+    ("hdd-nightly", None),
     ("zipf", None),
     ("disk", None),
 ];
@@ -99,15 +125,17 @@ impl Row {
                 topology: Topology::Single,
                 ..
             } => Some("weed"),
-            Work::S3 { .. } | Work::BackupPuts | Work::BackupRestore => Some("minio"),
+            Work::S3 { .. } | Work::Hdd { .. } | Work::BackupPuts | Work::BackupRestore => Some("minio"),
             Work::Sync(_) | Work::SlowSync(_) => Some("syncthing"),
-            Work::Zipf | Work::Memory | Work::Disk | Work::BackupFolder => None,
+            Work::HddNightly | Work::Zipf | Work::Memory | Work::Disk | Work::BackupFolder => None,
         }
     }
 
     pub fn holdfast_programs(&self) -> &'static [&'static str] {
         match self.work {
             Work::S3 { .. }
+            | Work::Hdd { .. }
+            | Work::HddNightly
             | Work::Zipf
             | Work::Memory
             | Work::BackupPuts
@@ -116,6 +144,10 @@ impl Row {
             Work::Sync(_) | Work::SlowSync(_) => &["holdfast", "hf"],
             Work::Disk => &[],
         }
+    }
+
+    pub fn uses_hdds(&self) -> bool {
+        matches!(self.work, Work::Hdd { .. } | Work::HddNightly)
     }
 
     fn is_default(&self, against_baseline: bool) -> bool {
@@ -142,6 +174,11 @@ fn all(file_bytes: u64) -> Vec<Row> {
     for operation in [Operation::Put(16 * MIB), Operation::Get(LARGE)] {
         rows.push(s3_row(Load { operation, connections: 8 }, Topology::Hosts, false));
     }
+    for format in [XFS, EXT4] {
+        rows.extend(
+            HDD_LOADS.map(|(operation, connections)| hdd_row(Load { operation, connections }, format)),
+        );
+    }
     let large_file = SyncWork::LargeFile(file_bytes);
     let large_title = format!("Sync a {} file", size_text(file_bytes));
     let slow_title = format!("{large_title}, slow link");
@@ -151,6 +188,7 @@ fn all(file_bytes: u64) -> Vec<Row> {
         ("sync-1g", large_title.as_str(), Work::Sync(large_file)),
         ("link-sync-files", "Sync 10,000 files of 4 KiB, slow link", Work::SlowSync(SyncWork::ManyFiles)),
         ("link-sync-1g", slow_title.as_str(), Work::SlowSync(large_file)),
+        ("hdd-nightly", "Nightly image, simulated HDDs, xfs", Work::HddNightly),
         ("zipf", "Read cache on a Zipf workload", Work::Zipf),
         ("memory", "Memory with 64 uploads of 1 GiB at once", Work::Memory),
         ("backup-put", "PUTs during a backup", Work::BackupPuts),
@@ -162,9 +200,9 @@ fn all(file_bytes: u64) -> Vec<Row> {
     rows
 }
 
-fn s3_row(load: Load, topology: Topology, cached: bool) -> Row {
+fn name_and_title(operation: Operation) -> (String, String) {
     let short = |size| size_text(size).replace(' ', "").replace("iB", "").to_lowercase();
-    let (name, title) = match load.operation {
+    match operation {
         Operation::Put(size) => (format!("put-{}", short(size)), format!("PUT {}", size_text(size))),
         Operation::Get(set) => (format!("get-{}", short(set.size)), format!("GET {}", size_text(set.size))),
         Operation::Range(set) => (
@@ -172,7 +210,21 @@ fn s3_row(load: Load, topology: Topology, cached: bool) -> Row {
             format!("{} ranges of {}", size_text(RANGE_BYTES), size_text(set.size)),
         ),
         Operation::List(_) => ("list".to_owned(), "LIST pages of 1,000 keys".to_owned()),
-    };
+    }
+}
+
+fn hdd_row(load: Load, format: Format) -> Row {
+    let (name, title) = name_and_title(load.operation);
+    let cold = if matches!(load.operation, Operation::Get(_)) { ", cold" } else { "" };
+    Row {
+        name: format!("hdd-{}-{name}-x{}", format.name, load.connections),
+        title: format!("{title} x{}, simulated HDDs, {}{cold}", load.connections, format.name),
+        work: Work::Hdd { load, format },
+    }
+}
+
+fn s3_row(load: Load, topology: Topology, cached: bool) -> Row {
+    let (name, title) = name_and_title(load.operation);
     let (prefix, place) = match topology {
         Topology::Single => ("", "one process"),
         Topology::Cluster => ("cluster-", "cluster"),
@@ -191,7 +243,12 @@ fn s3_row(load: Load, topology: Topology, cached: bool) -> Row {
 }
 
 /// The rows with these names in catalog order, or the default rows if there are no names.
-pub fn select(names: &[String], against_baseline: bool, file_bytes: u64) -> Result<Vec<Row>, String> {
+pub fn select(
+    names: &[String],
+    against_baseline: bool,
+    is_root: bool,
+    file_bytes: u64,
+) -> Result<Vec<Row>, String> {
     let mut rows = all(file_bytes);
     if let Some(unknown) = names.iter().find(|name| !rows.iter().any(|row| row.name == **name)) {
         return Err(format!("there is no row `{unknown}`. Use --list to see the rows"));
@@ -199,6 +256,12 @@ pub fn select(names: &[String], against_baseline: bool, file_bytes: u64) -> Resu
     rows.retain(
         |row| if names.is_empty() { row.is_default(against_baseline) } else { names.contains(&row.name) },
     );
+    if !is_root {
+        if let Some(row) = rows.iter().find(|row| row.uses_hdds() && names.contains(&row.name)) {
+            return Err(format!("row `{}` needs root, because it mounts loop devices", row.name));
+        }
+        rows.retain(|row| !row.uses_hdds());
+    }
     Ok(rows)
 }
 
@@ -219,12 +282,12 @@ mod tests {
 
     #[test]
     fn every_target_belongs_to_a_row() {
-        assert_eq!(select(&[], false, MIB).unwrap().len(), PEER_ROWS.len());
+        assert_eq!(select(&[], false, true, MIB).unwrap().len(), PEER_ROWS.len());
     }
 
     #[test]
     fn a_baseline_covers_all_rows_but_the_backup() {
-        let covered = select(&[], true, MIB).unwrap();
+        let covered = select(&[], true, true, MIB).unwrap();
         let mut left_out = all(MIB);
         left_out.retain(|row| !covered.iter().any(|other| other.name == row.name));
         assert_eq!(
@@ -234,7 +297,13 @@ mod tests {
     }
 
     #[test]
+    fn simulated_disks_need_root() {
+        assert!(!select(&[], false, false, MIB).unwrap().iter().any(Row::uses_hdds));
+        assert!(select(&["hdd-nightly".into()], false, false, MIB).unwrap_err().contains("needs root"));
+    }
+
+    #[test]
     fn an_unknown_row_is_an_error() {
-        assert!(select(&["disk".into(), "dusk".into()], false, MIB).unwrap_err().contains("`dusk`"));
+        assert!(select(&["disk".into(), "dusk".into()], false, true, MIB).unwrap_err().contains("`dusk`"));
     }
 }

@@ -1,15 +1,14 @@
 //! Measures one row after another. A system starts for the first row that needs it and stops after the last.
 
 use crate::{
-    backup,
-    data::MIB,
-    disk,
+    backup, disk,
+    hdd::{self, device::Format},
     link::Sites,
     load::Load,
     memory,
     options::{Against, Config},
     process,
-    report::{Comparison, Outcome, Sample, Side, Target, Unit},
+    report::{Comparison, Outcome, Sample, Side, Target},
     rows::{BASELINE_TARGET, Row, Work},
     sync::SyncWork,
     sync_systems::SyncPair,
@@ -47,18 +46,25 @@ impl<'a> Runner<'a> {
     }
 
     fn dispatch(&mut self, row: &Row) -> io::Result<Outcome> {
-        let config = self.config;
+        let (config, scratch) = (self.config, self.scratch);
         match row.work {
             Work::S3 { load, cached, .. } => self.s3(row, load, cached).map(Outcome::Comparison),
+            Work::Hdd { load, format } => self.hdd(row, load, format).map(Outcome::Comparison),
+            Work::HddNightly => {
+                self.note(Tuning::ShortGrace, |spec| hdd::nightly::measure(spec, scratch, config))
+            }
             Work::Sync(work) => self.sync(row, work).map(Outcome::Comparison),
             Work::SlowSync(work) => self.slow_sync(row, work).map(Outcome::Comparison),
-            Work::Zipf => self
-                .note(Tuning::ReadCacheMib(zipf::cache_mib(config)), |system| zipf::measure(system, config)),
-            Work::Memory => self.note(Tuning::FixedBudgets, |system| memory::measure(system, config)),
-            Work::BackupPuts => backup::puts::measure(self.scratch, config),
-            Work::BackupRestore => backup::restore::measure(self.scratch, config),
-            Work::BackupFolder => backup::folder::measure(self.scratch, config),
-            Work::Disk => disk::measure(self.scratch, config),
+            Work::Zipf => self.note(Tuning::ReadCacheMib(zipf::cache_mib(config)), |spec| {
+                zipf::measure(&mut spec.start(scratch)?, config)
+            }),
+            Work::Memory => {
+                self.note(Tuning::FixedBudgets, |spec| memory::measure(&spec.start(scratch)?, config))
+            }
+            Work::BackupPuts => backup::puts::measure(scratch, config),
+            Work::BackupRestore => backup::restore::measure(scratch, config),
+            Work::BackupFolder => backup::folder::measure(scratch, config),
+            Work::Disk => disk::measure(scratch, config),
         }
     }
 
@@ -67,16 +73,12 @@ impl<'a> Runner<'a> {
     }
 
     /// Measures a single host of this build, and then one of the baseline if there is one.
-    fn note(
-        &self,
-        tuning: Tuning,
-        measure: impl Fn(&mut System) -> io::Result<Outcome>,
-    ) -> io::Result<Outcome> {
+    fn note(&self, tuning: Tuning, measure: impl Fn(&Spec) -> io::Result<Outcome>) -> io::Result<Outcome> {
         let topology = Topology::Single;
-        let ours = measure(&mut self.this_build(topology, tuning).start(self.scratch)?)?;
+        let ours = measure(&self.this_build(topology, tuning))?;
         let Against::Baseline(bin) = &self.config.against else { return Ok(ours) };
         let baseline = Spec::Holdfast { bin: bin.clone(), is_baseline: true, topology, tuning };
-        let theirs = baseline.start(self.scratch).and_then(|mut system| measure(&mut system));
+        let theirs = measure(&baseline);
         Ok(ours.with_baseline(theirs.map_err(blame(baseline.label()))?))
     }
 
@@ -84,6 +86,10 @@ impl<'a> Runner<'a> {
     fn specs(&self, row: &Row) -> Vec<Spec> {
         let Work::S3 { topology, cached, .. } = row.work else { return Vec::new() };
         let tuning = if cached { Tuning::ReadCacheMib(LARGE_CACHE_MIB) } else { Tuning::Uncached };
+        self.specs_with(row, topology, tuning)
+    }
+
+    fn specs_with(&self, row: &Row, topology: Topology, tuning: Tuning) -> Vec<Spec> {
         let mut specs = vec![self.this_build(topology, tuning)];
         match &self.config.against {
             Against::Peers(bin) if row.peer_program() == Some("weed") => {
@@ -130,11 +136,24 @@ impl<'a> Runner<'a> {
             load.run(system(side), self.config.duration)
         })?;
         Ok(Comparison {
-            unit: if load.request_bytes() >= MIB { Unit::Throughput } else { Unit::Requests },
+            unit: load.unit(),
             sides,
             target: self.target(row),
             hit_ratio: system(0).cache_counters().hit_ratio_since(counters).filter(|_| cached),
         })
+    }
+
+    fn hdd(&self, row: &Row, load: Load, format: Format) -> io::Result<Comparison> {
+        let specs = self.specs_with(row, Topology::Single, Tuning::Uncached);
+        let mut systems = [None, None];
+        let sides = alternate(self.config, specs.iter().map(Spec::label), |side| {
+            let spec = &specs[side];
+            let system = systems[side].take().map_or_else(|| spec.start_on_hdds(self.scratch, format), Ok)?;
+            let (system, sample) = hdd::run(load, spec, system, self.config)?;
+            systems[side] = Some(system);
+            Ok(sample)
+        })?;
+        Ok(Comparison { unit: load.unit(), sides, target: self.target(row), hit_ratio: None })
     }
 
     /// Side 0 is this build, and side 1 is what it is compared with.

@@ -111,6 +111,17 @@ impl Connection {
         self.read_response(&[200], |_| {}).map(drop)
     }
 
+    pub fn put_bytes(&mut self, key: &str, bytes: &[u8]) -> io::Result<()> {
+        self.send_head("PUT", key, "", &format!("content-length: {}\r\n", bytes.len()))?;
+        self.reader.get_mut().write_all(bytes)?;
+        self.read_response(&[200], |_| {}).map(drop)
+    }
+
+    pub fn delete(&mut self, key: &str) -> io::Result<()> {
+        self.send_head("DELETE", key, "", "")?;
+        self.read_response(&[204], |_| {}).map(drop)
+    }
+
     /// Passes an object of `size` bytes, or a range of it, to `sink`. Checks the status and the length.
     pub fn get(
         &mut self,

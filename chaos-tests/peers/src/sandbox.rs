@@ -43,6 +43,13 @@ pub fn run_self() -> io::Result<ExitCode> {
     Ok(if child.wait()?.success() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
+/// Whether this is the machine's root user. Root of a user namespace, as in the sandbox, cannot use loop devices.
+pub fn is_root() -> bool {
+    let is_mapped = |map: String| !map.split_whitespace().eq(["0", "0", "4294967295"]);
+    std::fs::metadata("/proc/self").is_ok_and(|process| process.uid() == 0)
+        && !std::fs::read_to_string("/proc/self/uid_map").is_ok_and(is_mapped)
+}
+
 /// Ends this process, and with it the sandbox, when the process that called [`run_self`] ends.
 pub fn exit_with_parent() {
     std::thread::spawn(|| {

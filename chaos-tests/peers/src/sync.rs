@@ -73,7 +73,7 @@ fn saves(pair: &mut SyncPair, count: u64) -> io::Result<Sample> {
         content.verify(File::open(pair.destination().join(name))?)?;
     }
     let cpu_s = (process::cpu_s(&pair.pids()) - cpu_before) / count as f64;
-    Ok(Sample { operations: 1, bytes: KIB, seconds: median(times), cpu_s, timed_out: false })
+    Ok(Sample { operations: 1, bytes: KIB, seconds: median(times), cpu_s, timed_out: false, disk_work: None })
 }
 
 /// Writes a tree of files outside the synced folder, then moves it in with one rename.
@@ -120,7 +120,7 @@ fn move_in(pair: &mut SyncPair, count: u64, size: u64, time_limit: Option<Durati
     if bytes == 0 {
         return Err(io::Error::other("nothing arrived within the time limit. Raise --link-seconds"));
     }
-    Ok(Sample { operations: arrived, bytes, seconds, cpu_s, timed_out })
+    Ok(Sample { operations: arrived, bytes, seconds, cpu_s, timed_out, disk_work: None })
 }
 
 fn write_file(path: &Path, content: Content) -> io::Result<()> {

@@ -4,6 +4,7 @@
 
 use crate::{
     data::{Content, MIB},
+    hdd::{Disks, device::Format},
     hosts,
     process::{self, Daemon},
     s3::{Connection, Endpoint},
@@ -31,13 +32,15 @@ pub enum Topology {
     Hosts,
 }
 
-/// The memory settings of a Holdfast server.
+/// The settings of a Holdfast server.
 #[derive(Clone, Copy, PartialEq)]
 pub enum Tuning {
     Uncached,
     ReadCacheMib(u64),
     /// No read cache, and the fixed budgets of the `memory` row.
     FixedBudgets,
+    /// No read cache, and garbage collection after one second.
+    ShortGrace,
 }
 
 /// A system to start, with the directory of its programs. Rows with equal specs share one running system.
@@ -71,6 +74,8 @@ pub struct System {
     /// The address of Holdfast's `/metrics`.
     metrics: Option<String>,
     processes: Processes,
+    /// Simulated disks. They follow the processes, which must be dropped first.
+    pub disks: Option<Disks>,
     dir: TempDir,
 }
 
@@ -78,7 +83,7 @@ pub struct System {
 #[derive(Default)]
 struct Processes {
     daemons: Vec<Daemon>,
-    _server: Option<Server>,
+    server: Option<Server>,
     _cluster: Option<ClusterNodes>,
 }
 
@@ -104,7 +109,31 @@ impl Spec {
 
     /// Starts the system below `scratch`, and waits until it stores objects.
     pub fn start(&self, scratch: &Path) -> io::Result<System> {
-        let dir = tempfile::tempdir_in(scratch)?;
+        self.start_in(tempfile::tempdir_in(scratch)?, MIB)
+    }
+
+    /// Starts a single process on new simulated disks.
+    pub fn start_on_hdds(&self, scratch: &Path, format: Format) -> io::Result<System> {
+        let (dir, disks) = (tempfile::tempdir_in(scratch)?, Disks::create(scratch, format)?);
+        fs::create_dir(dir.path().join("data"))?;
+        // Both servers have their drives here. With a link, removing `dir` never enters the disks.
+        std::os::unix::fs::symlink(disks.mounts(), dir.path().join("data/devices"))?;
+        let system = self.start_in(dir, MIB)?;
+        Ok(System { disks: Some(disks), ..system })
+    }
+
+    /// Stops the system cleanly, empties the caches of its simulated disks, and starts it again.
+    pub fn restart_cold(&self, system: System) -> io::Result<System> {
+        let System { dir, disks, data_sets, processes, .. } = system;
+        let _exit_code = processes.server.map(Server::stop);
+        processes.daemons.into_iter().try_for_each(|daemon| daemon.stop().map(drop))?;
+        disks.iter().try_for_each(Disks::remount)?;
+        // An empty probe adds no shards, and XFS preallocates no space for it.
+        let system = self.start_in(dir, 0)?;
+        Ok(System { disks, data_sets, ..system })
+    }
+
+    fn start_in(&self, dir: TempDir, probe_bytes: u64) -> io::Result<System> {
         let mut system = match self {
             Self::Holdfast { bin, topology: Topology::Single, tuning, .. } => holdfast(bin, *tuning, dir),
             Self::Holdfast { bin, topology: Topology::Cluster, tuning, .. } => cluster(bin, *tuning, dir)?,
@@ -117,7 +146,7 @@ impl Spec {
         };
         let mut last_error = String::new();
         let is_ready =
-            || probe(&system.endpoint, MIB).map_err(|error| last_error = error.to_string()).is_ok();
+            || probe(&system.endpoint, probe_bytes).map_err(|error| last_error = error.to_string()).is_ok();
         process::wait_until(self.label(), POLL_INTERVAL, &mut system.processes.daemons, is_ready)
             .map_err(|error| io::Error::other(format!("{error} (last request: {last_error})")))?;
         Ok(system)
@@ -126,10 +155,13 @@ impl Spec {
 
 pub const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
+/// The object that shows that a system is ready.
+pub const PROBE_KEY: &str = "ready";
+
 fn probe(endpoint: &Endpoint, size: u64) -> io::Result<()> {
     let mut connection = Connection::open(endpoint)?;
     connection.create_bucket()?;
-    connection.put("ready", Content::unique(size))
+    connection.put(PROBE_KEY, Content::unique(size))
 }
 
 impl System {
@@ -144,6 +176,7 @@ impl System {
             pids: daemons.iter().map(Daemon::pid).collect(),
             data_sets: BTreeMap::new(),
             metrics: None,
+            disks: None,
             processes: Processes { daemons, ..Processes::default() },
             dir,
         }
@@ -153,7 +186,7 @@ impl System {
         let mut system = Self::new(vec![server.s3.clone()], Vec::new(), dir);
         system.pids = vec![server.pid()];
         system.metrics = Some(server.metrics.clone());
-        system.processes._server = Some(server);
+        system.processes.server = Some(server);
         system
     }
 
@@ -162,13 +195,15 @@ impl System {
         self.dir.path().join("data")
     }
 
+    pub fn metric(&self, name: &str) -> f64 {
+        self.metrics.as_ref().map_or(0.0, |address| sum_series(&client::fetch(address, "/metrics"), name))
+    }
+
     /// Both counters are zero for a peer, and for a build without a read cache.
     pub fn cache_counters(&self) -> CacheCounters {
-        let page =
-            self.metrics.as_ref().map(|address| client::fetch(address, "/metrics")).unwrap_or_default();
         CacheCounters {
-            hits: sum_series(&page, "holdfast_read_cache_hits_total"),
-            misses: sum_series(&page, "holdfast_read_cache_misses_total"),
+            hits: self.metric("holdfast_read_cache_hits_total"),
+            misses: self.metric("holdfast_read_cache_misses_total"),
         }
     }
 }
@@ -191,7 +226,7 @@ fn sum_series(page: &str, name: &str) -> f64 {
 impl Tuning {
     pub fn environment(self) -> Vec<(&'static str, String)> {
         match self {
-            Self::Uncached => vec![("HOLDFAST_READ_CACHE", "0".into())],
+            Self::Uncached | Self::ShortGrace => vec![("HOLDFAST_READ_CACHE", "0".into())],
             Self::ReadCacheMib(mib) => vec![("HOLDFAST_READ_CACHE", format!("{mib}MiB"))],
             Self::FixedBudgets => vec![
                 ("HOLDFAST_READ_CACHE", "0".into()),
@@ -217,6 +252,9 @@ fn spawn_dev(bin: &Path, tuning: Tuning, dir: &Path, arguments: &[&str]) -> Serv
     let data = dir.join("data");
     let mut command = Command::new(bin.join("holdfast"));
     command.args(["dev", "--s3", "127.0.0.1:0", "--metrics", "127.0.0.1:0"]);
+    if tuning == Tuning::ShortGrace {
+        command.args(["--gc-grace", "1s"]);
+    }
     command.args(arguments).arg("--data").arg(&data);
     command.env("HOLDFAST_ACCESS_KEY", ACCESS_KEY).env("HOLDFAST_SECRET_KEY", SECRET_KEY);
     command.envs(tuning.environment());
@@ -276,7 +314,7 @@ fn minio(bin: &Path, topology: Topology, dir: TempDir) -> io::Result<System> {
         ports.map(|port| format!("{scheme}://{LOOPBACK_ALIAS}:{port}{root}/drive{port}")).collect()
     };
     let (ports, drives) = match topology {
-        Topology::Single => (7000..=7000, vec![format!("{root}/drive{{1...6}}")]),
+        Topology::Single => (7000..=7000, vec![format!("{root}/data/devices/dev-{{0...5}}")]),
         Topology::Cluster => (7001..=7006, drives("http", 7001..=7006)),
         Topology::Hosts => (7031..=7036, drives("https", 7031..=7036)),
     };
