@@ -72,6 +72,7 @@ mod tests {
             epoch: 300,
             maintenance: true,
             reclaim: false,
+            defer_flush: false,
             now_ms: 5,
         };
         let call =

@@ -13,7 +13,7 @@ use holdfast_core::{
     profile::Profile,
 };
 use holdfast_erasure::ErasureCode;
-use holdfast_gateway_object::{PackBuilder, ReadSession, WriteOutcome, WriteSession, open_chunk};
+use holdfast_gateway_object::{PackBuilder, ReadSession, SealedPack, WriteOutcome, WriteSession, open_chunk};
 use holdfast_storage_node_store::{PutShard, ShardId, ShardStore, SimDisk, StoreConfig, WriteClass};
 use std::{collections::BTreeMap, fmt::Write as _, time::Duration};
 
@@ -28,6 +28,8 @@ pub enum Planted {
     LyingDisks,
     /// Packs are acknowledged with fewer shards than the quorum.
     NoQuorum,
+    /// An upload commits when its shards are written, before their flush.
+    CommitBeforeFlush,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -104,7 +106,7 @@ pub fn run(seed: u64, planted: Planted) -> Report {
 impl World {
     fn step(&mut self) {
         match self.rng.below(10) {
-            0..=4 => self.write_pack(),
+            0..=4 => self.upload(),
             5 => self.power_cut(),
             6 => {
                 let device = self.rng.below(DEVICES as u64) as usize;
@@ -119,7 +121,7 @@ impl World {
         }
     }
 
-    fn write_pack(&mut self) {
+    fn new_pack(&mut self) -> (SealedPack, Vec<Bytes>) {
         let mut builder = PackBuilder::new(self.buffers.take());
         let mut chunks = Vec::new();
         for _ in 0..1 + self.rng.below(4) {
@@ -130,23 +132,36 @@ impl World {
             chunks.push(plain);
         }
         let id = PackId::new(PgId(0), self.rng.bytes());
-        let sealed = builder.seal(id, DomainId(1), &self.code);
+        (builder.seal(id, DomainId(1), &self.code), chunks)
+    }
+
+    /// Writes one device's shards of a run with one flush, unless the power fails just before it.
+    fn write_shards(&self, index: usize, packs: &[(SealedPack, Vec<Bytes>)], loses_power: bool) -> bool {
+        let Device { disk, store: Some(store), .. } = &self.devices[index] else { return false };
+        let puts = packs.iter().map(|(sealed, _)| PutShard {
+            id: ShardId { pack: sealed.id, index: index as u8 },
+            epoch: Epoch(1),
+            class: WriteClass::User,
+            now_ms: 1,
+            payload: sealed.shards[index].clone(),
+        });
+        let before_flush = std::iter::from_fn(|| loses_power.then(|| disk.break_down()).and(None));
+        let answers = store.put_each(&mut puts.chain(before_flush));
+        self.planted == Planted::CommitBeforeFlush || answers.is_ok_and(|all| all.iter().all(Result::is_ok))
+    }
+
+    fn upload(&mut self) {
+        let count = if self.rng.chance(20) { 3 } else { 1 };
+        let packs: Vec<_> = (0..count).map(|_| self.new_pack()).collect();
         let second = Duration::from_secs(1);
         let mut session = WriteSession::new(self.code.profile(), 0, Duration::ZERO, second, 3 * second);
-        // A device or two may be down while the pack is written.
+        // A device or two may be down while the packs are written.
         let down = if self.rng.chance(30) { 1 << self.rng.below(DEVICES as u64) } else { 0u32 };
         let down = down | if self.rng.chance(10) { 1 << self.rng.below(DEVICES as u64) } else { 0 };
-        for (index, payload) in sealed.shards.iter().enumerate() {
-            let shard = ShardId { pack: id, index: index as u8 };
-            let put = PutShard {
-                id: shard,
-                epoch: Epoch(1),
-                class: WriteClass::User,
-                now_ms: 1,
-                payload: payload.clone(),
-            };
-            let store = self.devices[index].store.as_ref().filter(|_| down >> index & 1 == 0);
-            let stored = store.is_some_and(|store| matches!(store.put(&[put]).as_deref(), Ok([Ok(())])));
+        let unflushed = if self.rng.chance(20) { self.rng.below(1 << DEVICES) } else { 0 };
+        for index in 0..DEVICES {
+            let stored =
+                down >> index & 1 == 0 && self.write_shards(index, &packs, unflushed >> index & 1 == 1);
             session.handle_result(index, stored);
         }
         let outcome = match session.poll_outcome(2 * second) {
@@ -155,14 +170,16 @@ impl World {
             }
             other => other,
         };
-        let _infallible = writeln!(self.report.trace, "write {id} {outcome:?}");
-        if let Some(WriteOutcome::Durable { missing }) = outcome {
-            self.report.acknowledged += 1;
-            let entries = sealed.entries.iter().copied().zip(chunks).collect();
-            self.packs.insert(id, Written { shard_len: sealed.shard_len, entries, missing });
+        for (SealedPack { id, entries, shard_len, .. }, chunks) in packs {
+            let _infallible = writeln!(self.report.trace, "write {id} {outcome:?}");
+            if let Some(WriteOutcome::Durable { missing }) = outcome {
+                self.report.acknowledged += 1;
+                let entries = entries.into_iter().zip(chunks).collect();
+                self.packs.insert(id, Written { shard_len, entries, missing });
+            }
         }
         // Missing shards are repaired first, as in production. Until then one more fault is survived.
-        match self.rng.below(3) {
+        match if unflushed == 0 { self.rng.below(3) } else { 0 } {
             0 => self.power_cut(),
             1 => self.replace_disks(1),
             _ => {}

@@ -334,7 +334,11 @@ fn planted_bugs_in_devices_are_caught() {
 #[test]
 fn planted_bugs_in_objects_are_caught() {
     use objects::Planted;
-    let cases = [(Planted::LyingDisks, 0, "cannot be read"), (Planted::NoQuorum, 2, "cannot be read")];
+    let cases = [
+        (Planted::LyingDisks, 0, "cannot be read"),
+        (Planted::NoQuorum, 2, "cannot be read"),
+        (Planted::CommitBeforeFlush, 0, "cannot be read"),
+    ];
     assert_caught(&cases, |seed, planted| objects::run(seed, planted).violation);
 }
 

@@ -126,11 +126,6 @@ impl Meter {
         Some(if state.pacers.is_empty() { share.clone() } else { paced.clone() })
     }
 
-    /// Whether other downloads that use this request's share have to wait.
-    pub fn is_short_of_download_memory(&self) -> bool {
-        self.download_share().is_some_and(|share| share.is_used_up())
-    }
-
     pub fn is_paced(&self) -> bool {
         !self.state().pacers.is_empty()
     }
@@ -169,19 +164,19 @@ pub struct Paced<B> {
     /// Bytes that were read and not passed on, and the wait of their first piece.
     rest: Bytes,
     wait: Option<Pin<Box<Sleep>>>,
-    _sending: Option<Sending>,
+    sending: Option<Sending>,
 }
 
 impl<B> Paced<B> {
     fn new(body: B, meter: Meter) -> Self {
-        Self { body, meter, rest: Bytes::new(), wait: None, _sending: None }
+        Self { body, meter, rest: Bytes::new(), wait: None, sending: None }
     }
 
     /// A body that also keeps the request's reservations until it is dropped.
     pub fn response(body: B, meter: Meter) -> Self {
         let reservations = std::mem::take(&mut meter.state().reservations);
         let sending = Sending { meter: meter.clone(), _reservations: reservations };
-        Self { _sending: Some(sending), ..Self::new(body, meter) }
+        Self { sending: Some(sending), ..Self::new(body, meter) }
     }
 
     pub fn into_inner(self) -> B {
@@ -231,6 +226,9 @@ impl<B: Body<Data = Bytes> + Unpin> Body for Paced<B> {
         context: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, B::Error>>> {
         let frame = ready!(self.poll_paced(context));
+        if self.sending.is_some() {
+            return Poll::Ready(frame);
+        }
         let data = frame
             .as_ref()
             .and_then(|frame| frame.as_ref().ok()?.data_ref())
@@ -301,6 +299,7 @@ mod tests {
 
     #[tokio::test]
     async fn paced_downloads_and_other_users_leave_a_users_download_memory_free() {
+        let is_used_up = |meter: &Meter| meter.download_share().is_some_and(|share| share.is_used_up());
         use crate::budget::Budget;
         let (plain, paced) = (Budget::new(12, None), Budget::new(4, Some(8)));
         let users = [("ann", true), ("bob", true), ("eve", true), ("joe", false), ("kim", false)];
@@ -316,11 +315,8 @@ mod tests {
         for busy in [0, 1, 3] {
             held.push(meters[busy].download_share().expect("a share").reserve(100).await);
         }
-        assert_eq!(
-            meters.each_ref().map(Meter::is_short_of_download_memory),
-            [true, true, true, true, false]
-        );
+        assert_eq!(meters.each_ref().map(is_used_up), [true, true, true, true, false]);
         drop(held);
-        assert!(!meters.iter().any(Meter::is_short_of_download_memory));
+        assert!(!meters.iter().any(is_used_up));
     }
 }

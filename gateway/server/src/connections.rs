@@ -7,6 +7,7 @@ use crate::{
     patience,
     routes::Routes,
     streams::{OfConnection, Streams},
+    ticket::Ticket,
     tls::DoorTls,
     web_routes::WebRoutes,
 };
@@ -26,10 +27,12 @@ use holdfast_gateway_iam::Iam;
 use holdfast_gateway_nextcloud::Nextcloud;
 use holdfast_gateway_pipeline::Engine;
 use holdfast_gateway_preview::Previews;
-use holdfast_gateway_s3::{Domains, FLUSH_EVERY, Front, READ_BUFFER, method_label, refuse, slow_down};
+use holdfast_gateway_s3::{
+    Domains, FLUSH_EVERY, Front, READ_BUFFER, RequestBody, method_label, refuse, slow_down,
+};
 use holdfast_gateway_web::{Links, WebApp};
 use hyper::{
-    Method, Request, Response, StatusCode,
+    Method, Request, Response, StatusCode, Version,
     body::Incoming,
     header::{CONNECTION, HeaderValue},
     server::conn::{http1, http2},
@@ -130,7 +133,7 @@ pub async fn serve(
         )
     });
     let routes = Routes { iam: Iam::new(gateway.meta().clone(), gateway.identities.clone()), links, minio };
-    // The remaining connections can be told to try again. One address gets three quarters of each limit.
+    // One address gets three quarters of each limit.
     let requests = connections / 8 * 7;
     let front = Front::new(gateway.clone(), domains, Arc::new(routes), (requests, requests / 4 * 3));
     let server = Connections {
@@ -138,6 +141,7 @@ pub async fn serve(
         web: None,
         engine: gateway.engine.clone(),
         streams: Streams::new(2 * connections),
+        ticket: Ticket::new(connections),
         proxies,
         idle_timeout,
         closing,
@@ -214,6 +218,7 @@ struct Connections {
     web: Option<Arc<WebRoutes>>,
     engine: Engine,
     streams: Streams,
+    ticket: Ticket,
     proxies: Proxies,
     idle_timeout: Duration,
     /// Set shortly before a stop. HTTP/1 clients are then asked to reconnect; HTTP/2 clients get GOAWAY at the stop.
@@ -236,6 +241,13 @@ struct Origin {
     peer: Peer,
     /// It is a trusted HTTP proxy, whose requests come from many clients.
     is_proxy: bool,
+}
+
+impl Origin {
+    /// The address whose limit the connection counts against. A proxy has none.
+    fn limited_address(self) -> Option<IpAddr> {
+        (!self.is_proxy).then(|| address_of(self.peer.address))
+    }
 }
 
 /// Tells the operator, once, about a proxy that is missing from the configuration.
@@ -267,7 +279,7 @@ impl Connections {
             origin.is_proxy = client.is_some_and(|client| self.proxies.trusts(client.address.ip()));
             origin.peer = client.unwrap_or(origin.peer);
         }
-        let seat = (!origin.is_proxy).then(|| of_address.take(address_of(origin.peer.address)));
+        let seat = origin.limited_address().map(|address| of_address.take(address));
         if matches!(seat, Some(None)) {
             tracing::debug!(address = %origin.peer.address, "connection closed: too many connections from this address");
             return;
@@ -380,6 +392,7 @@ impl Connections {
         let span = crate::traces::start(&request);
         let is_http1 = streams.is_none();
         let mut response = match client {
+            Ok(_) if !self.ticket.is_served(origin.limited_address()) => self.turn_away(request),
             Ok(peer) => span.handle().wrap(self.answer_patiently(peer, request, streams)).await?,
             Err(error) => {
                 tracing::warn!(proxy = %origin.peer.address, %error, "request refused");
@@ -403,8 +416,8 @@ impl Connections {
         &self,
         peer: Peer,
         request: Request<Incoming>,
-        meter: Meter,
     ) -> Result<Response<s3s::Body>, s3s::HttpError> {
+        let meter = Meter::default();
         let response = match &self.web {
             Some(web) => match crate::minio_health::web_probe(&request, &web.availability) {
                 Some(response) => response,
@@ -426,17 +439,22 @@ impl Connections {
         request: Request<Incoming>,
         streams: Option<Arc<OfConnection>>,
     ) -> Result<Response<s3s::Body>, s3s::HttpError> {
-        let (engine, write_timeout) = (self.engine.clone(), self.engine.config().client_timeout);
-        let meter = Meter::default();
-        let own = meter.clone();
-        let others_wait = move || engine.is_short_of_memory_to_read() || own.is_short_of_download_memory();
-        let patient = |body| patience::patient(body, write_timeout, others_wait, streams.is_some());
-        let Some(streams) = &streams else { return Ok(self.route(peer, request, meter).await?.map(patient)) };
-        let Some(place) = streams.take() else {
-            self.engine.metrics().requests.with_label_values(&[method_label(request.method()), "503"]).inc();
-            // A body would be one more that nobody takes.
-            return Ok(slow_down().map(|_| s3s::Body::empty()));
-        };
-        Ok(self.route(peer, request, meter).await?.map(|body| place.until_sent(patient(body))))
+        let Some(streams) = &streams else { return self.route(peer, request).await };
+        let Some(place) = streams.take() else { return Ok(self.turn_away(request)) };
+        let patient = |body| patience::patient(body, self.engine.config().client_timeout);
+        Ok(self.route(peer, request).await?.map(|body| place.until_sent(patient(body))))
+    }
+
+    /// Asks the client to try again. The answer has no body, which a client could leave unread.
+    fn turn_away(&self, request: Request<Incoming>) -> Response<s3s::Body> {
+        let (head, body) = request.into_parts();
+        self.engine.metrics().requests.with_label_values(&[method_label(&head.method), "503"]).inc();
+        // This drains the body, so that a client that is still sending gets the answer.
+        drop(RequestBody::of(body, head.version, &head.headers));
+        let mut response = slow_down().map(|_| s3s::Body::empty());
+        if head.version <= Version::HTTP_11 {
+            response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
+        }
+        response
     }
 }

@@ -12,6 +12,7 @@ mod patience;
 mod routes;
 mod streams;
 mod sync_tunnel;
+mod ticket;
 mod tls;
 mod traces;
 mod web_routes;

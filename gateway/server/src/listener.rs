@@ -9,6 +9,10 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 /// The kernel lowers this to `net.core.somaxconn`.
 const BACKLOG: u32 = 65_535;
 
+/// Unsent bytes that the kernel keeps for a connection. With its default of megabytes, a slow client seems to have stopped.
+#[cfg(target_os = "linux")]
+const UNSENT_BYTES: u32 = 256 << 10;
+
 /// A listener with a long queue. The usual 128 overflow when a program opens its
 /// pool, and each connection beyond them waits a second for its SYN to be sent again.
 ///
@@ -17,6 +21,9 @@ const BACKLOG: u32 = 65_535;
 pub fn listen(address: SocketAddr) -> std::io::Result<TcpListener> {
     let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
     socket.set_reuseaddr(true)?;
+    // Accepted connections inherit it.
+    #[cfg(target_os = "linux")]
+    let _unsupported = socket2::SockRef::from(&socket).set_tcp_notsent_lowat(UNSENT_BYTES);
     socket.bind(address)?;
     socket.listen(BACKLOG)
 }

@@ -59,6 +59,9 @@ pub const PATIENCE: Duration = Duration::from_secs(60);
 /// Bytes a second that a frame comes in, or goes, at least: several streams share slow lines.
 const BYTES_A_SECOND: u64 = 1 << 10;
 
+/// The most bytes of earlier frames that a frame is given time for.
+const BACKLOG_MAX: usize = 256 << 10;
+
 /// How long a frame of so many bytes may take.
 pub fn patience_for(bytes: usize) -> Duration {
     PATIENCE + Duration::from_secs(bytes as u64 / BYTES_A_SECOND)
@@ -82,6 +85,8 @@ pub struct Stream {
     /// Returns how long a frame of so many bytes must wait.
     pace: Option<Box<dyn Fn(usize) -> Duration + Send + Sync>>,
     activity: Activity,
+    /// Sent bytes that may still be in buffers. A small frame waits behind them.
+    backlog: usize,
 }
 
 fn stalled() -> io::Error {
@@ -90,7 +95,12 @@ fn stalled() -> io::Error {
 
 impl Stream {
     fn new(wire: impl Duplex + 'static, activity: Activity) -> Self {
-        Self { wire: BufReader::with_capacity(size_of::<u32>(), Box::new(wire)), pace: None, activity }
+        Self {
+            wire: BufReader::with_capacity(size_of::<u32>(), Box::new(wire)),
+            pace: None,
+            activity,
+            backlog: 0,
+        }
     }
 
     /// Marks a call that mostly waits, such as a subscription. Its connection is then checked less often.
@@ -129,7 +139,8 @@ impl Stream {
             self.wire.write_all(rest).await?;
             self.wire.flush().await
         };
-        timeout(patience_for(frame.len()), sent).await.map_err(|_| stalled())??;
+        timeout(patience_for(frame.len().max(self.backlog)), sent).await.map_err(|_| stalled())??;
+        self.backlog = (self.backlog + frame.len()).min(BACKLOG_MAX);
         SENT.fetch_add(frame.len() as u64, Ordering::Relaxed);
         Ok(())
     }

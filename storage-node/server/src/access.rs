@@ -1,10 +1,10 @@
 //! A device as its users see it: in this process or behind the network.
 
-use crate::{Device, RemoteDevice};
+use crate::{Device, Flush, RemoteDevice};
 use bytes::Bytes;
 use holdfast_core::ids::PartitionId;
 use holdfast_net::trace::{Span, SpanKind};
-use holdfast_storage_node_store::{Checksums, Inventory, PutShard, ShardError, ShardId};
+use holdfast_storage_node_store::{Inventory, PutShard, ReadOptions, ShardError, ShardId};
 use std::sync::Arc;
 
 /// A device in service.
@@ -19,12 +19,12 @@ impl DeviceAccess {
     ///
     /// # Errors
     /// As the shard store's, and where the device cannot be reached.
-    pub async fn put(&self, shard: PutShard) -> Result<(), ShardError> {
+    pub async fn put(&self, shard: PutShard, flush: Flush) -> Result<(), ShardError> {
         let span = Span::child("shard write", SpanKind::Client);
         span.set("holdfast.bytes", shard.payload.len() as i64);
         match self {
-            Self::Local(device) => span.wrap(device.put(shard)).await,
-            Self::Remote(device) => span.wrap(device.put(shard)).await,
+            Self::Local(device) => span.wrap(device.put(shard, flush)).await,
+            Self::Remote(device) => span.wrap(device.put(shard, flush)).await,
         }
     }
 
@@ -33,7 +33,7 @@ impl DeviceAccess {
     /// # Errors
     /// As the shard store's, and where the device cannot be reached.
     pub async fn read(&self, id: ShardId, offset: u32, len: u32) -> Result<Bytes, ShardError> {
-        self.read_with(id, offset, len, Checksums::Verify).await
+        self.read_with(id, offset, len, ReadOptions::VERIFIED).await
     }
 
     /// As [`DeviceAccess::read`], but the caller chooses whether the bytes are verified.
@@ -45,15 +45,15 @@ impl DeviceAccess {
         id: ShardId,
         offset: u32,
         len: u32,
-        checksums: Checksums,
+        options: ReadOptions,
     ) -> Result<Bytes, ShardError> {
         let span = Span::child("shard read", SpanKind::Client);
         span.set("holdfast.bytes", i64::from(len));
         match self {
             Self::Local(device) => {
-                span.wrap(device.blocking(move |device| device.read(id, offset, len, checksums))).await
+                span.wrap(device.blocking(move |device| device.read(id, offset, len, options))).await
             }
-            Self::Remote(device) => span.wrap(device.read(id, offset, len, checksums)).await,
+            Self::Remote(device) => span.wrap(device.read(id, offset, len, options)).await,
         }
     }
 

@@ -12,9 +12,11 @@ mod load;
 mod metrics;
 mod notes;
 mod remote;
+mod seeks;
 mod service;
 mod slowness;
 mod superblock;
+mod writer;
 
 pub use access::DeviceAccess;
 pub use remote::RemoteDevice;
@@ -26,18 +28,20 @@ pub use index::IndexOptions;
 pub use metrics::{DeviceMetrics, DeviceSeries};
 pub use notes::ScrubProgress;
 pub use superblock::{Superblock, SuperblockError};
+pub use writer::Flush;
 
 use bytes::Bytes;
-use crossbeam_channel::{Receiver, Sender, bounded};
+use crossbeam_channel::{Sender, bounded};
 use holdfast_core::{
     ids::{DeviceId, Incarnation, PartitionId},
     kv::KvError,
 };
 use holdfast_kv::{Family, durable::DirLock};
 use holdfast_storage_node_store::{
-    Checksums, FsDisk, Inventory, PutShard, Recovered, ScrubEntry, ShardError, ShardId, ShardStore, Space,
+    FsDisk, Inventory, PutShard, ReadOptions, Recovered, ScrubEntry, ShardError, ShardId, ShardStore, Space,
     Usage,
 };
+use seeks::SeekDetector;
 use slowness::Operation;
 use std::{
     io,
@@ -55,14 +59,11 @@ use tokio::{
     sync::{Semaphore, oneshot},
     time::timeout,
 };
+use writer::{Put, write_batches};
 
 /// Shards that wait for the writing thread; more are refused. Each keeps its pack's buffer in memory, so that a disk that
 /// hangs must not gather many.
 const QUEUE: usize = 64;
-
-/// Shards, and bytes of them, that share a sync at most: a bound on how long the first one waits.
-const BATCH_SHARDS: usize = 64;
-const BATCH_BYTES: usize = 32 << 20;
 
 /// Threads that wait for one disk at once.
 const WAITING_MAX: usize = 32;
@@ -105,11 +106,6 @@ pub enum DeviceError {
 
 type FsStore = ShardStore<FsDisk, Family>;
 
-struct Put {
-    shard: PutShard,
-    answer: oneshot::Sender<Result<(), ShardError>>,
-}
-
 /// A device in service. Cheap to clone; the thread ends when the last clone is dropped.
 #[derive(Clone)]
 pub struct Device {
@@ -126,6 +122,7 @@ pub struct Device {
     rooting: Arc<Mutex<()>>,
     scrub: Arc<Mutex<ScrubProgress>>,
     waiting: Arc<Semaphore>,
+    seeks: Arc<SeekDetector>,
     /// Something takes longer than anybody waits.
     hangs: Arc<AtomicBool>,
     /// Held while space is given back.
@@ -234,6 +231,7 @@ impl Device {
             rooting: Arc::default(),
             scrub: Arc::default(),
             waiting: Arc::new(Semaphore::new(WAITING_MAX)),
+            seeks: Arc::default(),
             hangs: Arc::default(),
             maintaining: Arc::default(),
         };
@@ -258,11 +256,11 @@ impl Device {
     ///
     /// # Errors
     /// As [`ShardStore::put`]'s inner ones.
-    pub async fn put(&self, shard: PutShard) -> Result<(), ShardError> {
+    pub async fn put(&self, shard: PutShard, flush: Flush) -> Result<(), ShardError> {
         let stopped = || ShardError::Disk(io::Error::other("the device has stopped"));
         let (answer, outcome) = oneshot::channel();
         let queue = self.writer.queue.as_ref().ok_or_else(stopped)?;
-        queue.try_send(Put { shard, answer }).map_err(|_| stopped())?;
+        queue.try_send(Put { shard, flush, answer }).map_err(|_| stopped())?;
         outcome.await.map_err(|_| stopped())?
     }
 
@@ -329,10 +327,12 @@ impl Device {
         id: ShardId,
         offset: u32,
         len: u32,
-        checksums: Checksums,
+        options: ReadOptions,
     ) -> Result<Bytes, ShardError> {
         let start = Instant::now();
-        let result = self.observe_read(len, || self.store.read_with(id, offset, len, checksums));
+        let options = ReadOptions { prefetch: options.prefetch && self.seeks.is_seeking(), ..options };
+        let result = self.observe_read(len, || self.store.read_with(id, offset, len, options));
+        self.seeks.record(start.elapsed());
         self.metrics.load.reads.record(result.as_ref().map_or(0, Bytes::len), start.elapsed());
         result.inspect(|bytes| self.metrics.read_bytes.inc_by(bytes.len() as u64))
     }
@@ -540,69 +540,4 @@ fn publish_usage(store: &FsStore, metrics: &DeviceMetrics, health: &Health) {
     metrics.live_bytes.set(usage.live as i64);
     metrics.shards.set(usage.shards as i64);
     health.nearly_full.store(store.nearly_full().unwrap_or(true), Ordering::Relaxed);
-}
-
-/// Marks a device as failed where the thread that writes to it panics.
-struct FailsOnPanic<'a>(&'a AtomicBool);
-
-impl Drop for FailsOnPanic<'_> {
-    fn drop(&mut self) {
-        if thread::panicking() {
-            self.0.store(true, Ordering::Release);
-        }
-    }
-}
-
-/// Writes what waits, a batch a sync, until all senders are gone.
-fn write_batches(store: &FsStore, queue: &Receiver<Put>, metrics: &DeviceMetrics, health: &Health) {
-    // However this ends while others may still want to write, the device must be opened anew.
-    let _failed = FailsOnPanic(&health.failed);
-    while let Ok(first) = queue.recv() {
-        let mut bytes = first.shard.payload.len();
-        let mut shards = vec![first.shard];
-        let mut answers = vec![first.answer];
-        while shards.len() < BATCH_SHARDS && bytes < BATCH_BYTES {
-            let Ok(next) = queue.try_recv() else { break };
-            bytes += next.shard.payload.len();
-            shards.push(next.shard);
-            answers.push(next.answer);
-        }
-        let start = Instant::now();
-        match metrics.monitor.track(|| store.put(&shards)) {
-            Ok(results) => {
-                metrics.put_seconds.observe(start.elapsed().as_secs_f64());
-                metrics.put_bytes.inc_by(bytes as u64);
-                metrics.put_batches.inc();
-                metrics.load.writes.record(bytes, start.elapsed());
-                metrics.monitor.record(
-                    Operation::Write { shards: shards.len() as u32 },
-                    bytes,
-                    start.elapsed(),
-                );
-                publish_usage(store, metrics, health);
-                // Whoever opens it anew begins behind the place that cannot be written.
-                let broken = results.iter().find_map(|result| match result {
-                    Err(error @ ShardError::Disk(_)) => Some(error),
-                    Ok(()) | Err(_) => None,
-                });
-                let is_broken = broken.inspect(|error| health.take_out_of_service(error)).is_some();
-                for (answer, result) in answers.into_iter().zip(results) {
-                    if result.is_err() {
-                        metrics.put_errors.inc();
-                    }
-                    // Nobody may be waiting any more: the pack was acknowledged without this shard.
-                    let _unheard = answer.send(result);
-                }
-                if is_broken {
-                    return;
-                }
-            }
-            // A sync or the index failed. Dropping the answers fails every shard of the batch.
-            Err(error) => {
-                metrics.put_errors.inc_by(answers.len() as u64);
-                health.take_out_of_service(&error);
-                return;
-            }
-        }
-    }
 }

@@ -1,5 +1,6 @@
 //! A device of another process.
 
+use crate::Flush;
 use bytes::Bytes;
 use holdfast_core::{
     ids::{DeviceId, Epoch, PackId, PartitionId},
@@ -7,7 +8,9 @@ use holdfast_core::{
 };
 use holdfast_net::{NetError, Remote};
 use holdfast_proto::{self as proto, Failure, call::Method, failure::Code};
-use holdfast_storage_node_store::{Checksums, Inventory, PutShard, ShardError, ShardId, WriteClass};
+use holdfast_storage_node_store::{
+    Checksums, Inventory, PutShard, ReadOptions, ShardError, ShardId, WriteClass,
+};
 use std::{
     io,
     sync::{
@@ -72,7 +75,7 @@ impl RemoteDevice {
     ///
     /// # Errors
     /// As [`crate::Device::put`], and where it cannot be reached.
-    pub async fn put(&self, shard: PutShard) -> Result<(), ShardError> {
+    pub async fn put(&self, shard: PutShard, flush: Flush) -> Result<(), ShardError> {
         let put = proto::PutShard {
             device: self.id.0,
             pack: shard.id.pack.as_bytes().to_vec(),
@@ -81,6 +84,7 @@ impl RemoteDevice {
             maintenance: shard.class != WriteClass::User,
             reclaim: shard.class == WriteClass::Reclaim,
             now_ms: shard.now_ms,
+            defer_flush: flush == Flush::Deferred,
         };
         self.call(Method::PutShard(put), shard.payload).await.map(|_| ())
     }
@@ -94,7 +98,7 @@ impl RemoteDevice {
         id: ShardId,
         offset: u32,
         len: u32,
-        checksums: Checksums,
+        options: ReadOptions,
     ) -> Result<Bytes, ShardError> {
         let read = proto::ReadShard {
             device: self.id.0,
@@ -102,7 +106,8 @@ impl RemoteDevice {
             index: u32::from(id.index),
             offset,
             len,
-            skip_checksums: checksums == Checksums::Skip,
+            skip_checksums: options.checksums == Checksums::Skip,
+            prefetch: options.prefetch,
         };
         let bytes = self.call(Method::ReadShard(read), Bytes::new()).await?;
         if bytes.len() != len as usize {

@@ -1,7 +1,7 @@
 //! What a storage node answers to others.
 
 use crate::{
-    Device, Foreground,
+    Device, Flush, Foreground,
     remote::{encode_page, failure_of, parse_name},
 };
 use bytes::Bytes;
@@ -12,7 +12,7 @@ use holdfast_core::{
 };
 use holdfast_net::{Answer, Caller, Handler, at_once};
 use holdfast_proto::{DeviceList, Done, Failure, call::Method, failure::Code, reply};
-use holdfast_storage_node_store::{Checksums, PutShard, ShardError, ShardId, WriteClass};
+use holdfast_storage_node_store::{Checksums, PutShard, ReadOptions, ShardError, ShardId, WriteClass};
 use std::sync::Arc;
 
 /// Shards that one call lists, at most.
@@ -103,8 +103,9 @@ impl ShardService {
                 };
                 let id = name(&put.pack, put.index)?;
                 let shard = PutShard { id, epoch: Epoch(put.epoch), class, now_ms: put.now_ms, payload };
+                let flush = if put.defer_flush { Flush::Deferred } else { Flush::Now };
                 Ok(Box::pin(async move {
-                    device.put(shard).await.map_err(|error| failure_of(&error))?;
+                    device.put(shard, flush).await.map_err(|error| failure_of(&error))?;
                     Ok((reply::Result::Done(Done {}), Bytes::new()))
                 }))
             }
@@ -116,7 +117,8 @@ impl ShardService {
                     self.foreground.served();
                 }
                 let checksums = if read.skip_checksums { Checksums::Skip } else { Checksums::Verify };
-                Ok(blocking(device, move |device| device.read(id, read.offset, read.len, checksums)))
+                let options = ReadOptions { checksums, prefetch: read.prefetch };
+                Ok(blocking(device, move |device| device.read(id, read.offset, read.len, options)))
             }
             Method::DeleteShards(delete) => {
                 let device = self.device(delete.device, from)?;

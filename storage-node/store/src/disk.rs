@@ -40,6 +40,9 @@ pub trait Disk {
     /// Reads exactly `into`; bytes beyond the end of the file are zeros.
     fn read(&self, segment: SegmentId, offset: u64, into: &mut [u8]) -> io::Result<()>;
 
+    /// Starts reading a range into the cache, if there is one.
+    fn prefetch(&self, _segment: SegmentId, _offset: u64, _len: u64) {}
+
     /// As [`Disk::read`], from the medium and not from a cache of it.
     fn read_medium(&self, segment: SegmentId, offset: u64, into: &mut [u8]) -> io::Result<()>;
 

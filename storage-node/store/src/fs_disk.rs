@@ -10,7 +10,7 @@ use rustix::fs::{Advice, FallocateFlags, OFlags, fadvise, fallocate, statvfs};
 use std::{
     fs::{self, File, OpenOptions},
     io::{self, IoSlice},
-    num::NonZeroUsize,
+    num::{NonZeroU64, NonZeroUsize},
     os::unix::fs::{FileExt, OpenOptionsExt},
     path::{Path, PathBuf},
     sync::{
@@ -220,6 +220,12 @@ impl Disk for FsDisk {
 
     fn read(&self, segment: SegmentId, offset: u64, into: &mut [u8]) -> io::Result<()> {
         read_whole(&self.handles(segment)?.cached, offset, into)
+    }
+
+    fn prefetch(&self, segment: SegmentId, offset: u64, len: u64) {
+        if let (Ok(handles), Some(len)) = (self.handles(segment), NonZeroU64::new(len)) {
+            let _only_advice = fadvise(&handles.cached, offset, Some(len), Advice::WillNeed);
+        }
     }
 
     fn read_medium(&self, segment: SegmentId, offset: u64, into: &mut [u8]) -> io::Result<()> {

@@ -1,6 +1,7 @@
 //! The store itself: where shards go, how they are found, and how their space comes back.
 
 mod notes;
+mod prezero;
 mod read;
 mod recovery;
 mod scrub;
@@ -10,7 +11,7 @@ mod space;
 mod tests;
 mod totals;
 
-pub use read::Checksums;
+pub use read::{Checksums, ReadOptions};
 pub use scrub::{ScrubEntry, ScrubWindow};
 
 use crate::{
@@ -24,6 +25,7 @@ use holdfast_core::{
     kv::{Batch, Durability, KvError, Store},
     limits::{SHARD_ALIGN, SMALL_SHARD_BYTES},
 };
+use prezero::Prezero;
 use serde::{Deserialize, Serialize};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -231,6 +233,8 @@ struct Active {
     segment: SegmentId,
     generation: u64,
     end: u64,
+    /// Records or zeros were written up to here.
+    written: u64,
     reserved: u64,
 }
 
@@ -238,6 +242,7 @@ struct Active {
 struct Allocator {
     active: Option<Active>,
     totals: Totals,
+    prezero: Prezero,
     spare: BTreeSet<SegmentId>,
     /// Segments that were left while records of the batch at hand were not yet indexed.
     left: Vec<(SegmentId, u64)>,
@@ -277,8 +282,9 @@ pub struct ShardStore<D, S> {
 }
 
 /// Where each shard of a batch goes.
-struct Planned<'a> {
-    put: &'a PutShard,
+struct Planned {
+    len: usize,
+    written_ms: u64,
     blocks: Vec<u32>,
     place: Place,
     /// The index must forget the damaged shard before this one is acknowledged.
@@ -301,6 +307,17 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
     /// The outer error is a failed sync or index operation. No shard of the batch is acknowledged, and the store
     /// refuses all changes until it is opened again.
     pub fn put(&self, puts: &[PutShard]) -> Result<Vec<Result<(), ShardError>>, ShardError> {
+        self.put_each(&mut puts.iter().cloned())
+    }
+
+    /// As [`ShardStore::put`], for shards that are still arriving. Each is written when it comes, and one sync follows the last.
+    ///
+    /// # Errors
+    /// As [`ShardStore::put`].
+    pub fn put_each(
+        &self,
+        puts: &mut dyn Iterator<Item = PutShard>,
+    ) -> Result<Vec<Result<(), ShardError>>, ShardError> {
         let mut allocator = self.allocator();
         allocator.check_in_service()?;
         let answers = self.put_batch(&mut allocator, puts);
@@ -326,15 +343,15 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
     fn put_batch(
         &self,
         allocator: &mut Allocator,
-        puts: &[PutShard],
+        puts: &mut dyn Iterator<Item = PutShard>,
     ) -> Result<Vec<Result<(), ShardError>>, ShardError> {
         allocator.busy = true;
-        let mut answers = Vec::with_capacity(puts.len());
+        let mut answers = Vec::new();
         let mut batch = Batch::default();
-        let mut planned: BTreeMap<ShardId, Planned<'_>> = BTreeMap::new();
+        let mut planned: BTreeMap<ShardId, Planned> = BTreeMap::new();
         let mut touched = BTreeMap::new();
         for put in puts {
-            let answer = match self.plan(allocator, put, &mut batch, &planned) {
+            let answer = match self.plan(allocator, &put, &mut batch, &planned) {
                 // Opening a segment syncs the index, and the next shard must not retry that.
                 Err(error @ ShardError::Index(_)) => return Err(error),
                 answer => answer,
@@ -349,18 +366,19 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
             }));
         }
         self.sync_batch(&touched)?;
+        allocator.prezero.end_batch();
         let mut synced = false;
         for (id, plan) in planned {
             synced |= plan.replaces;
             if let Place::Segment { segment, .. } = plan.place {
-                allocator.totals.update(segment, |room| room.live += record_bytes(plan.put.payload.len()));
+                allocator.totals.update(segment, |room| room.live += record_bytes(plan.len));
             } else {
                 synced = true;
             }
             allocator.totals.shards += 1;
             let located = Located {
-                len: plan.put.payload.len() as u32,
-                written_ms: plan.put.now_ms,
+                len: plan.len as u32,
+                written_ms: plan.written_ms,
                 blocks: plan.blocks,
                 place: plan.place,
             };
@@ -377,17 +395,17 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
     }
 
     /// Checks one shard and writes its record, not yet durable. `None` where the device has it.
-    fn plan<'a>(
+    fn plan(
         &self,
         allocator: &mut Allocator,
-        put: &'a PutShard,
+        put: &PutShard,
         batch: &mut Batch,
-        planned: &BTreeMap<ShardId, Planned<'_>>,
-    ) -> Result<Option<Planned<'a>>, ShardError> {
+        planned: &BTreeMap<ShardId, Planned>,
+    ) -> Result<Option<Planned>, ShardError> {
         self.fence(allocator, put.id.pack.pg(), put.epoch, batch)?;
         let blocks = block_sums(&put.payload);
         if let Some(other) = planned.get(&put.id) {
-            let same = other.put.payload.len() == put.payload.len() && other.blocks == blocks;
+            let same = other.len == put.payload.len() && other.blocks == blocks;
             return if same { Ok(None) } else { Err(ShardError::Another) };
         }
         let present = self.locate(put.id)?;
@@ -417,7 +435,7 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
             batch.delete(shard_key(put.id));
             allocator.release(&located);
         }
-        Ok(Some(Planned { put, blocks, place, replaces }))
+        Ok(Some(Planned { len: put.payload.len(), written_ms: put.now_ms, blocks, place, replaces }))
     }
 
     /// Refuses epochs older than the newest seen, and remembers a newer one with the batch.
@@ -485,8 +503,11 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
         };
         let offset = active.end;
         allocator.active = Some(active);
-        self.disk.write(active.segment, offset, &[&header.to_page().0, &put.payload])?;
         active.end += bytes;
+        let room = if active.end > active.written { active.reserved - active.end } else { 0 };
+        let zeros = allocator.prezero.after_record(bytes, room);
+        self.disk.write(active.segment, offset, &[&header.to_page().0, &put.payload, zeros])?;
+        active.written = active.written.max(active.end + zeros.len() as u64);
         allocator.active = Some(active);
         allocator.totals.update(active.segment, |room| room.end = active.end);
         Ok(Place::Segment { segment: active.segment, generation: active.generation, offset })
@@ -517,7 +538,7 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
         Totals::erase(segment, &mut batch);
         self.index.write(&batch, Durability::Synced)?;
         allocator.totals.update(segment, |room| *room = Room { generation, ..Room::default() });
-        let active = Active { segment, generation, end: 0, reserved: 0 };
+        let active = Active { segment, generation, end: 0, written: 0, reserved: 0 };
         allocator.active = Some(active);
         Ok(active)
     }

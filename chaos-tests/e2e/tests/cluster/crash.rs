@@ -1,9 +1,10 @@
 //! What was acknowledged is there, whatever happens to the process, the machine or the disks.
 
 use crate::common;
-use common::{Client, Server, can, command, mounted::Image, noise, possible};
+use common::{Client, Server, can, command, mounted::Image, noise, possible, succeeds};
 use std::{
     collections::BTreeMap,
+    process::Command,
     sync::{
         Mutex,
         atomic::{AtomicBool, AtomicU64, Ordering},
@@ -131,6 +132,40 @@ fn a_power_cut_loses_nothing_that_was_acknowledged() {
     check(&server.client(), &acknowledged);
     assert!(acknowledged.lock().expect("no panic").len() > 20, "too little traffic got through");
     drop(server);
+}
+
+/// Cuts the power of the data disks right after an upload of several packs, and tells whether it is still there. strace applies
+/// `fault` to each flush of a segment. The metadata is elsewhere, because its flushes would also save the shards.
+fn survives_a_power_cut(fault: &str) -> Option<bool> {
+    can("changing flushes with strace", || succeeds("strace", &["-qq", "true"])).then_some(())?;
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let data = dir.path().join("data");
+    let image = possible("making a disk", Image::ext4(data.join("devices"), 1 << 10))?;
+    let disk = possible("mounting a disk", image.mount())?;
+    // With -D the server is the child.
+    let (plain, mut traced) = (command(&data, &[]), Command::new("strace"));
+    traced.args(["-D", "-f", "-qq", "--seccomp-bpf", "-o", "/dev/null", "-e", "trace=fdatasync"]);
+    for device in 0..6 {
+        traced.arg("-P").arg(image.path.join(format!("dev-{device}/segments/segment-00000000")));
+    }
+    traced.args(["-e", &format!("inject=fdatasync:{fault}")]).arg(plain.get_program()).args(plain.get_args());
+    traced.envs(plain.get_envs().filter_map(|(name, value)| Some((name, value?))));
+    let (server, body) = (Server::spawn(traced, &data), noise(1, 18 << 20));
+    server.client().create_bucket("box");
+    server.client().put("/box/large", &body);
+    server.kill();
+    assert!(disk.cut_power(), "the power cannot be cut");
+    drop(disk);
+    let _disk = image.mount().expect("the disk mounts again");
+    let server = Server::start(&data, &[]);
+    Some(server.client().try_request("GET", "/box/large", &[], &[], b"").is_ok_and(|read| read.body == body))
+}
+
+#[test]
+fn an_upload_is_acknowledged_only_after_its_last_flush() {
+    assert_ne!(survives_a_power_cut("delay_enter=500ms"), Some(false));
+    // The planted bug: the commit does not wait for a flush. By chance, the file system may have saved the shards anyway.
+    assert!((0..5).any(|_| survives_a_power_cut("retval=0") != Some(true)), "the test misses a lost flush");
 }
 
 #[test]

@@ -40,7 +40,7 @@ mod safeguards;
 mod scim;
 mod search;
 mod sharing;
-mod slow_uploads;
+mod slow_transfers;
 mod spelling;
 mod team_replication;
 mod team_setup;

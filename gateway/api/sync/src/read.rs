@@ -1,22 +1,19 @@
 //! What versions hold.
 
 use super::{Answer, Refused, Session, refuse, say, shelf::Named, version_ref};
-use futures::StreamExt;
+use futures::TryStreamExt;
 use holdfast_client_link::{Stream, failure};
 use holdfast_core::ids::ChunkId;
 use holdfast_gateway_bucket::{
     admission::{Party, Work},
     recheck::Recheck,
 };
-use holdfast_gateway_common::meter::Meter;
 use holdfast_gateway_files::{FileInfo, Operation, Properties, no_such_file};
 use holdfast_gateway_pipeline::engine::{EngineError, MIB};
 use holdfast_meta_raft_machine::records::{Content, ENCRYPTION, Extra, FILE, Version};
 use holdfast_proto::sync::{
     self, Chunk, ChunkRef, Fetch, Manifest, ReadManifest, failure::Code, reply::Reply,
 };
-use std::time::Duration;
-use tokio::time::timeout;
 
 /// References in one frame.
 const REFS: usize = 4096;
@@ -24,9 +21,6 @@ const REFS: usize = 4096;
 /// Ranges of one call, and bytes of one frame.
 const RANGES_MAX: usize = 4096;
 const PIECE: usize = MIB;
-
-/// How long a device may take over a piece until nothing is kept ready for it, where others wait for memory.
-const UNTAKEN_AFTER: Duration = Duration::from_secs(1);
 
 impl Session {
     pub(super) async fn read_manifest(&self, stream: &mut Stream, asked: ReadManifest) -> Answer {
@@ -93,44 +87,22 @@ impl Session {
             .admit(&party, Work::Download(wanted.unwrap_or(u64::MAX)))
             .await
             .map_err(Refused::from)?;
-        let (recheck, meter) = (Recheck::default(), Meter::current());
+        let (recheck, engine) = (Recheck::default(), &self.door.gateway().engine);
         for range in asked.ranges {
             if range.start >= range.end || range.end > version.bytes {
                 refuse(Code::Malformed, "a requested byte range is outside the file")?;
             }
-            let (engine, end) = (&self.door.gateway().engine, range.end);
-            let (mut next, mut content) = (range.start, None);
-            while next < end {
-                let reading = match &mut content {
-                    Some(content) => content,
-                    none => {
-                        let rest = engine.content(at.bucket().bucket.id, &version, next..end, seal.clone());
-                        none.insert(Box::pin(rest.await?))
-                    }
-                };
-                let mut piece = reading.next().await.ok_or(EngineError::Gone)??;
-                next += piece.len() as u64;
+            let content =
+                engine.content(at.bucket().bucket.id, &version, range.start..range.end, seal.clone());
+            let mut content = content.await?;
+            while let Some(mut piece) = content.try_next().await? {
                 while !piece.is_empty() {
                     let data = piece.split_to(piece.len().min(PIECE));
                     if recheck.is_due(data.len() as u64) {
                         let again = self.at(&asked.space).await?;
                         again.require(Operation::Read, Some(&again.to_key(&asked.path)))?;
                     }
-                    let mut told =
-                        std::pin::pin!(say(stream, Reply::Chunk(Chunk { data, ..Chunk::default() })));
-                    loop {
-                        match timeout(UNTAKEN_AFTER, &mut told).await {
-                            Ok(told) => break told?,
-                            // What was read ahead is read again when this was taken.
-                            Err(_)
-                                if engine.is_short_of_memory_to_read()
-                                    || meter.is_short_of_download_memory() =>
-                            {
-                                content = None
-                            }
-                            Err(_) => {}
-                        }
-                    }
+                    say(stream, Reply::Chunk(Chunk { data, ..Chunk::default() })).await?;
                 }
             }
         }

@@ -3,6 +3,8 @@
 //! A version's segments are resolved one at a time, and their chunks are grouped into runs. Runs are read ahead, within
 //! a memory budget, from the read cache or from the disks. Every chunk is verified before a byte of it is sent.
 
+mod relay;
+
 use crate::{
     ReadFuture,
     ahead::ahead,
@@ -27,7 +29,8 @@ use holdfast_meta_raft_machine::{
     prefetch::Prefetched,
     records::{ChunkRef, Content, Segment, SegmentRef, Version},
 };
-use std::{ops::Range, sync::Arc};
+use relay::Relay;
+use std::{ops::Range, pin::Pin, sync::Arc};
 use tokio::sync::OwnedSemaphorePermit;
 
 /// Runs that are read at once for one client.
@@ -39,6 +42,12 @@ const PACED_READ_AHEAD: usize = 2;
 /// Plain bytes of one run at most: a shard's, so that a client's buffers are bounded and its runs are read from
 /// several devices at once. A larger chunk is a run by itself.
 const RUN_BYTES: u32 = MIB as u32;
+
+/// A download of this size probably needs the rest of each shard that it touches.
+const SEQUENTIAL_FROM: u64 = 2 * MIB as u64;
+
+/// With fewer MiB of download memory left, some downloads wait.
+const ROOM_MIB: usize = 16;
 
 /// Times that a chunk is looked for again which was moved while it was read.
 const MOVED_RETRIES: usize = 4;
@@ -62,6 +71,8 @@ struct Run {
     prefetched: Vec<Located>,
     /// Locations that are shared with the neighbouring runs. They may be out of date too.
     batch: Option<Arc<LocationBatch>>,
+    /// The disks should read whole shards.
+    is_sequential: bool,
 }
 
 /// How chunks become an object's bytes.
@@ -107,7 +118,7 @@ impl Engine {
         version: &Version,
         range: Range<u64>,
         seal: Option<Seal>,
-        mut prefetched: Option<Prefetched>,
+        prefetched: Option<Prefetched>,
     ) -> Result<impl Stream<Item = Result<Bytes, EngineError>> + Send + use<>, EngineError> {
         let opener = Opener(seal);
         let segments = match &version.content {
@@ -126,16 +137,53 @@ impl Engine {
                 let wanted = bytes.slice(range.start as usize..range.end as usize);
                 return Ok(stream::once(std::future::ready(Ok(wanted))).left_stream());
             }
-            Content::Segments(segments) => wanted_segments(segments, &range),
+            Content::Segments(segments) => segments.clone(),
         };
-        let (node, version) = (version.node, version.id);
-        let shared = self.of(bucket).shared;
-        let resolve = shared.clone();
-        let of_runs = opener.clone();
+        let meter = Meter::current();
+        let source = Source {
+            shared: self.of(bucket).shared,
+            origin: Origin { bucket, node: version.node, version: version.id, at: 0 },
+            segments,
+            opener,
+            prefetched,
+            share: meter.download_share(),
+            read_ahead: if meter.is_paced() { PACED_READ_AHEAD } else { READ_AHEAD },
+        };
+        Ok(Relay::start(source, range).await?.right_stream())
+    }
+}
+
+/// A run's part of its caller's share, and of the gateway's download memory.
+type RunMemory = (Reservation, OwnedSemaphorePermit);
+
+type ReadStream<T> = Pin<Box<dyn Stream<Item = Result<T, EngineError>> + Send + Sync>>;
+type Runs = ReadStream<(Vec<Bytes>, RunMemory)>;
+
+/// The version that a download reads. It can be opened again at any offset.
+struct Source {
+    shared: Arc<Shared>,
+    origin: Origin,
+    segments: Vec<SegmentRef>,
+    opener: Opener,
+    prefetched: Option<Prefetched>,
+    share: Option<Share>,
+    read_ahead: usize,
+}
+
+impl Source {
+    fn others_wait(&self) -> bool {
+        self.shared.download_memory.available_permits() < ROOM_MIB
+            || self.share.as_ref().is_some_and(Share::is_used_up)
+    }
+
+    /// The runs of `range`. Unless it `reads_ahead`, the stream holds no memory between them.
+    fn open(&mut self, range: &Range<u64>, reads_ahead: bool) -> Runs {
+        let (shared, opener, origin) = (self.shared.clone(), self.opener.clone(), self.origin);
+        let (segments, mut prefetched) = (wanted_segments(&self.segments, range), self.prefetched.take());
         let runs = stream::iter(segments).enumerate().then(move |(nth, (at, segment, wanted))| {
-            let (shared, opener, prefetched) = (resolve.clone(), of_runs.clone(), prefetched.take());
+            let (shared, opener, prefetched) = (shared.clone(), opener.clone(), prefetched.take());
             ahead(nth, async move {
-                let origin = Origin { bucket, node, version, at };
+                let origin = Origin { at, ..origin };
                 let mut runs = runs_of(&shared, origin, segment, wanted.clone(), &opener, prefetched).await;
                 if matches!(runs, Err(EngineError::Gone))
                     && let Some(moved) = segment_now(&shared, origin).await
@@ -148,11 +196,8 @@ impl Engine {
                 }
             })
         });
-        let runs = Box::pin(runs).flatten();
-        let meter = Meter::current();
-        let (share, read_ahead) =
-            (meter.download_share(), if meter.is_paced() { PACED_READ_AHEAD } else { READ_AHEAD });
-        let read = runs.enumerate().map(move |(nth, run)| {
+        let (shared, opener, share) = (self.shared.clone(), self.opener.clone(), self.share.clone());
+        let read = runs.flatten().enumerate().map(move |(nth, run)| {
             let (shared, opener, share) = (shared.clone(), opener.clone(), share.clone());
             async move {
                 let run = run?;
@@ -162,38 +207,7 @@ impl Engine {
                 Ok((pieces.await?, memory))
             }
         });
-        let mut pieces = read.buffered(read_ahead).flat_map(|read| stream::iter(Pieces::new(read)));
-        let first = pieces.next().await.transpose()?;
-        Ok(stream::iter(first.map(Ok)).chain(pieces).right_stream())
-    }
-}
-
-/// A run's part of its caller's share, and of the gateway's download memory.
-type RunMemory = (Reservation, OwnedSemaphorePermit);
-
-/// A run's pieces on their way to the client, which hold their memory until the last has been taken.
-struct Pieces {
-    pieces: std::vec::IntoIter<Result<Bytes, EngineError>>,
-    _memory: Option<RunMemory>,
-}
-
-impl Pieces {
-    fn new(read: Result<(Vec<Bytes>, RunMemory), EngineError>) -> Self {
-        match read {
-            Ok((pieces, memory)) => {
-                let pieces: Vec<_> = pieces.into_iter().map(Ok).collect();
-                Self { pieces: pieces.into_iter(), _memory: Some(memory) }
-            }
-            Err(error) => Self { pieces: vec![Err(error)].into_iter(), _memory: None },
-        }
-    }
-}
-
-impl Iterator for Pieces {
-    type Item = Result<Bytes, EngineError>;
-
-    fn next(&mut self) -> Option<Self::Item> {
-        self.pieces.next()
+        Box::pin(read.buffered(if reads_ahead { self.read_ahead } else { 1 }))
     }
 }
 
@@ -258,6 +272,7 @@ async fn runs_of(
                 wanted: from..from,
                 prefetched,
                 batch: None,
+                is_sequential: wanted.end - wanted.start >= SEQUENTIAL_FROM,
             });
         }
         let run = runs.last_mut().expect("a run was started");
@@ -337,18 +352,18 @@ impl Shared {
                 None => run.prefetched.iter().find(|at| at.entry.chunk == chunk.id).cloned(),
             };
             if let Some(located) = chunks.iter().map(known).collect::<Option<Vec<_>>>() {
-                match self.read_located(&located).await {
+                match self.read_located(&located, run.is_sequential).await {
                     Err(EngineError::Gone | EngineError::Unreadable(_)) => {}
                     other => return other,
                 }
             }
-            let read = self.read_wherever(run.domain, &chunks).await;
+            let read = self.follow_chunks(run.domain, &chunks, run.is_sequential).await;
             // Read so slowly that the version was moved meanwhile, and what was there collected.
             if matches!(read, Err(EngineError::Gone | EngineError::Unreadable(_)))
                 && let Some(domain) = self.domain_now(run.origin).await
                 && domain != run.domain
             {
-                return self.read_wherever(domain, &chunks).await;
+                return self.follow_chunks(domain, &chunks, run.is_sequential).await;
             }
             read
         })
@@ -366,10 +381,19 @@ impl Shared {
         domain: DomainId,
         chunks: &'a [ChunkRef],
     ) -> ReadFuture<'a, Result<Vec<Bytes>, EngineError>> {
+        self.follow_chunks(domain, chunks, false)
+    }
+
+    fn follow_chunks<'a>(
+        self: &'a Arc<Self>,
+        domain: DomainId,
+        chunks: &'a [ChunkRef],
+        prefetch: bool,
+    ) -> ReadFuture<'a, Result<Vec<Bytes>, EngineError>> {
         Box::pin(async move {
             let mut attempt = 0;
             loop {
-                match self.read_where_it_is(domain, chunks).await {
+                match self.read_where_it_is(domain, chunks, prefetch).await {
                     Err(EngineError::Gone | EngineError::Unreadable(_)) if attempt < MOVED_RETRIES => {
                         attempt += 1
                     }
@@ -384,11 +408,12 @@ impl Shared {
         self: &Arc<Self>,
         domain: DomainId,
         chunks: &[ChunkRef],
+        prefetch: bool,
     ) -> Result<Vec<Bytes>, EngineError> {
         let ids = chunks.iter().map(|chunk| chunk.id).collect();
         let found = self.locate(domain, ids).await?;
         let located: Vec<Located> = found.into_iter().collect::<Option<_>>().ok_or(EngineError::Gone)?;
-        self.read_located(&located).await
+        self.read_located(&located, prefetch).await
     }
 
     /// The current location of each chunk, or `None` for one that is not stored.
@@ -407,6 +432,7 @@ impl Shared {
     fn read_located<'a>(
         self: &'a Arc<Self>,
         located: &'a [Located],
+        prefetch: bool,
     ) -> ReadFuture<'a, Result<Vec<Bytes>, EngineError>> {
         let ranges =
             located.chunk_by(|a, b| a.pack == b.pack && a.entry.offset + a.entry.stored == b.entry.offset);
@@ -414,7 +440,7 @@ impl Shared {
         let scattered = ranges.clone().count() > 2;
         let read = |range: &'a [Located]| -> ReadFuture<'a, Result<Vec<Bytes>, EngineError>> {
             Box::pin(async move {
-                let chunks = self.read_chunks(range).await?;
+                let chunks = self.read_chunks(range, prefetch).await?;
                 Ok(if scattered {
                     chunks.iter().map(|chunk| Bytes::copy_from_slice(chunk)).collect()
                 } else {

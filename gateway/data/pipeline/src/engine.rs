@@ -8,7 +8,7 @@ use crate::{
     packer::Packer,
     placement::{DeviceSlots, Placement},
     read_cache::{ReadCache, ReadCacheConfig},
-    upload::spool::{DISK_RESERVE, Spool},
+    spool::{DISK_RESERVE, Spool},
 };
 use holdfast_boxed::boxed;
 use holdfast_core::{
@@ -36,11 +36,11 @@ use tokio::sync::Semaphore;
 /// One MiB: the unit of the memory budgets.
 pub const MIB: usize = 1 << 20;
 
-/// MiB of the memory for readers of which fewer mean that some wait.
-const READERS_ROOM: usize = 16;
-
 /// Pack buffers that are kept for reuse, however large the upload budget is.
 const IDLE_BUFFERS_MAX: usize = 48;
+
+/// Packs that all uploads together write beyond their own two. Many more would fill the queue of a disk.
+const EXTRA_PACKS: usize = 12;
 
 /// The spool's memory. Beyond it, the page cache does the same job.
 const SPOOL_MIB_MAX: usize = 64;
@@ -59,7 +59,7 @@ pub struct EngineConfig {
     pub upload_budget_mib: usize,
     /// Streaming uploads that hold buffers at once; others wait for their turn.
     pub uploads_max: usize,
-    /// Where slow uploads keep their bytes when memory is short.
+    /// Where slow transfers keep their bytes when memory is short.
     pub spool_dir: Option<PathBuf>,
     /// Memory for bodies on their way to clients.
     pub download_budget_mib: usize,
@@ -128,7 +128,7 @@ pub enum EngineError {
     Meta(#[from] MetaError),
     #[error(transparent)]
     Kv(#[from] KvError),
-    #[error("cannot read an upload back from the temporary file in the gateway's data directory: {0}")]
+    #[error("cannot read a transfer back from the temporary file in the gateway's data directory: {0}")]
     Spool(#[source] std::io::Error),
     #[error("cannot start a thread: {0}")]
     Thread(#[source] std::io::Error),
@@ -191,9 +191,12 @@ pub struct Resources {
     pub upload_memory: Arc<Semaphore>,
     /// One permit a streaming upload.
     pub upload_slots: Arc<Semaphore>,
+    pub(crate) extra_packs: Arc<Semaphore>,
     pub(crate) spool: Spool,
     /// One permit a MiB of download buffers.
     pub download_memory: Arc<Semaphore>,
+    /// One permit a MiB of download buffers that connections send from without a copy.
+    pub(crate) lent_memory: Arc<Semaphore>,
 }
 
 impl Engine {
@@ -219,6 +222,8 @@ impl Engine {
             upload_memory: Arc::new(Semaphore::new(config.upload_budget_mib)),
             upload_slots: Arc::new(Semaphore::new(config.uploads_max)),
             download_memory: Arc::new(Semaphore::new(config.download_budget_mib)),
+            extra_packs: Arc::new(Semaphore::new(EXTRA_PACKS)),
+            lent_memory: Arc::new(Semaphore::new(config.download_budget_mib / 4)),
             config,
             fallback: OnceLock::new(),
             latency: Latency::default(),
@@ -265,11 +270,6 @@ impl Engine {
     /// If the metadata cannot be read.
     pub async fn load_placement(&self) -> Result<(), MetaError> {
         if self.shared.placement.table().is_empty() { self.refresh_placement().await } else { Ok(()) }
-    }
-
-    /// Whether readers wait for memory that others hold who take long.
-    pub fn is_short_of_memory_to_read(&self) -> bool {
-        self.shared.download_memory.available_permits() < READERS_ROOM
     }
 
     pub fn meta(&self) -> &Meta {

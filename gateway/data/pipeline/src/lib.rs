@@ -14,10 +14,12 @@ mod location_batch;
 mod md5_lanes;
 pub mod metrics;
 pub mod pack_io;
+mod pack_run;
 mod packer;
 pub mod placement;
 mod read_cache;
 mod rebuild;
+mod spool;
 mod transfer;
 pub mod upload;
 

@@ -4,6 +4,7 @@ use crate::{
     ReadFuture,
     engine::{EngineError, Shared, new_pack_id},
     fallback::Reader,
+    pack_run::PackRun,
     placement::Group,
 };
 use bytes::Bytes;
@@ -22,7 +23,8 @@ use holdfast_meta_raft_machine::{
     command::{Command, NewPack, PackChunk, Request},
     records::Pack,
 };
-use holdfast_storage_node_store::{Checksums, PutShard, ShardError, ShardId, WriteClass};
+use holdfast_storage_node_server::Flush;
+use holdfast_storage_node_store::{Checksums, PutShard, ReadOptions, ShardError, ShardId, WriteClass};
 use std::{
     sync::Arc,
     time::{Duration, SystemTime},
@@ -36,6 +38,9 @@ const BUSY_PAUSE: Duration = Duration::from_millis(50);
 
 /// A read that takes this long is hedged whatever the budget says.
 const HUNG_AFTER: Duration = Duration::from_secs(2);
+
+/// A prefetching read may take this long. Most are served from the cache, so beside them every seek would look late.
+const PREFETCH_PATIENCE: Duration = Duration::from_millis(80);
 
 /// Between the shards of a pack and its registration there are seconds, where nothing stops the process.
 const WRITTEN_MAX: Duration = Duration::from_secs(30 * 60);
@@ -105,26 +110,41 @@ impl Shared {
         domain: DomainId,
         class: WriteClass,
     ) -> BoxFuture<'a, Result<Written, EngineError>> {
+        self.write_pack_of(PackRun::single(), builder, domain, class)
+    }
+
+    pub(crate) fn write_pack_of<'a>(
+        self: &'a Arc<Self>,
+        run: PackRun,
+        builder: PackBuilder,
+        domain: DomainId,
+        class: WriteClass,
+    ) -> BoxFuture<'a, Result<Written, EngineError>> {
         Box::pin(async move {
             if class == WriteClass::User {
                 self.config.foreground.served();
             }
-            let choice = self.choose_group(domain.pool(), class).await?;
+            let choice = self.choose_group(run.seed, domain.pool(), class).await?;
             self.metrics.pack_fill.observe(builder.plain() as f64);
             self.metrics.plain_bytes.inc_by(builder.plain() as u64);
             self.metrics.stored_bytes.inc_by(builder.stored() as u64);
             let sealed = builder.seal(new_pack_id(choice.0.id), domain, &choice.0.pool.code);
-            self.write_sealed(sealed, choice, class).await
+            self.write_sealed(sealed, choice, class, run.flush()).await
         })
     }
 
     /// A group for a new pack, and the mask of its devices that take no writes. Where devices are only too busy for a quorum,
     /// they are waited for.
-    async fn choose_group(&self, pool: PoolId, class: WriteClass) -> Result<(Group, u32), EngineError> {
+    async fn choose_group(
+        &self,
+        seed: u64,
+        pool: PoolId,
+        class: WriteClass,
+    ) -> Result<(Group, u32), EngineError> {
         let for_user = class == WriteClass::User;
         let given_up = tokio::time::Instant::now() + self.config.write_timeout;
         loop {
-            let choice = self.placement.choose(pool, for_user).ok_or(EngineError::Full)?;
+            let choice = self.placement.choose_with(seed, pool, for_user).ok_or(EngineError::Full)?;
             if choice.0.has_quorum_without(choice.1)
                 || !self.placement.has_able_group(pool, for_user)
                 || tokio::time::Instant::now() >= given_up
@@ -143,7 +163,7 @@ impl Shared {
         Box::pin(async move {
             let class = WriteClass::User;
             let (sealed, choice) = self.place_again(pack.sealed, pack.profile, class).await?;
-            self.write_sealed(sealed, choice, class).await
+            self.write_sealed(sealed, choice, class, Flush::Now).await
         })
     }
 
@@ -159,7 +179,7 @@ impl Shared {
         if let Some(group) = self.placement.group(sealed.id.pg()) {
             return Ok((sealed, (group, 0)));
         }
-        let choice = self.choose_group(sealed.domain.pool(), class).await?;
+        let choice = self.choose_group(rand::random(), sealed.domain.pool(), class).await?;
         Ok((self.seal_again(&sealed, profile, &choice.0), choice))
     }
 
@@ -169,12 +189,13 @@ impl Shared {
         mut sealed: SealedPack,
         (mut group, mut unavailable): (Group, u32),
         class: WriteClass,
+        flush: Flush,
     ) -> Result<Written, EngineError> {
         let id = sealed.domain.pool();
         for _ in 0..PLACEMENT_RETRIES {
             let (profile, quorum) = (group.pool.profile(), group.pool.profile().write_quorum());
             let since = SystemTime::now();
-            let attempt = self.write_shards(&sealed, &group, unavailable, class).await;
+            let attempt = self.write_shards(&sealed, &group, unavailable, class, flush).await;
             match attempt.outcome {
                 WriteOutcome::Durable { missing } => {
                     return Ok(Written { sealed, profile, epoch: group.epoch, missing, since });
@@ -196,7 +217,7 @@ impl Shared {
                 }
                 WriteOutcome::Failed { durable } => {
                     // Devices failed that seemed to be up. What is known of them now may show a group that is whole enough.
-                    let choice = self.choose_group(id, class).await.ok();
+                    let choice = self.choose_group(rand::random(), id, class).await.ok();
                     let nobody_else = choice.as_ref().is_none_or(|(_, mask)| *mask != 0);
                     let able = |(other, mask): &(Group, u32)| {
                         other.id != group.id && other.has_quorum_without(*mask)
@@ -238,7 +259,7 @@ impl Shared {
             builder.add(ChunkId::of(chunk), chunk);
             let sealed = builder.seal(id, domain, &pool.code);
             let (class, since) = (WriteClass::Maintenance, SystemTime::now());
-            let attempt = self.write_shards(&sealed, &group, unavailable, class).await;
+            let attempt = self.write_shards(&sealed, &group, unavailable, class, Flush::Now).await;
             if attempt.stale {
                 self.placement.refresh().await?;
             }
@@ -265,6 +286,7 @@ impl Shared {
         &Group { ref devices, epoch, ref pool, .. }: &Group,
         unavailable: u32,
         class: WriteClass,
+        flush: Flush,
     ) -> Attempt {
         let watch = Stopwatch::start();
         let config = &self.config;
@@ -283,7 +305,7 @@ impl Shared {
             };
             let id = ShardId { pack: sealed.id, index: index as u8 };
             let shard = PutShard { id, epoch, class, now_ms: unix_ms(), payload: payload.clone() };
-            puts.push(async move { (index, device.put(shard).await) });
+            puts.push(async move { (index, device.put(shard, flush).await) });
         }
         let (mut stale, mut full) = (false, false);
         loop {
@@ -331,7 +353,7 @@ impl Shared {
         offset: u32,
         len: u32,
         avoid: u32,
-        checksums: Checksums,
+        options: ReadOptions,
     ) -> ReadFuture<'a, Result<(Vec<Bytes>, u32), EngineError>> {
         Box::pin(async move {
             let devices =
@@ -340,13 +362,11 @@ impl Shared {
             let slow = self.slow_shards(&devices, code.profile(), avoid);
             if slow != 0 {
                 let range = (pack, epoch, shard_len, offset, len);
-                if let Ok(found) = self.read_range_from(code, &devices, range, avoid | slow, checksums).await
-                {
+                if let Ok(found) = self.read_range_from(code, &devices, range, avoid | slow, options).await {
                     return Ok(found);
                 }
             }
-            self.read_range_from(code, &devices, (pack, epoch, shard_len, offset, len), avoid, checksums)
-                .await
+            self.read_range_from(code, &devices, (pack, epoch, shard_len, offset, len), avoid, options).await
         })
     }
 
@@ -370,7 +390,7 @@ impl Shared {
         devices: &[DeviceId],
         (pack, epoch, shard_len, offset, len): (PackId, Epoch, u32, u32, u32),
         avoid: u32,
-        checksums: Checksums,
+        options: ReadOptions,
     ) -> Result<(Vec<Bytes>, u32), EngineError> {
         let mut session = ReadSession::new(code, shard_len, offset, len, avoid);
         let mut fetches = FuturesUnordered::new();
@@ -382,12 +402,13 @@ impl Shared {
         loop {
             while let Some(fetch) = session.poll_fetch() {
                 let device = devices.get(fetch.shard).and_then(|device| self.placement.devices.get(*device));
-                let patience = self.latency.late_after(fetch.len, self.config.hedge_after);
+                let least = if options.prefetch { PREFETCH_PATIENCE } else { Duration::ZERO };
+                let patience = self.latency.late_after(fetch.len, self.config.hedge_after).max(least);
                 fetches.push(async move {
                     let Some(device) = device else { return (fetch, None) };
                     let id = ShardId { pack, index: fetch.shard as u8 };
                     let watch = Stopwatch::start();
-                    let read = device.read_with(id, fetch.offset, fetch.len, checksums).await;
+                    let read = device.read_with(id, fetch.offset, fetch.len, options).await;
                     if read.is_ok() {
                         let taken = watch.now();
                         self.latency.record(fetch.len, taken);
@@ -455,9 +476,13 @@ impl Shared {
     /// # Errors
     /// [`EngineError::Gone`] where the pack is no longer there, [`EngineError::Unreadable`] where too much of it is bad
     /// and the backup has no intact copy, [`EngineError::BackupUnavailable`] if the backup is needed and does not answer.
-    pub async fn read_chunks(self: &Arc<Self>, run: &[Located]) -> Result<Vec<Bytes>, EngineError> {
+    pub async fn read_chunks(
+        self: &Arc<Self>,
+        run: &[Located],
+        prefetch: bool,
+    ) -> Result<Vec<Bytes>, EngineError> {
         let (Some(first), Some(last)) = (run.first(), run.last()) else { return Ok(Vec::new()) };
-        let error = match self.read_chunks_from_devices(run).await {
+        let error = match self.read_chunks_from_devices(run, prefetch).await {
             Err(error @ (EngineError::Unreadable(_) | EngineError::Gone)) => error,
             other => return other,
         };
@@ -468,13 +493,18 @@ impl Shared {
         chunks.ok_or(EngineError::Unreadable(first.pack))
     }
 
-    async fn read_chunks_from_devices(self: &Arc<Self>, run: &[Located]) -> Result<Vec<Bytes>, EngineError> {
+    async fn read_chunks_from_devices(
+        self: &Arc<Self>,
+        run: &[Located],
+        prefetch: bool,
+    ) -> Result<Vec<Bytes>, EngineError> {
         let (Some(first), Some(last)) = (run.first(), run.last()) else { return Ok(Vec::new()) };
         self.config.foreground.served();
         let offset = first.entry.offset;
         let len = last.entry.offset + last.entry.stored - offset;
         let read = |avoid, checksums| {
-            self.read_range((first.pack, first.epoch), first.shard_len, offset, len, avoid, checksums)
+            let options = ReadOptions { checksums, prefetch };
+            self.read_range((first.pack, first.epoch), first.shard_len, offset, len, avoid, options)
         };
         let mut used = 0;
         // The chunks' hashes verify every byte. The blocks' checksums are needed only to find the damaged shard.
@@ -519,8 +549,9 @@ impl Shared {
             }
             let mut lied = false;
             for avoid in avoid_sets {
-                let Ok((pieces, _)) =
-                    self.read_range((id, pack.epoch), pack.shard_len, 0, len, avoid, Checksums::Verify).await
+                let Ok((pieces, _)) = self
+                    .read_range((id, pack.epoch), pack.shard_len, 0, len, avoid, ReadOptions::VERIFIED)
+                    .await
                 else {
                     continue;
                 };
@@ -532,8 +563,9 @@ impl Shared {
             // Only where enough could be read, and was wrong, does a device lie: it is found by leaving some out.
             let all = ((1u64 << pack.profile.total()) - 1) as u32;
             for avoid in suspects(all, pack.profile.parity()).into_iter().filter(|_| lied) {
-                let Ok((pieces, _)) =
-                    self.read_range((id, pack.epoch), pack.shard_len, 0, len, avoid, Checksums::Verify).await
+                let Ok((pieces, _)) = self
+                    .read_range((id, pack.epoch), pack.shard_len, 0, len, avoid, ReadOptions::VERIFIED)
+                    .await
                 else {
                     continue;
                 };

@@ -8,6 +8,7 @@
 use crate::{
     engine::{EngineError, MIB, Shared},
     pack_io::{PLACEMENT_RETRIES, Written},
+    pack_run::PackRun,
 };
 use bytes::Bytes;
 use futures::{FutureExt, future::BoxFuture};
@@ -177,7 +178,7 @@ async fn write(shared: Arc<Shared>, domain: DomainId, mut batch: Vec<Job>, unreg
     let span = Span::first_of(batch.iter_mut().map(|job| &mut job.span));
     let store = async |builder| {
         let place = unregistered.clone().acquire_owned().await.ok();
-        span.handle().wrap(shared.store_pack(builder, domain, place)).await.map(drop)
+        span.handle().wrap(shared.store_pack(PackRun::single(), builder, domain, place)).await.map(drop)
     };
     let mut builder = PackBuilder::new(shared.buffers.take());
     let mut result = Ok(());
@@ -211,14 +212,15 @@ impl Shared {
     ///
     /// Where the pack's placement group has changed by then, the metadata refuses it, and it is written again: until that has
     /// ended its bytes stay, and so does `memory`.
-    pub fn store_pack<'a>(
+    pub(crate) fn store_pack<'a>(
         self: &'a Arc<Self>,
+        run: PackRun,
         builder: PackBuilder,
         domain: DomainId,
         memory: Option<OwnedSemaphorePermit>,
     ) -> BoxFuture<'a, Result<Registration, EngineError>> {
         Box::pin(async move {
-            let pack = self.write_pack(builder, domain, WriteClass::User).await?;
+            let pack = self.write_pack_of(run, builder, domain, WriteClass::User).await?;
             let outcome = self.submit_pack(&pack);
             let shared = self.clone();
             Ok(Registration(tokio::spawn(async move {

@@ -333,9 +333,14 @@ impl Placement {
     /// The group of a pool with the fewest devices that are out of service or full, by chance among equals; and the mask
     /// of those. Sick devices only break ties and are not in the mask, so they cost no shard and no write quorum.
     pub fn choose(&self, pool: PoolId, for_user: bool) -> Option<(Group, u32)> {
+        self.choose_with(rand::random(), pool, for_user)
+    }
+
+    /// As [`Self::choose`]. The same seed gives the same group, while its devices stay as they are.
+    pub(crate) fn choose_with(&self, seed: u64, pool: PoolId, for_user: bool) -> Option<(Group, u32)> {
         let all = self.table.load();
         let table = all.writable(pool);
-        let start = rand::random::<u64>() as usize % table.len().max(1);
+        let start = seed as usize % table.len().max(1);
         let avoided = self.devices.avoided.load();
         let mut best = None;
         for step in 0..table.len() {

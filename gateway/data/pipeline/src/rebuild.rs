@@ -7,6 +7,7 @@ use holdfast_core::ids::{Epoch, PackId};
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_meta_raft_machine::records::Pack;
 use holdfast_storage_node_server::DeviceAccess;
+use holdfast_storage_node_server::Flush;
 use holdfast_storage_node_store::{PutShard, ShardError, ShardId, WriteClass};
 use std::sync::Arc;
 use tokio::time::timeout;
@@ -42,7 +43,7 @@ impl Shared {
     /// Writes a shard, also where the device has another one of that name whose checksums are right; whether it is durable.
     pub async fn rewrite(&self, device: DeviceAccess, id: ShardId, epoch: Epoch, payload: Bytes) -> bool {
         let put = PutShard { id, epoch, class: WriteClass::Maintenance, now_ms: unix_ms(), payload };
-        match timeout(self.config.write_timeout, device.put(put)).await {
+        match timeout(self.config.write_timeout, device.put(put, Flush::Now)).await {
             Ok(Ok(())) => return true,
             Ok(Err(error @ ShardError::StaleEpoch { .. })) => {
                 tracing::debug!(pack = %id.pack, index = id.index, %error, "shard repair rejected: placement changed");

@@ -2,6 +2,7 @@
 
 use crate::{
     engine::{Engine, EngineError, MIB, Shared, new_segment_id},
+    pack_run::PackRun,
     upload::{Lease, LeaseKeeper, NewSegment},
 };
 use bytes::Bytes;
@@ -152,7 +153,9 @@ impl Transfer<'_> {
     /// Makes the pack durable, and the metadata know it.
     async fn flush(&mut self) -> Result<(), EngineError> {
         match self.builder.take() {
-            Some(builder) => self.shared.store_pack(builder, self.to, None).await?.ended().await,
+            Some(builder) => {
+                self.shared.store_pack(PackRun::single(), builder, self.to, None).await?.ended().await
+            }
             None => Ok(()),
         }
     }

@@ -7,7 +7,6 @@
 mod intake;
 mod lease;
 mod segment;
-pub(crate) mod spool;
 mod stream;
 
 use crate::{
@@ -245,8 +244,7 @@ impl Engine {
         Ok(Checksum { algorithm, value: sum.finish(), composite_parts: None })
     }
 
-    /// A version's bytes as the body of an upload. Reading starts only when the upload has its turn: otherwise waiting copies
-    /// would hold the download memory that the running ones need. See [`EngineError::of_body`] for its errors.
+    /// A version's bytes as the body of an upload. See [`EngineError::of_body`] for its errors.
     pub fn copy_source<'a>(
         &'a self,
         bucket: BucketId,

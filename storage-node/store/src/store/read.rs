@@ -21,13 +21,27 @@ pub enum Checksums {
     Skip,
 }
 
+/// How far a read looks ahead and back in its shard.
+const PREFETCH_BYTES: u32 = 1 << 20;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ReadOptions {
+    pub checksums: Checksums,
+    /// The caller will probably want the rest of the shard too, so one seek should bring it into the page cache.
+    pub prefetch: bool,
+}
+
+impl ReadOptions {
+    pub const VERIFIED: Self = Self { checksums: Checksums::Verify, prefetch: false };
+}
+
 impl<D: Disk, S: Store> ShardStore<D, S> {
     /// Reads `len` bytes from `offset` of a shard, and verifies every byte.
     ///
     /// # Errors
     /// [`ShardError::Damaged`] if a block does not match its checksum, and the device's own errors.
     pub fn read(&self, id: ShardId, offset: u32, len: u32) -> Result<Bytes, ShardError> {
-        self.read_with(id, offset, len, Checksums::Verify)
+        self.read_with(id, offset, len, ReadOptions::VERIFIED)
     }
 
     /// As [`ShardStore::read`], but the caller chooses whether the bytes are verified.
@@ -39,10 +53,17 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
         id: ShardId,
         offset: u32,
         len: u32,
-        checksums: Checksums,
+        options: ReadOptions,
     ) -> Result<Bytes, ShardError> {
         let located = self.locate(id)?.ok_or(ShardError::NotFound)?;
-        let read = match checksums {
+        if options.prefetch
+            && let Place::Segment { segment, offset: record, .. } = located.place
+        {
+            let to = offset.saturating_add(len).saturating_add(PREFETCH_BYTES).min(located.len);
+            let from = offset.saturating_sub(PREFETCH_BYTES).min(to);
+            self.disk.prefetch(segment, record + HEADER_BYTES as u64 + u64::from(from), u64::from(to - from));
+        }
+        let read = match options.checksums {
             Checksums::Verify => self.read_located(&located, offset, len, false),
             Checksums::Skip => self.load(&located, range_within(&located, offset, len)?, false),
         };

@@ -1,8 +1,8 @@
 //! How space comes back: deleted shards leave holes, and empty segments are used again or removed.
 
 use super::{
-    Allocator, Located, Place, Room, SPARE_SEGMENTS, ShardError, ShardId, ShardStore, Totals, segment_key,
-    shard_key,
+    Allocator, Located, Place, Prezero, Room, SPARE_SEGMENTS, ShardError, ShardId, ShardStore, Totals,
+    segment_key, shard_key,
 };
 use crate::{
     disk::{Disk, SegmentId},
@@ -84,6 +84,7 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
         allocator.check_in_service()?;
         let idle = !std::mem::replace(&mut allocator.busy, false);
         if idle {
+            allocator.prezero = Prezero::default();
             self.settle_active(&mut allocator)?;
             while let Some(spare) = allocator.spare.pop_first() {
                 self.remove_segment(&mut allocator, spare)?;
@@ -136,7 +137,7 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
         let room = allocator.totals.get(active.segment).cloned().unwrap_or_default();
         if active.reserved > active.end {
             self.disk.truncate(active.segment, active.end)?;
-            active.reserved = active.end;
+            (active.reserved, active.written) = (active.end, active.end);
             allocator.active = Some(active);
         }
         if room.live < active.end - active.end / 4 {

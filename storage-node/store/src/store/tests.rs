@@ -264,6 +264,26 @@ fn deleted_space_comes_back_on_a_real_file_system() {
     }
 }
 
+#[test]
+fn small_batches_overwrite_zeros_and_large_ones_write_none() {
+    let mut rig = Rig::new(1);
+    let written = |rig: &Rig| rig.store.allocator().active.map_or(0, |active| active.written);
+    let len = |number: u8| if number < 3 { 300_000 } else { 20_000 };
+    let mut extensions = 0;
+    for number in 0..100 {
+        let before = written(&rig);
+        put_one(&rig.store, put(number, len(number), 1)).expect("room");
+        extensions += u32::from(written(&rig) > before);
+        assert!(number > 3 || written(&rig) == rig.store.usage().live);
+    }
+    assert!(extensions < 10, "{extensions} batches wrote new blocks");
+    rig.power_cut(0);
+    for number in 0..100 {
+        let read = rig.store.read(id(number), 0, len(number) as u32);
+        assert!(read.expect("it is durable") == payload(number, len(number)));
+    }
+}
+
 /// The planted bug that this suite must see: a disk that acknowledges syncs it did not do.
 #[test]
 fn a_lying_disk_is_caught_by_the_power_cut() {

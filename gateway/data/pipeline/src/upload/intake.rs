@@ -1,11 +1,14 @@
 //! Reads a body. An upload holds buffers only while its client keeps up. Otherwise its bytes gather in the
-//! [spool](super::spool), and it takes buffers again when there are enough for a pack.
+//! [spool](crate::spool), and it takes buffers again when there are enough for a pack.
 //!
 //! An upload that has memory outside both the budget and the spool is *pinned*: it keeps a slot to its end, which bounds that
 //! memory. Waits are in the order of the caller's slot, the gateway's slot, and memory.
 
-use super::{BoxError, SMALL_MAX, spool::Spooled, stream::WINDOW};
-use crate::engine::{EngineError, MIB, Shared};
+use super::{BoxError, stream::WINDOW};
+use crate::{
+    engine::{EngineError, MIB, Shared},
+    spool::Spooled,
+};
 use bytes::Bytes;
 use futures::{Stream, StreamExt};
 use holdfast_core::limits::PACK_BYTES;
@@ -54,7 +57,7 @@ pub(super) struct Intake<'a> {
     /// The time spent waiting for the client.
     waited: Duration,
     credit: Duration,
-    /// What was received and not taken yet. The spooled bytes are the older ones.
+    /// Bytes that were received and not taken yet. The spooled ones are older.
     spooled: Spooled,
     pieces: VecDeque<Bytes>,
     has_ended: bool,
@@ -84,14 +87,10 @@ impl<'a> Intake<'a> {
             pieces: VecDeque::new(),
             has_ended: false,
             is_new: true,
-            // A copy holds download memory from its first read.
-            is_pinned: limit > SMALL_MAX as u64 && meter.body_bytes().is_none(),
+            is_pinned: false,
             slot: None,
             meter,
         };
-        if intake.is_pinned {
-            return Ok(intake);
-        }
         intake.receive_patiently().await?;
         if !intake.keeps_up(PROBE_BYTES).await? {
             intake.spool(0).await?;
@@ -121,9 +120,7 @@ impl<'a> Intake<'a> {
     }
 
     pub fn others_wait(&self) -> bool {
-        self.shared.upload_slots.available_permits() == 0
-            || self.shared.upload_memory.available_permits() == 0
-            || self.meter.upload_share().is_some_and(|share| share.is_used_up())
+        self.shared.is_short_of_room() || self.meter.upload_share().is_some_and(|share| share.is_used_up())
     }
 
     pub fn end_turn(&mut self, parked: &Spooled) {

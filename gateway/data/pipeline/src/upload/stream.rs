@@ -3,12 +3,14 @@
 //! Bytes gather until chunks can be cut from them; chunks that are new fill a pack; a full pack is written while the next
 //! one fills. A slow body gives its memory back: its pack is written, and the rest goes to the spool.
 
-use super::{Ingested, NewSegment, intake::Intake, lease::LeaseKeeper, spool::Spooled};
+use super::{Ingested, NewSegment, intake::Intake, lease::LeaseKeeper};
 use crate::{
     digest::BodyDigest,
     engine::{EngineError, MIB, Shared, new_segment_id},
     md5_lanes::BACKLOG_MIB,
+    pack_run::PackRun,
     packer::Registration,
+    spool::Spooled,
 };
 use holdfast_core::{
     chunker::{BodyChunker, ChunkerProfile},
@@ -22,6 +24,7 @@ use holdfast_meta_raft_machine::{
     records::{ChunkRef, SegmentRef},
 };
 use holdfast_net::trace::Span;
+use holdfast_storage_node_server::Flush;
 use std::{
     borrow::Cow,
     collections::{HashSet, VecDeque},
@@ -43,8 +46,11 @@ const SEALED_MIB: u32 = 3;
 /// MiB of a pack that is being written while the next one fills.
 const PACK_MIB: u32 = 6;
 
-/// Packs of one upload that are written at once, if the memory budget allows it.
-const WRITING_MAX: usize = 2;
+/// Packs of one upload that are written at once, if the memory budget allows it. More need a permit from `extra_packs`.
+const WRITING_PACKS: usize = 2;
+
+/// Packs in a [`PackRun`] at most.
+const RUN_PACKS: usize = 8;
 
 /// How long an upload keeps its buffers while others wait.
 const TURN: Duration = Duration::from_secs(5);
@@ -62,6 +68,10 @@ pub struct StreamIngest<'a> {
     bytes: u64,
     builder: Option<PackBuilder>,
     writing: VecDeque<JoinHandle<Result<Registration, EngineError>>>,
+    pack_run: PackRun,
+    run_packs: usize,
+    /// Lets the next pack start while the earlier ones wait for their flush.
+    extra: Option<OwnedSemaphorePermit>,
     /// That of the pack that was written last.
     registration: Option<Registration>,
     /// Chunks since the last segment was registered.
@@ -93,6 +103,9 @@ impl<'a> StreamIngest<'a> {
             bytes: 0,
             builder: None,
             writing: VecDeque::new(),
+            pack_run: PackRun::start(),
+            run_packs: 0,
+            extra: None,
             registration: None,
             pending: Vec::new(),
             plain: Vec::new(),
@@ -167,7 +180,7 @@ impl<'a> StreamIngest<'a> {
     async fn park(&mut self, parked: &mut Spooled, digest: &BodyDigest) -> Result<(), EngineError> {
         if self.builder.is_some() {
             self.cut(false).await?;
-            self.flush().await?;
+            self.write_pack(Flush::Now).await?;
         }
         self.settle().await?;
         digest.pause();
@@ -214,7 +227,7 @@ impl<'a> StreamIngest<'a> {
     /// Adds a new chunk to the pack; a full one is written first.
     async fn add(&mut self, id: ChunkId, plain: &[u8]) -> Result<(), EngineError> {
         if self.builder.as_ref().is_some_and(|builder| !builder.fits(plain.len())) {
-            self.flush().await?;
+            self.write_pack(Flush::Deferred).await?;
         }
         let buffers = &self.shared.buffers;
         self.builder.get_or_insert_with(|| PackBuilder::new(buffers.take())).add(id, plain);
@@ -223,9 +236,12 @@ impl<'a> StreamIngest<'a> {
     }
 
     /// Starts writing the pack. Waits for an earlier one if too many are in flight, and for all if memory is short.
-    async fn flush(&mut self) -> Result<(), EngineError> {
+    async fn write_pack(&mut self, flush: Flush) -> Result<(), EngineError> {
         let Some(builder) = self.builder.take() else { return Ok(()) };
-        self.settle_down_to(WRITING_MAX - 1).await?;
+        let extra = self.extra.take();
+        let unfinished = self.writing.iter().skip_while(|pack| pack.is_finished()).count();
+        self.settle_down_to(if extra.is_some() { unfinished } else { unfinished.min(WRITING_PACKS - 1) })
+            .await?;
         let (shared, domain) = (self.shared.clone(), self.domain);
         let try_memory = || shared.upload_memory.clone().try_acquire_many_owned(PACK_MIB).ok();
         let mut memory = try_memory();
@@ -235,7 +251,11 @@ impl<'a> StreamIngest<'a> {
         }
         let is_short = memory.is_none();
         let memory = memory.or_else(|| self.memory.take());
-        let store = async move { shared.store_pack(builder, domain, memory).await };
+        let run = self.join_run(flush == Flush::Deferred && !is_short);
+        let store = async move {
+            let _extra = extra;
+            shared.store_pack(run, builder, domain, memory).await
+        };
         self.writing.push_back(tokio::spawn(Span::current().wrap(store)));
         if is_short {
             self.settle().await?;
@@ -243,6 +263,22 @@ impl<'a> StreamIngest<'a> {
             self.activate().await?;
         }
         Ok(())
+    }
+
+    /// The run of the pack that is about to be written. It goes on only if the next pack will not wait for this one.
+    fn join_run(&mut self, more_follow: bool) -> PackRun {
+        let may_go_on = more_follow && !self.shared.is_short_of_room();
+        let needs_permit = self.writing.len() + 1 >= WRITING_PACKS;
+        if may_go_on && needs_permit {
+            self.extra = self.shared.extra_packs.clone().try_acquire_owned().ok();
+        }
+        self.run_packs += 1;
+        if may_go_on && (!needs_permit || self.extra.is_some()) && self.run_packs < RUN_PACKS {
+            return self.pack_run.clone();
+        }
+        self.pack_run.end();
+        self.run_packs = 0;
+        std::mem::replace(&mut self.pack_run, PackRun::start())
     }
 
     /// Waits until all packs are durable, and all but the last are registered.
@@ -264,7 +300,7 @@ impl<'a> StreamIngest<'a> {
 
     /// Registers the pending chunks as a segment, whose references keep them from then on.
     async fn register_segment(&mut self) -> Result<(), EngineError> {
-        self.flush().await?;
+        self.write_pack(Flush::Now).await?;
         self.settle().await?;
         if let Some(registration) = self.registration.take() {
             registration.ended().await?;
@@ -285,7 +321,7 @@ impl<'a> StreamIngest<'a> {
 
     async fn finish(mut self) -> Result<Ingested, EngineError> {
         self.cut(true).await?;
-        self.flush().await?;
+        self.write_pack(Flush::Now).await?;
         self.settle().await?;
         let segments = if self.pending.is_empty() { Vec::new() } else { vec![self.next_segment()] };
         Ok(Ingested {

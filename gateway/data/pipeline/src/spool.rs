@@ -1,6 +1,6 @@
-//! Keeps what slow uploads have sent, until there is enough of it to store.
+//! Keeps the bytes of slow transfers: those of an upload until they fill a pack, and those of a download until they are sent.
 //!
-//! Bytes are kept in blocks: in memory at first, and under pressure in one unnamed file that all uploads share. Blocks in
+//! Bytes are kept in blocks: in memory at first, and under pressure in one unnamed file that all transfers share. Blocks in
 //! the file are encrypted with a key that dies with the process. Nothing here needs to be durable.
 
 use crate::engine::{EngineError, MIB};
@@ -72,7 +72,7 @@ enum Block {
     File(Stored),
 }
 
-/// One upload's bytes, first in and first out.
+/// One transfer's bytes, first in and first out.
 #[derive(Default)]
 pub struct Spooled {
     blocks: VecDeque<Block>,
@@ -213,10 +213,14 @@ impl Spooled {
 
     /// Removes about a MiB of the oldest bytes.
     pub async fn pop(&mut self) -> Result<Option<Bytes>, EngineError> {
+        self.pop_about(MIB).await
+    }
+
+    pub async fn pop_about(&mut self, bytes: usize) -> Result<Option<Bytes>, EngineError> {
         if self.bytes() == 0 {
             return Ok(None);
         }
-        let (threads, count) = (self.threads(), self.blocks.len().min(MIB / BLOCK_BYTES));
+        let (threads, count) = (self.threads(), self.blocks.len().min(bytes.div_ceil(BLOCK_BYTES)));
         let blocks = self.blocks.drain(..count).collect();
         let part =
             Self { blocks, tail: if self.blocks.is_empty() { take(&mut self.tail) } else { Vec::new() } };

@@ -1,0 +1,45 @@
+//! Keeps a sixteenth of the connections for telling clients to try again, also of those that one address may have.
+
+use holdfast_core::seats::{Seat, Seats};
+use std::{
+    net::IpAddr,
+    sync::{Arc, OnceLock},
+};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+
+/// One connection's right to be served. A clone is for another connection.
+pub struct Ticket {
+    all: Arc<Semaphore>,
+    of_address: Seats<IpAddr>,
+    held: OnceLock<(OwnedSemaphorePermit, Option<Seat<IpAddr>>)>,
+}
+
+impl Clone for Ticket {
+    fn clone(&self) -> Self {
+        Self { all: self.all.clone(), of_address: self.of_address.clone(), held: OnceLock::new() }
+    }
+}
+
+impl Ticket {
+    pub fn new(connections: usize) -> Self {
+        let served = connections / 16 * 15;
+        Self {
+            all: Arc::new(Semaphore::new(served)),
+            of_address: Seats::new(served / 4 * 3),
+            held: OnceLock::new(),
+        }
+    }
+
+    /// Once this is true, it stays true until the connection ends.
+    pub fn is_served(&self, address: Option<IpAddr>) -> bool {
+        let take = || {
+            let seat = match address {
+                Some(address) => Some(self.of_address.take(address)?),
+                None => None,
+            };
+            let permit = self.all.clone().try_acquire_owned().ok()?;
+            Some(self.held.get_or_init(|| (permit, seat)))
+        };
+        self.held.get().or_else(take).is_some()
+    }
+}
