@@ -53,6 +53,25 @@ fn emptying_a_space_by_a_rewind_a_move_or_its_deletion_raises_an_alert() {
 }
 
 #[test]
+fn a_mass_deletion_in_a_mount_raises_an_alert_that_undoes_it() {
+    if !holdfast_e2e::mounted::has_fuse() {
+        return;
+    }
+    let world = World::new();
+    let (alice, laptop, s3) = (Web::alice(&world), world.device("laptop"), world.client());
+    (0..120).for_each(|number| s3.put(&format!("/docs/{}/{number}", number % 6), b"work"));
+    laptop.run(&["mount", &laptop.path(""), "docs"]);
+    laptop.shell("rm -r ./*");
+    laptop.run(&["unmount", &laptop.path("")]);
+    assert!(alice.names("docs", "").is_empty());
+    eventually("the alert arrives", || !alerts(&alice).is_empty());
+    let alert = alerts(&alice).remove(0);
+    let undo = json!({ "space": "docs", "path": "", "at_ms": alert["since_ms"], "user": "alice", "device": alert["device"] });
+    assert_eq!(ok(alice.json("POST", "/rewind", undo))["files"], 120);
+    assert_eq!(s3.get("/docs/5/119"), b"work");
+}
+
+#[test]
 fn an_administrator_is_alerted_signs_the_device_out_and_undoes_its_changes() {
     let world = World::new();
     let (alice, admin, bob) = (Web::alice(&world), Web::administrator(&world), Web::new_user(&world, "bob"));

@@ -210,7 +210,7 @@ impl SpaceMove {
         })
     }
 
-    /// Starts over with what is left whenever somebody changes the source.
+    /// Starts over with the remaining files whenever the source changes.
     async fn move_all(&mut self, id: NodeId) -> Result<()> {
         for _ in 0..ATTEMPTS {
             let node = self.source.node_with_key(&self.from).await?.filter(|node| node.id() == id);

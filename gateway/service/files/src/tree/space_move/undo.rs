@@ -79,7 +79,7 @@ impl Space {
         Ok(found.iter().any(Option::is_some))
     }
 
-    /// Whoever may delete a copy may erase it, unless the space's rules forbid deleting permanently.
+    /// A user who may delete a copy may erase it, unless the space's rules forbid deleting permanently.
     fn require_withdrawal(&self, key: &[u8]) -> Result<()> {
         let (action, _) = Operation::Purge.actions();
         if self.bucket.config.object_lock
