@@ -1,4 +1,4 @@
-//! The rows on simulated hard disks. Each row gets new disks, which are slow only during a timed run.
+//! The rows on simulated hard disks. Each row gets new disks, which are slow only while objects are written or read.
 
 pub mod device;
 pub mod model;
@@ -68,16 +68,19 @@ impl Disks {
         self.disks.iter().for_each(|disk| disk.state().model.park());
     }
 
+    fn set_delayed(&self, is_on: bool) {
+        self.disks.iter().for_each(|disk| disk.state().is_delayed = is_on);
+    }
+
     /// Writes back what earlier work left, and calls `run` with the delays on.
     fn timed(&self, run: impl FnOnce() -> io::Result<Sample>) -> io::Result<Sample> {
-        let set_delayed = |is_on| self.disks.iter().for_each(|disk| disk.state().is_delayed = is_on);
         process::pause(SETTLE);
         self.disks.iter().try_for_each(Disk::sync)?;
         process::flush_file_system(self.dir.path())?;
         self.park();
-        set_delayed(true);
+        self.set_delayed(true);
         let sample = run();
-        set_delayed(false);
+        self.set_delayed(false);
         sample
     }
 }
@@ -92,7 +95,10 @@ pub fn run(load: Load, spec: &Spec, mut system: System, config: &Config) -> io::
         let sample = disks_of(&system).timed(|| load.run(&system, config.duration))?;
         return Ok((system, sample));
     };
+    // The layout on the disks depends on their speed.
+    disks_of(&system).set_delayed(true);
     let mut objects = set.upload(&mut system, config)?;
+    disks_of(&system).set_delayed(false);
     // Both systems get the same order.
     let mut rng = Rng::new(1);
     objects.sort_by_cached_key(|_| rng.bits());

@@ -299,8 +299,8 @@ mod tests {
 
     #[tokio::test]
     async fn paced_downloads_and_other_users_leave_a_users_download_memory_free() {
-        let is_used_up = |meter: &Meter| meter.download_share().is_some_and(|share| share.is_used_up());
         use crate::budget::Budget;
+        let is_used_up = |meter: &Meter| meter.download_share().is_some_and(|share| share.is_used_up());
         let (plain, paced) = (Budget::new(12, None), Budget::new(4, Some(8)));
         let users = [("ann", true), ("bob", true), ("eve", true), ("joe", false), ("kim", false)];
         let meters = users.map(|(user, is_limited)| {

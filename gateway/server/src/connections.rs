@@ -4,6 +4,7 @@ use crate::{
     idle::HeadTimer,
     listener::usable,
     minio::MinioRoutes,
+    minio_health::MinioProbe,
     patience,
     routes::Routes,
     streams::{OfConnection, Streams},
@@ -32,7 +33,7 @@ use holdfast_gateway_s3::{
 };
 use holdfast_gateway_web::{Links, WebApp};
 use hyper::{
-    Method, Request, Response, StatusCode, Version,
+    Method, Request, Response, StatusCode,
     body::Incoming,
     header::{CONNECTION, HeaderValue},
     server::conn::{http1, http2},
@@ -71,6 +72,9 @@ const HEADERS_MAX: u32 = 64 << 10;
 
 /// How often a silent connection of HTTP/2 is asked whether its client is still there.
 const PING_EVERY: Duration = Duration::from_secs(20);
+
+/// A ping waits behind the response, and a slow client can have megabytes of that in its buffers.
+const PING_TIMEOUT: Duration = Duration::from_secs(30 * 60);
 
 /// Bytes that a client of HTTP/2 may send ahead: on one stream, and on all of a connection.
 const STREAM_WINDOW: u32 = 1 << 20;
@@ -316,13 +320,10 @@ impl Connections {
         let draining = self.web.as_ref().map(|web| web.draining.clone());
         // A clone of the state would update dozens of reference counts that all threads share.
         let shared = Arc::new(self);
-        let answer = service_fn(move |request| shared.clone().answer(origin, request, own.clone()));
+        let service = shared.clone();
+        let answer = service_fn(move |request| service.clone().answer(origin, request, own.clone()));
         let mut stream = TimeoutStream::new(stream);
         stream.set_write_timeout(Some(write_timeout));
-        if is_2 {
-            // Whoever is there answers a ping. One that only began is not pinged yet.
-            stream.set_read_timeout(Some(3 * PING_EVERY));
-        }
         let (timer, stream) = HeadTimer::over(Box::pin(stream), header_timeout, origin.is_proxy);
         let stream = TokioIo::new(stream);
         let ended = if let Some(streams) = streams {
@@ -330,7 +331,7 @@ impl Connections {
             server
                 .timer(TokioTimer::new())
                 .keep_alive_interval(PING_EVERY)
-                .keep_alive_timeout(PING_EVERY)
+                .keep_alive_timeout(PING_TIMEOUT)
                 .max_concurrent_streams(STREAMS_MAX)
                 .max_header_list_size(HEADERS_MAX)
                 .initial_stream_window_size(STREAM_WINDOW)
@@ -338,6 +339,7 @@ impl Connections {
             tokio::select! {
                 ended = watcher.watch(server.serve_connection(stream, answer)) => ended,
                 () = streams.is_in_the_way(write_timeout) => Ok(()),
+                () = shared.ticket.unused_after(idle_timeout) => Ok(()),
             }
         } else {
             let mut server = http1::Builder::new();
@@ -391,8 +393,9 @@ impl Connections {
         let metrics = self.engine.metrics();
         let span = crate::traces::start(&request);
         let is_http1 = streams.is_none();
+        let is_served = self.ticket.is_served(origin.limited_address());
         let mut response = match client {
-            Ok(_) if !self.ticket.is_served(origin.limited_address()) => self.turn_away(request),
+            Ok(_) if !is_served && MinioProbe::of(&request).is_none() => self.turn_away(request),
             Ok(peer) => span.handle().wrap(self.answer_patiently(peer, request, streams)).await?,
             Err(error) => {
                 tracing::warn!(proxy = %origin.peer.address, %error, "request refused");
@@ -401,7 +404,10 @@ impl Connections {
                 refusal.map(|body| if request.method() == Method::HEAD { s3s::Body::empty() } else { body })
             }
         };
-        if is_http1 && self.closing.load(Ordering::Relaxed) && !response.status().is_informational() {
+        if is_http1
+            && (!is_served || self.closing.load(Ordering::Relaxed))
+            && !response.status().is_informational()
+        {
             response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
         }
         metrics.operations.with_label_values(&[operation.name(), response.status().as_str()]).inc();
@@ -451,10 +457,6 @@ impl Connections {
         self.engine.metrics().requests.with_label_values(&[method_label(&head.method), "503"]).inc();
         // This drains the body, so that a client that is still sending gets the answer.
         drop(RequestBody::of(body, head.version, &head.headers));
-        let mut response = slow_down().map(|_| s3s::Body::empty());
-        if head.version <= Version::HTTP_11 {
-            response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
-        }
-        response
+        slow_down().map(|_| s3s::Body::empty())
     }
 }

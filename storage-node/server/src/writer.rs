@@ -38,7 +38,8 @@ pub struct Put {
 /// The shards for one flush. A batch stays open while all of them are deferred.
 struct Batch<'a> {
     queue: &'a Receiver<Put>,
-    unwritten: VecDeque<PutShard>,
+    unwritten: VecDeque<Put>,
+    /// In the order in which the shards were written.
     answers: Vec<Answer>,
     bytes: usize,
     is_urgent: bool,
@@ -66,17 +67,18 @@ impl<'a> Batch<'a> {
     }
 
     fn has_room(&self) -> bool {
-        self.answers.len() < BATCH_SHARDS && self.bytes < BATCH_BYTES
+        self.answers.len() + self.unwritten.len() < BATCH_SHARDS && self.bytes < BATCH_BYTES
     }
 
     fn add_with_queued(&mut self, mut next: Option<Put>) {
-        while let Some(Put { shard, flush, answer }) = next {
-            self.bytes += shard.payload.len();
-            self.is_urgent |= flush == Flush::Now;
-            self.unwritten.push_back(shard);
-            self.answers.push(answer);
+        while let Some(put) = next {
+            self.bytes += put.shard.payload.len();
+            self.is_urgent |= put.flush == Flush::Now;
+            self.unwritten.push_back(put);
             next = if self.has_room() { self.queue.try_recv().ok() } else { None };
         }
+        // An upload's packs share a placement group. Side by side, they are read with one seek.
+        self.unwritten.make_contiguous().sort_by_key(|put| put.shard.id.pack.pg());
     }
 }
 
@@ -90,7 +92,9 @@ impl Iterator for Batch<'_> {
             self.idle += start.elapsed();
         }
         self.asked_at = Instant::now();
-        self.unwritten.pop_front()
+        let put = self.unwritten.pop_front()?;
+        self.answers.push(put.answer);
+        Some(put.shard)
     }
 }
 
@@ -119,7 +123,7 @@ pub(crate) fn write_batches(
         let (start, is_deferred) = (Instant::now(), first.flush == Flush::Deferred);
         let mut batch = Batch::new(first, queue, (flush_time * LINGER_FLUSHES).min(LINGER_MAX));
         let stored = metrics.monitor.track(|| store.put_each(&mut batch));
-        let Batch { answers, bytes, idle, asked_at, .. } = batch;
+        let Batch { unwritten, answers, bytes, idle, asked_at, .. } = batch;
         // Small batches flush faster, and would shorten the wait too much.
         if is_deferred {
             flush_time = (flush_time + asked_at.elapsed()) / 2;
@@ -152,7 +156,7 @@ pub(crate) fn write_batches(
             }
             // A sync or the index failed. Dropping the answers fails every shard of the batch.
             Err(error) => {
-                metrics.put_errors.inc_by(answers.len() as u64);
+                metrics.put_errors.inc_by((answers.len() + unwritten.len()) as u64);
                 health.take_out_of_service(&error);
                 return;
             }

@@ -1,13 +1,13 @@
 //! Clients that take their time, on purpose or not: they keep nobody else waiting for long.
 
 use crate::common;
-use common::{Client, Server, can, noise, possible, succeeds};
+use common::{Client, Server, can, mounted::Mounted, noise, possible, succeeds};
 use futures::future::join_all;
 use rustix::process::{Resource, getrlimit, setrlimit};
 use std::{
     io::{Read, Write},
     net::TcpStream,
-    process::Command,
+    process::{Command, Stdio},
     sync::{
         Arc,
         atomic::{AtomicBool, Ordering},
@@ -192,6 +192,43 @@ fn downloads_that_trickle_keep_no_others_from_theirs() {
     for _ in 0..3 {
         assert_eq!(client.get("/open/other").len(), 200_000);
     }
+}
+
+/// Reads the large object with curl: slowly for `seconds`, and then at once.
+fn download_slowly(server: &Server, protocol: &str, seconds: u32) {
+    let mut curl = Command::new("curl");
+    curl.args(["--silent", "--noproxy", "*", protocol, &format!("http://{}/open/large", server.s3)]);
+    let mut curl = curl.stdout(Stdio::piped()).spawn().expect("curl is installed");
+    let (mut pipe, mut body) = (curl.stdout.take().expect("a pipe"), Vec::new());
+    for _ in 0..seconds {
+        pipe.by_ref().take(8 << 10).read_to_end(&mut body).expect("a pipe");
+        std::thread::park_timeout(Duration::from_secs(1));
+    }
+    pipe.read_to_end(&mut body).expect("a pipe");
+    assert!(curl.wait().expect("it ends").success() && body == noise(1, 32 << 20), "{protocol}");
+}
+
+#[test]
+fn a_slow_http2_download_outlasts_a_late_answer_to_a_ping() {
+    let (_dir, server, _client) = open_with_objects();
+    download_slowly(&server, "--http2-prior-knowledge", 50);
+}
+
+#[test]
+fn slow_downloads_finish_without_room_in_the_spool() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let Some(_disk) = possible("a small disk", Mounted::small(dir.path().to_owned(), 380)) else { return };
+    let server = Server::start(&dir.path().join("data"), &["--download-memory", "64MiB"]);
+    for (path, body) in [("/open", Vec::new()), ("/open/large", noise(1, 32 << 20))] {
+        assert_eq!(
+            server.client().with_headers("PUT", path, &[("x-amz-acl", "public-read")], &body).status,
+            200
+        );
+    }
+    std::thread::scope(|scope| {
+        (0..20).for_each(|_| drop(scope.spawn(|| download_slowly(&server, "--http1.1", 5))))
+    });
+    assert!(server.log().contains("downloads are read repeatedly"));
 }
 
 /// Asks for the same very often over a few connections, and takes no more than the heads of the answers, as long as this lives.

@@ -183,6 +183,10 @@ fn requests_beyond_the_limit_on_connections_are_asked_to_try_again() {
     let mut served: Vec<_> = (0..64).map(|_| connect()).take_while(|stream| !is_refused(stream)).collect();
     assert_eq!(served.len(), 45);
     assert!(!served.iter().any(is_refused));
+    assert_eq!(
+        Web::stranger(&world.server.as_ref().unwrap().s3).raw("GET", "/minio/health/live", b"").status,
+        200
+    );
     served.clear();
     eventually("there is room again", || !is_refused(&connect()));
 }

@@ -16,7 +16,7 @@ use bytes::Bytes;
 use futures::{Stream, StreamExt, TryStreamExt, stream};
 use holdfast_boxed::boxed;
 use holdfast_core::{
-    ids::{BucketId, ChunkId, DomainId, NodeId, VersionId},
+    ids::{BucketId, ChunkId, DomainId, NodeId, SegmentId, VersionId},
     pack::Entry,
 };
 use holdfast_gateway_common::{
@@ -31,10 +31,13 @@ use holdfast_meta_raft_machine::{
 };
 use relay::Relay;
 use std::{ops::Range, pin::Pin, sync::Arc};
-use tokio::sync::OwnedSemaphorePermit;
+use tokio::sync::{Mutex, OwnedSemaphorePermit};
 
 /// Runs that are read at once for one client.
 const READ_AHEAD: usize = 4;
+
+/// On a quiet gateway a download reads further ahead, because hard disks would idle between its runs.
+const QUIET_READ_AHEAD: usize = 16;
 
 /// A download under a bandwidth limit holds each run for long, so it reads fewer ahead.
 const PACED_READ_AHEAD: usize = 2;
@@ -140,14 +143,17 @@ impl Engine {
             Content::Segments(segments) => segments.clone(),
         };
         let meter = Meter::current();
+        let used_mib = self.config().download_budget_mib - self.shared.download_memory.available_permits();
+        let read_ahead = if used_mib <= QUIET_READ_AHEAD { QUIET_READ_AHEAD } else { READ_AHEAD };
         let source = Source {
             shared: self.of(bucket).shared,
             origin: Origin { bucket, node: version.node, version: version.id, at: 0 },
             segments,
+            last_segment: Arc::default(),
             opener,
             prefetched,
             share: meter.download_share(),
-            read_ahead: if meter.is_paced() { PACED_READ_AHEAD } else { READ_AHEAD },
+            read_ahead: if meter.is_paced() { PACED_READ_AHEAD } else { read_ahead },
         };
         Ok(Relay::start(source, range).await?.right_stream())
     }
@@ -159,11 +165,15 @@ type RunMemory = (Reservation, OwnedSemaphorePermit);
 type ReadStream<T> = Pin<Box<dyn Stream<Item = Result<T, EngineError>> + Send + Sync>>;
 type Runs = ReadStream<(Vec<Bytes>, RunMemory)>;
 
+/// The chunk list that a download used last. That of a replaced version is removed sooner than its chunks.
+type LastSegment = Mutex<Option<(SegmentId, Arc<Segment>)>>;
+
 /// The version that a download reads. It can be opened again at any offset.
 struct Source {
     shared: Arc<Shared>,
     origin: Origin,
     segments: Vec<SegmentRef>,
+    last_segment: Arc<LastSegment>,
     opener: Opener,
     prefetched: Option<Prefetched>,
     share: Option<Share>,
@@ -180,15 +190,18 @@ impl Source {
     fn open(&mut self, range: &Range<u64>, reads_ahead: bool) -> Runs {
         let (shared, opener, origin) = (self.shared.clone(), self.opener.clone(), self.origin);
         let (segments, mut prefetched) = (wanted_segments(&self.segments, range), self.prefetched.take());
+        let last = self.last_segment.clone();
         let runs = stream::iter(segments).enumerate().then(move |(nth, (at, segment, wanted))| {
-            let (shared, opener, prefetched) = (shared.clone(), opener.clone(), prefetched.take());
+            let (shared, opener, last, prefetched) =
+                (shared.clone(), opener.clone(), last.clone(), prefetched.take());
             ahead(nth, async move {
                 let origin = Origin { at, ..origin };
-                let mut runs = runs_of(&shared, origin, segment, wanted.clone(), &opener, prefetched).await;
+                let mut runs =
+                    runs_of(&shared, origin, segment, wanted.clone(), &opener, &last, prefetched).await;
                 if matches!(runs, Err(EngineError::Gone))
                     && let Some(moved) = segment_now(&shared, origin).await
                 {
-                    runs = runs_of(&shared, origin, moved, wanted, &opener, None).await;
+                    runs = runs_of(&shared, origin, moved, wanted, &opener, &last, None).await;
                 }
                 match runs {
                     Ok(runs) => stream::iter(runs.into_iter().map(Ok).collect::<Vec<_>>()),
@@ -245,12 +258,18 @@ async fn runs_of(
     segment: SegmentRef,
     wanted: Range<u64>,
     opener: &Opener,
+    last: &LastSegment,
     prefetched: Option<Prefetched>,
 ) -> Result<Vec<Run>, EngineError> {
+    let mut last = last.lock().await;
     let (record, found) = match prefetched {
         Some(Prefetched::Segment(record, found)) => (Arc::new(record), found),
-        Some(Prefetched::Inline(_)) | None => (shared.segment(segment).await?, Vec::new()),
+        Some(Prefetched::Inline(_)) | None => match last.clone().filter(|(id, _)| *id == segment.id) {
+            Some((_, record)) => (record, Vec::new()),
+            None => (shared.segment(segment).await?, Vec::new()),
+        },
     };
+    *last = Some((segment.id, record.clone()));
     let mut found = found.into_iter();
     let mut runs: Vec<Run> = Vec::new();
     let (mut end, mut run_start, mut run_bytes) = (0, 0, 0u32);

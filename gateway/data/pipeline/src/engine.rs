@@ -8,7 +8,7 @@ use crate::{
     packer::Packer,
     placement::{DeviceSlots, Placement},
     read_cache::{ReadCache, ReadCacheConfig},
-    spool::{DISK_RESERVE, Spool},
+    spool::{Spool, disk_reserve},
 };
 use holdfast_boxed::boxed;
 use holdfast_core::{
@@ -214,7 +214,7 @@ impl Engine {
             spool: Spool::new(
                 (config.upload_budget_mib / 4).min(SPOOL_MIB_MAX) * MIB,
                 config.spool_dir.as_deref(),
-                DISK_RESERVE,
+                disk_reserve,
             ),
             md5: Md5Lanes::start().map_err(EngineError::Thread)?,
             buffers: BufferPool::for_packs((config.upload_budget_mib / 8).min(IDLE_BUFFERS_MAX)),

@@ -28,8 +28,10 @@ const BLOCK_BYTES: usize = 16 << 10;
 /// The file grows and shrinks in steps of this many blocks.
 const STEP_BLOCKS: u64 = 1024;
 
-/// Free space that the file leaves. The metadata can be on the same disk, and refuses writes below up to 4 GiB.
-pub const DISK_RESERVE: u64 = 5 << 30;
+/// Free space that the file leaves on a disk of this size. The metadata and devices can be there too, and need their reserves.
+pub fn disk_reserve(total: u64) -> u64 {
+    (total / 5).clamp(256 << 20, 5 << 30)
+}
 
 /// Reads and writes at once, so that a disk that hangs blocks few threads.
 const THREADS: usize = 8;
@@ -42,7 +44,7 @@ pub struct Spool {
 
 struct SpoolFile {
     file: File,
-    reserve: u64,
+    reserve: fn(u64) -> u64,
     seal: Seal,
     threads: Arc<Semaphore>,
     /// Only blocking threads take this lock, because the file is truncated under it.
@@ -81,12 +83,17 @@ pub struct Spooled {
 
 impl Spool {
     /// Without a usable directory, it has only its memory.
-    pub fn new(memory_bytes: usize, dir: Option<&Path>, reserve: u64) -> Self {
+    pub fn new(memory_bytes: usize, dir: Option<&Path>, reserve: fn(u64) -> u64) -> Self {
         let file = dir.map(|dir| SpoolFile::create(dir, reserve)).transpose().unwrap_or_else(|error| {
             tracing::warn!(%error, "cannot create a temporary file in the data directory, so fewer slow uploads fit at once");
             None
         });
         Self { memory: Arc::new(Semaphore::new(memory_bytes / BLOCK_BYTES)), file: file.map(Arc::new) }
+    }
+
+    /// The same file, for bytes that can be read again. The memory is left to uploads.
+    pub fn without_memory(&self) -> Self {
+        Self { memory: Arc::new(Semaphore::new(0)), file: self.file.clone() }
     }
 
     async fn store(&self, mut blocks: Vec<Vec<u8>>) -> Result<Vec<Block>, EngineError> {
@@ -98,7 +105,7 @@ impl Spool {
                 (Ok(stored), _) => return Ok(stored),
                 (Err::<_, io::Error>(error), unwritten) => {
                     static WARNED: Once = Once::new();
-                    WARNED.call_once(|| tracing::warn!(%error, "cannot keep slow uploads in the data directory, so fewer fit at once"));
+                    WARNED.call_once(|| tracing::warn!(%error, "cannot keep slow transfers in the data directory: fewer uploads fit at once, and downloads are read repeatedly"));
                     blocks = unwritten;
                 }
             }
@@ -121,7 +128,7 @@ async fn blocking<T: Send + 'static>(
 }
 
 impl SpoolFile {
-    fn create(dir: &Path, reserve: u64) -> io::Result<Self> {
+    fn create(dir: &Path, reserve: fn(u64) -> u64) -> io::Result<Self> {
         let (file, seal) = (tempfile::tempfile_in(dir)?, Seal::new(Purpose::Brought, &rand::random()));
         Ok(Self { file, reserve, seal, threads: Arc::new(Semaphore::new(THREADS)), slots: Mutex::default() })
     }
@@ -129,8 +136,8 @@ impl SpoolFile {
     /// The file takes at most half of the free space beyond the reserve.
     fn may_grow_beyond(&self, blocks: u64) -> io::Result<bool> {
         let disk = rustix::fs::fstatvfs(&self.file)?;
-        Ok(disk.f_bavail.saturating_mul(disk.f_frsize).saturating_sub(self.reserve)
-            > blocks * BLOCK_BYTES as u64)
+        let reserve = (self.reserve)(disk.f_blocks.saturating_mul(disk.f_frsize));
+        Ok(disk.f_bavail.saturating_mul(disk.f_frsize).saturating_sub(reserve) > blocks * BLOCK_BYTES as u64)
     }
 
     fn slots(&self) -> MutexGuard<'_, Slots> {
@@ -144,7 +151,9 @@ impl SpoolFile {
             return Ok(slot);
         }
         if slots.end.is_multiple_of(STEP_BLOCKS) && !self.may_grow_beyond(slots.end)? {
-            return Err(io::ErrorKind::StorageFull.into());
+            return Err(io::Error::other(
+                "the rest of the disk is reserved for the metadata: free some space",
+            ));
         }
         slots.end += 1;
         Ok(slots.end - 1)
@@ -269,7 +278,7 @@ mod tests {
 
     /// A spool that puts blocks into its file after 256 KiB.
     fn small_spool() -> (Spool, Arc<SpoolFile>) {
-        let spool = Spool::new(MIB / 4, Some(&std::env::temp_dir()), 0);
+        let spool = Spool::new(MIB / 4, Some(&std::env::temp_dir()), |_| 0);
         let file = spool.file.clone().expect("the temporary directory is writable");
         (spool, file)
     }
@@ -311,7 +320,7 @@ mod tests {
         let (mut failing, _) = small_spool();
         let read_only = File::open(std::env::temp_dir()).expect("a directory");
         failing.file.as_mut().and_then(Arc::get_mut).expect("it is unused").file = read_only;
-        for spool in [failing, Spool::new(MIB / 4, Some(&std::env::temp_dir()), u64::MAX)] {
+        for spool in [failing, Spool::new(MIB / 4, Some(&std::env::temp_dir()), |total| total)] {
             let mut spooled = Spooled::default();
             for step in 0..4 {
                 spooled.push(&spool, &vec![7; MIB / 4]).await.expect("memory");

@@ -143,9 +143,9 @@ impl Relay {
             self.runs = None;
         }
         let Some(held) = self.held.take() else { return };
+        let spool = self.source.shared.spool.without_memory();
         for piece in &held.pieces {
-            if self.spooled.push(&self.source.shared.spool, piece).await.is_err() || self.spooled.overflows()
-            {
+            if self.spooled.push(&spool, piece).await.is_err() || self.spooled.overflows() {
                 return self.discard();
             }
         }

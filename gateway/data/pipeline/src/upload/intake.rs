@@ -226,7 +226,7 @@ impl<'a> Intake<'a> {
             }
             silent_checks = if self.meter.body_bytes() == before { silent_checks + 1 } else { 0 };
         }
-        Err(EngineError::Stalled)
+        Err(if silent_checks < SILENCE_CHECKS { EngineError::Busy } else { EngineError::Stalled })
     }
 
     fn blocks_others(&self) -> bool {
