@@ -6,7 +6,7 @@ use holdfast_client_engine::{
     chunks,
     download::{Download, Found},
     error::{Error, Result, at, plain},
-    server::{Listed, Server},
+    server::{Listed, Receiving, Server},
     system::File as _,
 };
 use holdfast_client_platform::{
@@ -29,34 +29,46 @@ const RESUMED_FROM: u64 = 8 << 20;
 /// Bytes of the file that is replaced which are read, at most, for each that might not have to be fetched then.
 const READ_FOR_FETCHED: u64 = 8;
 
+/// Writes a file in order. A slow reader can outlast the connection, so a download that made progress is resumed.
 async fn write_to(api: &Api, from: &Place, listed: Listed, sink: &mut impl Write) -> Result<()> {
-    let text = &from.path;
-    let bytes = chunks::size(&listed.chunks);
-    if bytes == 0 {
-        return Ok(());
-    }
     let of = VersionOf { node: listed.node, version: listed.file.version };
-    let mut receiving =
-        api.fetch(&from.space, from.bytes(), of, vec![Range { start: 0, end: bytes }]).await?;
-    let (mut chunks, mut held) = (listed.chunks.into_iter().peekable(), bytes::BytesMut::new());
-    while let Some(data) = receiving.next().await? {
-        held.extend_from_slice(&data);
-        while let Some((id, length)) =
-            chunks.peek().copied().filter(|(_, length)| held.len() >= *length as usize)
-        {
-            let chunk = held.split_to(length as usize);
-            if ChunkId::of(&chunk) != id {
-                return plain(format!("the downloaded data of {text} is damaged: try again"));
+    let (end, mut rest) = (chunks::size(&listed.chunks), listed.chunks.as_slice());
+    while chunks::size(rest) > 0 {
+        let (before, range) = (rest.len(), Range { start: end - chunks::size(rest), end });
+        let receiving = api.fetch(&from.space, from.bytes(), of, vec![range]).await?;
+        match write_chunks(receiving, &mut rest, &from.path, sink).await {
+            Err(error) if !error.is_broken_link() || rest.len() == before => return Err(error),
+            Ok(()) if rest.len() == before => {
+                return plain(format!("the download of {} is incomplete: try again", from.path));
             }
-            sink.write_all(&chunk).map_err(at(text))?;
-            chunks.next();
+            Ok(()) | Err(_) => {}
         }
     }
-    if chunks.next().is_some() {
-        plain(format!("the download of {text} is incomplete: try again"))
-    } else {
-        Ok(())
+    Ok(())
+}
+
+/// Verifies and writes the chunks that arrive, and removes them from `rest`.
+async fn write_chunks(
+    mut receiving: Box<dyn Receiving + '_>,
+    rest: &mut &[(ChunkId, u32)],
+    name: &str,
+    sink: &mut impl Write,
+) -> Result<()> {
+    let mut held = bytes::BytesMut::new();
+    while let Some(data) = receiving.next().await? {
+        held.extend_from_slice(&data);
+        while let [(id, length), later @ ..] = *rest
+            && held.len() >= *length as usize
+        {
+            let chunk = held.split_to(*length as usize);
+            if ChunkId::of(&chunk) != *id {
+                return plain(format!("the downloaded data of {name} is damaged: try again"));
+            }
+            sink.write_all(&chunk).map_err(at(name))?;
+            *rest = later;
+        }
     }
+    Ok(())
 }
 
 /// Prints a file, or one of its versions.

@@ -111,6 +111,24 @@ fn an_upload_that_stalls_in_a_relay_goes_on_over_a_new_connection() {
 }
 
 #[test]
+fn cat_resumes_when_its_connection_breaks_after_some_progress() {
+    let world = World::new();
+    let gateway = world.sync.clone();
+    let address = serve(move |client| {
+        let (server, passed) = (TcpStream::connect(&gateway)?, AtomicUsize::new(0));
+        relay(&client, &server, |bytes| {
+            passed.fetch_add(bytes.len(), SeqCst) < 3 << 20 || client.shutdown(Shutdown::Both).is_ok()
+        })
+    });
+    let (device, film) = (new_device(&world, Some("tcp")), noise(1, 8 << 20));
+    device.login(&address, "alice", "laptop");
+    device.run(&["spaces", "create", "docs"]);
+    world.client().put("/docs/film", &film);
+    let output = device.output(&["cat", "docs/film"]);
+    assert!(output.status.success() && output.stdout == film, "{}", String::from_utf8_lossy(&output.stderr));
+}
+
+#[test]
 fn hf_connects_through_a_proxy_with_credentials_and_explains_refusals() {
     const NAME: &str = "files.example.test:9002";
     let world = World::new();
