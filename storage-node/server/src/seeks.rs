@@ -13,8 +13,15 @@ const SEEK_MIN: Duration = Duration::from_millis(5);
 const WEIGHT: u32 = 8;
 const SCORE_MAX: u32 = 8 * WEIGHT;
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct SeekDetector(AtomicU32);
+
+impl Default for SeekDetector {
+    /// A disk counts as seeking until its reads show otherwise, because a download issues many before the first returns.
+    fn default() -> Self {
+        Self(AtomicU32::new(SCORE_MAX))
+    }
+}
 
 impl SeekDetector {
     pub fn record(&self, read: Duration) {
@@ -37,6 +44,7 @@ mod tests {
     #[test]
     fn frequent_slow_reads_count_as_seeks_and_rare_ones_do_not() {
         let detector = SeekDetector::default();
+        assert!(detector.is_seeking());
         for (slow_every, expected) in [(20, false), (4, true), (20, false)] {
             (0..=200).for_each(|read| detector.record(SEEK_MIN * u32::from(read % slow_every == 0)));
             assert_eq!(detector.is_seeking(), expected, "one in {slow_every}");

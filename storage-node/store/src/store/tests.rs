@@ -148,7 +148,8 @@ proptest! {
 #[test]
 fn a_read_that_skips_checksums_returns_the_stored_range() {
     let rig = Rig::new(3);
-    let read = |number, offset, len| rig.store.read_with(id(number), offset, len, Checksums::Skip);
+    let unverified = ReadOptions { checksums: Checksums::Skip, prefetch: true };
+    let read = |number, offset, len| rig.store.read_with(id(number), offset, len, unverified);
     for (number, len) in [(1, 1000), (2, 50_000)] {
         put_one(&rig.store, put(number, len as usize, 1)).expect("room");
         assert_eq!(read(number, 7, len - 7).expect("a range"), payload(number, len as usize).slice(7..));
