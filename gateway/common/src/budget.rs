@@ -77,6 +77,13 @@ impl<K: Clone + Eq + Hash> Budget<K> {
         Share { own: self.semaphore_of(owner), whole: self.whole.clone(), units: self.share }
     }
 
+    /// One unit, if it is free now.
+    pub fn try_reserve(&self, owner: &K) -> Option<Reservation> {
+        let own = self.semaphore_of(owner).try_acquire_owned().ok()?;
+        let whole = self.whole.clone().map(Semaphore::try_acquire_owned).transpose().ok()?;
+        Some(Reservation { _own: Some(own), _whole: whole })
+    }
+
     fn semaphore_of(&self, owner: &K) -> Arc<Semaphore> {
         let shard = &self.owners[self.hasher.hash_one(owner) as usize % SHARDS];
         let mut owners = shard.lock().unwrap_or_else(PoisonError::into_inner);

@@ -4,10 +4,10 @@ use crate::{
     idle::HeadTimer,
     listener::usable,
     minio::MinioRoutes,
-    minio_health::MinioProbe,
+    minio_health::{MinioProbe, is_web_probe},
     patience,
     routes::Routes,
-    streams::{OfConnection, Streams},
+    streams::{BACKLOG_TIME_MAX, OfConnection, Streams},
     ticket::Ticket,
     tls::DoorTls,
     web_routes::WebRoutes,
@@ -17,7 +17,7 @@ use holdfast_boxed::boxed;
 use holdfast_client_link::TunnelSender;
 use holdfast_core::seats::{Seats, address_of};
 use holdfast_gateway_common::{
-    BasePath, Operation, Peer, Tls,
+    BasePath, Operation, Peer, SMALL_BODY, Tls,
     meter::{Meter, Paced},
     priority::prioritized,
     proxy::{Proxies, read_proxy_header},
@@ -73,9 +73,6 @@ const HEADERS_MAX: u32 = 64 << 10;
 /// How often a silent connection of HTTP/2 is asked whether its client is still there.
 const PING_EVERY: Duration = Duration::from_secs(20);
 
-/// A ping waits behind the response, and a slow client can have megabytes of that in its buffers.
-const PING_TIMEOUT: Duration = Duration::from_secs(30 * 60);
-
 /// Bytes that a client of HTTP/2 may send ahead: on one stream, and on all of a connection.
 const STREAM_WINDOW: u32 = 1 << 20;
 const CONNECTION_WINDOW: u32 = 2 << 20;
@@ -89,7 +86,7 @@ pub struct Doorway {
     pub domains: Domains,
     pub tls: Option<DoorTls>,
     pub proxies: Proxies,
-    /// How long an HTTP/1 connection may be idle between requests.
+    /// How long a connection may be idle between requests.
     pub idle_timeout: Duration,
     pub web_path: BasePath,
     /// Connections that are served at once; more wait in the listener's queue.
@@ -320,8 +317,7 @@ impl Connections {
         let draining = self.web.as_ref().map(|web| web.draining.clone());
         // A clone of the state would update dozens of reference counts that all threads share.
         let shared = Arc::new(self);
-        let service = shared.clone();
-        let answer = service_fn(move |request| service.clone().answer(origin, request, own.clone()));
+        let answer = service_fn(move |request| shared.clone().answer(origin, request, own.clone()));
         let mut stream = TimeoutStream::new(stream);
         stream.set_write_timeout(Some(write_timeout));
         let (timer, stream) = HeadTimer::over(Box::pin(stream), header_timeout, origin.is_proxy);
@@ -331,15 +327,17 @@ impl Connections {
             server
                 .timer(TokioTimer::new())
                 .keep_alive_interval(PING_EVERY)
-                .keep_alive_timeout(PING_TIMEOUT)
+                // A ping waits behind the response.
+                .keep_alive_timeout(BACKLOG_TIME_MAX)
                 .max_concurrent_streams(STREAMS_MAX)
                 .max_header_list_size(HEADERS_MAX)
+                .max_send_buf_size(SMALL_BODY)
                 .initial_stream_window_size(STREAM_WINDOW)
                 .initial_connection_window_size(CONNECTION_WINDOW);
             tokio::select! {
                 ended = watcher.watch(server.serve_connection(stream, answer)) => ended,
                 () = streams.is_in_the_way(write_timeout) => Ok(()),
-                () = shared.ticket.unused_after(idle_timeout) => Ok(()),
+                () = streams.is_idle_for(idle_timeout) => Ok(()),
             }
         } else {
             let mut server = http1::Builder::new();
@@ -395,7 +393,7 @@ impl Connections {
         let is_http1 = streams.is_none();
         let is_served = self.ticket.is_served(origin.limited_address());
         let mut response = match client {
-            Ok(_) if !is_served && MinioProbe::of(&request).is_none() => self.turn_away(request),
+            Ok(_) if !is_served && !self.is_probe(&request) => self.turn_away(request),
             Ok(peer) => span.handle().wrap(self.answer_patiently(peer, request, streams)).await?,
             Err(error) => {
                 tracing::warn!(proxy = %origin.peer.address, %error, "request refused");
@@ -449,6 +447,11 @@ impl Connections {
         let Some(place) = streams.take() else { return Ok(self.turn_away(request)) };
         let patient = |body| patience::patient(body, self.engine.config().client_timeout);
         Ok(self.route(peer, request).await?.map(|body| place.until_sent(patient(body))))
+    }
+
+    /// A busy gateway is still healthy, so probes pass the limit on connections.
+    fn is_probe(&self, request: &Request<Incoming>) -> bool {
+        if self.web.is_some() { is_web_probe(request) } else { MinioProbe::of(request).is_some() }
     }
 
     /// Asks the client to try again. The answer has no body, which a client could leave unread.

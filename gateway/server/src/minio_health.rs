@@ -76,10 +76,14 @@ fn page(status: StatusCode, content_type: &'static str, body: &'static str) -> R
     response
 }
 
+pub(crate) fn is_web_probe<B>(request: &Request<B>) -> bool {
+    request.method() == Method::GET && request.uri().path() == "/health/ready"
+}
+
 /// Answers `GET /health/ready` on the web port, without details of the cluster. The image's health check arrives
 /// there when `--console-address` has taken the metrics port.
 pub(crate) fn web_probe<B>(request: &Request<B>, check: &AvailabilityCheck) -> Option<Response<s3s::Body>> {
-    (request.method() == Method::GET && request.uri().path() == "/health/ready").then(|| {
+    is_web_probe(request).then(|| {
         Operation::set(request.extensions(), "Health");
         let is_ready = check(Availability::Ready);
         let body = match is_ready {

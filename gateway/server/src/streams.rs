@@ -16,6 +16,10 @@ use std::{
 };
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
+/// A slow client can have megabytes of a response in its buffers. It gets time to read them at this rate, up to a limit.
+const SLOWEST_BYTES_PER_SECOND: u32 = 4 << 10;
+pub const BACKLOG_TIME_MAX: Duration = Duration::from_secs(30 * 60);
+
 /// The places that streams have.
 #[derive(Clone)]
 pub struct Streams {
@@ -30,6 +34,7 @@ pub struct Place {
     _of_address: Seat<IpAddr>,
     /// Since when it is the client's turn to take something.
     offered: Mutex<Option<Instant>>,
+    busy: Arc<BusyUntil>,
 }
 
 /// The streams of one connection.
@@ -37,6 +42,24 @@ pub struct OfConnection {
     streams: Streams,
     address: IpAddr,
     places: Mutex<Vec<Weak<Place>>>,
+    busy: Arc<BusyUntil>,
+}
+
+/// When even a slow client has read all that its connection was sent.
+struct BusyUntil(Mutex<Instant>);
+
+impl BusyUntil {
+    fn extend(&self, bytes: usize) {
+        let (now, mut until) = (Instant::now(), lock(&self.0));
+        let reading = Duration::from_secs(bytes as u64) / SLOWEST_BYTES_PER_SECOND;
+        *until = (now.max(*until) + reading).min(now + BACKLOG_TIME_MAX);
+    }
+}
+
+impl Drop for Place {
+    fn drop(&mut self) {
+        self.busy.extend(0);
+    }
 }
 
 fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -44,13 +67,14 @@ fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl Streams {
-    /// Each of `count` streams can hold 64 KiB that nobody takes. An address may have more of them than requests.
+    /// Each of `count` streams can hold about 256 KiB that its client has not read. An address may have more of them than requests.
     pub fn new(count: usize) -> Self {
         Self { all: Arc::new(Semaphore::new(count)), count, of_address: Seats::new(count / 8 * 3) }
     }
 
     pub fn of_connection(&self, address: IpAddr) -> Arc<OfConnection> {
-        Arc::new(OfConnection { streams: self.clone(), address, places: Mutex::default() })
+        let busy = Arc::new(BusyUntil(Mutex::new(Instant::now())));
+        Arc::new(OfConnection { streams: self.clone(), address, places: Mutex::default(), busy })
     }
 }
 
@@ -58,11 +82,23 @@ impl OfConnection {
     pub fn take(&self) -> Option<Arc<Place>> {
         let _of_address = self.streams.of_address.take(self.address)?;
         let _of_all = self.streams.all.clone().try_acquire_owned().ok()?;
-        let place = Arc::new(Place { _of_all, _of_address, offered: Mutex::default() });
+        let place =
+            Arc::new(Place { _of_all, _of_address, offered: Mutex::default(), busy: self.busy.clone() });
         let mut places = lock(&self.places);
         places.retain(|place| place.strong_count() > 0);
         places.push(Arc::downgrade(&place));
         Some(place)
+    }
+
+    /// Returns when the connection has had no stream and no unread response for this time.
+    pub async fn is_idle_for(&self, time: Duration) {
+        loop {
+            tokio::time::sleep(time / 8).await;
+            let has_streams = lock(&self.places).iter().any(|place| place.strong_count() > 0);
+            if !has_streams && lock(&self.busy.0).elapsed() >= time {
+                return;
+            }
+        }
     }
 
     /// Returns when an answer has lain untaken for `patience`, and its address has no place left or half of all are taken.
@@ -111,7 +147,10 @@ impl Body for Placed<s3s::Body> {
     ) -> Poll<Option<Result<Frame<Bytes>, Self::Error>>> {
         let polled = Pin::new(&mut self.inner).poll_frame(context);
         *lock(&self.place.offered) = polled.is_ready().then(Instant::now);
-        let placed = |inner| Bytes::from_owner(Placed { inner, place: self.place.clone() });
+        let placed = |inner: Bytes| {
+            self.place.busy.extend(inner.len());
+            Bytes::from_owner(Placed { inner, place: self.place.clone() })
+        };
         polled.map_ok(|frame| frame.map_data(placed))
     }
 

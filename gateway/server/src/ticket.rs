@@ -4,7 +4,6 @@ use holdfast_core::seats::{Seat, Seats};
 use std::{
     net::IpAddr,
     sync::{Arc, OnceLock},
-    time::Duration,
 };
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
@@ -28,14 +27,6 @@ impl Ticket {
             all: Arc::new(Semaphore::new(served)),
             of_address: Seats::new(served / 4 * 3),
             held: OnceLock::new(),
-        }
-    }
-
-    /// Returns only if the connection has had no request served after this time.
-    pub async fn unused_after(&self, time: Duration) {
-        tokio::time::sleep(time).await;
-        if self.held.get().is_some() {
-            std::future::pending().await
         }
     }
 

@@ -19,7 +19,7 @@ pub struct ProxyArgs {
     /// Require the PROXY protocol from trusted proxies on the sync port (TCP)
     #[arg(long, requires = "trusted_proxies")]
     pub sync_proxy_protocol: bool,
-    /// Close an HTTP/1 connection that is idle for this long [default: 120s]
+    /// Close an HTTP connection that is idle for this long [default: 120s]
     #[arg(long, value_name = "DURATION", value_parser = idle_timeout)]
     pub idle_timeout: Option<Duration>,
 }

@@ -176,7 +176,12 @@ fn forms_that_never_come_keep_no_others_from_theirs() {
 
 /// The same with a large object that everybody may read, and another one.
 fn open_with_objects() -> (tempfile::TempDir, Server, Client) {
-    let (dir, server, client) = open();
+    with_objects(open())
+}
+
+fn with_objects(
+    (dir, server, client): (tempfile::TempDir, Server, Client),
+) -> (tempfile::TempDir, Server, Client) {
     let readable = [("x-amz-acl", "public-read")];
     assert_eq!(client.with_headers("PUT", "/open/large", &readable, &noise(1, 32 << 20)).status, 200);
     client.put("/open/other", &noise(2, 200_000));
@@ -209,9 +214,30 @@ fn download_slowly(server: &Server, protocol: &str, seconds: u32) {
 }
 
 #[test]
-fn a_slow_http2_download_outlasts_a_late_answer_to_a_ping() {
-    let (_dir, server, _client) = open_with_objects();
+fn a_slow_http2_download_outlasts_the_idle_timeout_and_a_late_answer_to_a_ping() {
+    let (_dir, server, _client) = with_objects(open_with(&["--idle-timeout", "1s"]));
     download_slowly(&server, "--http2-prior-knowledge", 50);
+}
+
+#[tokio::test]
+async fn an_idle_http2_connection_is_closed() {
+    let (_dir, server, _client) = open_with(&["--idle-timeout", "3s"]);
+    let (sender, connection) = h2::client::handshake(connect_from(1, &server).await).await.expect("HTTP/2");
+    let (closed, mut sender) = (tokio::spawn(connection), sender.ready().await.expect("a place"));
+    let request = hyper::Request::head(format!("http://{}/open", server.s3)).body(()).expect("a request");
+    assert_eq!(sender.send_request(request, true).expect("sent").0.await.expect("an answer").status(), 200);
+    assert!(tokio::time::timeout(common::SOON, closed).await.is_ok());
+}
+
+#[test]
+fn the_root_keys_queue_of_slow_downloads_delays_no_other_caller() {
+    let (_dir, server, client) = with_objects(open_with(&["--download-memory", "64MiB"]));
+    let _unread: Vec<_> = (0..800).map(|_| client.open("/open/large").expect("it listens")).collect();
+    let request = format!("GET /open/large HTTP/1.1\r\nhost: {}\r\nrange: bytes=0-99999\r\n\r\n", server.s3);
+    let answer = common::client::exchange(&server.s3, request.as_bytes(), b"", false).expect("an answer");
+    assert_eq!(answer.body.len(), 100_000);
+    let begun = server.metric("holdfast_s3_body_bytes_out_total") / f64::from(32 << 20);
+    assert!(begun < 750.0, "the other caller waited for {begun} downloads");
 }
 
 #[test]
@@ -259,6 +285,34 @@ async fn ask_and_take_nothing(server: &Server, range: &str, window: u32) -> Join
         });
     }
     connections
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn http2_streams_with_open_windows_buffer_little_behind_a_slow_socket() {
+    let (_dir, server, client) = open_with(&["--download-memory", "64MiB", "--read-cache", "0"]);
+    let readable = [("x-amz-acl", "public-read")];
+    assert_eq!(client.with_headers("PUT", "/open/large", &readable, &noise(1, 2 << 20)).status, 200);
+    let (before, mut unread) = (server.peak_memory(), Vec::new());
+    for _ in 0..6 {
+        let (responses, requests) = connect_from(1, &server).await.into_split();
+        let (silence, never_written) = tokio::io::simplex(1);
+        let mut builder = h2::client::Builder::new();
+        builder.initial_window_size(1 << 30).initial_connection_window_size(1 << 30);
+        let shaken = builder.handshake::<_, bytes::Bytes>(tokio::io::join(silence, requests)).await;
+        let (mut sender, connection) = shaken.expect("HTTP/2");
+        tokio::spawn(connection);
+        let mut answers = Vec::new();
+        for _ in 0..100 {
+            let request = hyper::Request::get(format!("http://{}/open/large", server.s3));
+            sender = sender.ready().await.expect("a place");
+            answers.push(sender.send_request(request.body(()).expect("a request"), true).expect("sent"));
+        }
+        unread.push((responses, never_written, answers));
+    }
+    let begun = || server.metric("holdfast_s3_body_bytes_out_total") / f64::from(2 << 20);
+    common::eventually("all downloads have begun", || begun() >= 600.0);
+    let grown_mib = (server.peak_memory() - before) >> 20;
+    assert!(grown_mib < 250, "600 streams took {grown_mib} MiB");
 }
 
 #[test]

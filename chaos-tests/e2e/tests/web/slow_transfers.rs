@@ -169,6 +169,28 @@ fn slow_downloads_and_devices_all_run_at_once_and_finish() {
 }
 
 #[test]
+fn one_user_cannot_take_all_connections_through_a_proxy() {
+    let world = World::with(&["--http-connections", "64", "--trusted-proxy", "127.0.0.1"]);
+    let (alice, s3) = (Web::alice(&world), world.client());
+    plain_bucket(&world);
+    ["/plain/film", "/docs/film"].iter().for_each(|key| s3.put(key, &noise(1, 8 << 20)));
+    let target = url("/api/v1/content", &[("space", "docs"), ("path", "film")]);
+    let begin = || {
+        let (mut stream, mut status) = (TcpStream::connect(&alice.address).expect("it listens"), [0; 12]);
+        stream.write_all(alice.head("GET", &target, 0).as_bytes()).expect("it is open");
+        stream.read_exact(&mut status).expect("an answer");
+        (&status == b"HTTP/1.1 200").then_some(stream)
+    };
+    let mut unread: Vec<_> = (0..64).map_while(|_| begin()).collect();
+    assert_eq!(unread.len(), 45);
+    let refused = alice.raw("GET", &target, b"");
+    assert_eq!((refused.status, refused.headers["retry-after"].as_str()), (429, "1"));
+    assert_eq!(Web::stranger(&world.server.as_ref().unwrap().s3).raw("GET", "/plain/film", b"").status, 200);
+    unread.clear();
+    eventually("the user has room again", || begin().is_some());
+}
+
+#[test]
 fn requests_beyond_the_limit_on_connections_are_asked_to_try_again() {
     let world = World::with(&["--http-connections", "64"]);
     let request = format!("HEAD /dav HTTP/1.1\r\nhost: {}\r\n\r\n", world.web());
@@ -187,6 +209,7 @@ fn requests_beyond_the_limit_on_connections_are_asked_to_try_again() {
         Web::stranger(&world.server.as_ref().unwrap().s3).raw("GET", "/minio/health/live", b"").status,
         200
     );
+    assert_eq!(Web::stranger(world.web()).raw("GET", "/health/ready", b"").status, 200);
     served.clear();
     eventually("there is room again", || !is_refused(&connect()));
 }

@@ -59,6 +59,8 @@ pub struct EngineConfig {
     pub upload_budget_mib: usize,
     /// Streaming uploads that hold buffers at once; others wait for their turn.
     pub uploads_max: usize,
+    /// Large uploads and downloads that one caller may run at once, however slow they are.
+    pub transfers_per_caller: u32,
     /// Where slow transfers keep their bytes when memory is short.
     pub spool_dir: Option<PathBuf>,
     /// Memory for bodies on their way to clients.
@@ -84,6 +86,7 @@ impl EngineConfig {
             inline_max: 1 << 10,
             upload_budget_mib: 256,
             uploads_max: 128,
+            transfers_per_caller: 4096,
             spool_dir: None,
             download_budget_mib: 256,
             read_cache: ReadCacheConfig::default(),

@@ -30,7 +30,7 @@ const STEP_BLOCKS: u64 = 1024;
 
 /// Free space that the file leaves on a disk of this size. The metadata and devices can be there too, and need their reserves.
 pub fn disk_reserve(total: u64) -> u64 {
-    (total / 5).clamp(256 << 20, 5 << 30)
+    (total / 5).clamp(256 << 20, 5 << 30).max((total / 16).min(80 << 30))
 }
 
 /// Reads and writes at once, so that a disk that hangs blocks few threads.
@@ -40,6 +40,7 @@ pub struct Spool {
     /// One permit for each block in memory.
     memory: Arc<Semaphore>,
     file: Option<Arc<SpoolFile>>,
+    is_for_downloads: bool,
 }
 
 struct SpoolFile {
@@ -56,6 +57,12 @@ struct Slots {
     /// Unused slots below `end`.
     free: BTreeSet<u64>,
     end: u64,
+}
+
+impl Slots {
+    fn used(&self) -> u64 {
+        self.end - self.free.len() as u64
+    }
 }
 
 /// A block in the file. Its tag stays in memory, so a read verifies that it is this very block.
@@ -88,24 +95,24 @@ impl Spool {
             tracing::warn!(%error, "cannot create a temporary file in the data directory, so fewer slow uploads fit at once");
             None
         });
-        Self { memory: Arc::new(Semaphore::new(memory_bytes / BLOCK_BYTES)), file: file.map(Arc::new) }
+        let memory = Arc::new(Semaphore::new(memory_bytes / BLOCK_BYTES));
+        Self { memory, file: file.map(Arc::new), is_for_downloads: false }
     }
 
-    /// The same file, for bytes that can be read again. The memory is left to uploads.
-    pub fn without_memory(&self) -> Self {
-        Self { memory: Arc::new(Semaphore::new(0)), file: self.file.clone() }
+    /// The first half of the same file. A download can be read again, so the rest and the memory are left to uploads.
+    pub fn for_downloads(&self) -> Self {
+        Self { memory: Arc::new(Semaphore::new(0)), file: self.file.clone(), is_for_downloads: true }
     }
 
     async fn store(&self, mut blocks: Vec<Vec<u8>>) -> Result<Vec<Block>, EngineError> {
         if let Some(file) = self.file.clone().filter(|_| self.memory.available_permits() < blocks.len()) {
-            let threads = file.threads.clone();
-            let write =
-                move || (blocks.iter().map(|bytes| file.write(bytes).map(Block::File)).collect(), blocks);
+            let (threads, is_for_downloads) = (file.threads.clone(), self.is_for_downloads);
+            let write = move || (file.write_all(&blocks, is_for_downloads), blocks);
             match blocking(threads, write).await? {
                 (Ok(stored), _) => return Ok(stored),
                 (Err::<_, io::Error>(error), unwritten) => {
                     static WARNED: Once = Once::new();
-                    WARNED.call_once(|| tracing::warn!(%error, "cannot keep slow transfers in the data directory: fewer uploads fit at once, and downloads are read repeatedly"));
+                    WARNED.call_once(|| tracing::warn!(%error, "cannot write to the spool in the data directory: fewer slow uploads fit at once, and downloads are read repeatedly"));
                     blocks = unwritten;
                 }
             }
@@ -133,11 +140,15 @@ impl SpoolFile {
         Ok(Self { file, reserve, seal, threads: Arc::new(Semaphore::new(THREADS)), slots: Mutex::default() })
     }
 
-    /// The file takes at most half of the free space beyond the reserve.
-    fn may_grow_beyond(&self, blocks: u64) -> io::Result<bool> {
+    /// Fails unless more than so many blocks are free beyond the reserve.
+    fn require_free(&self, blocks: u64) -> io::Result<()> {
         let disk = rustix::fs::fstatvfs(&self.file)?;
         let reserve = (self.reserve)(disk.f_blocks.saturating_mul(disk.f_frsize));
-        Ok(disk.f_bavail.saturating_mul(disk.f_frsize).saturating_sub(reserve) > blocks * BLOCK_BYTES as u64)
+        let free = disk.f_bavail.saturating_mul(disk.f_frsize).saturating_sub(reserve);
+        if free <= blocks * BLOCK_BYTES as u64 {
+            return Err(io::Error::other("the rest of the disk is reserved: free some space"));
+        }
+        Ok(())
     }
 
     fn slots(&self) -> MutexGuard<'_, Slots> {
@@ -150,13 +161,21 @@ impl SpoolFile {
         if let Some(slot) = slots.free.pop_first() {
             return Ok(slot);
         }
-        if slots.end.is_multiple_of(STEP_BLOCKS) && !self.may_grow_beyond(slots.end)? {
-            return Err(io::Error::other(
-                "the rest of the disk is reserved for the metadata: free some space",
-            ));
+        // The file takes at most half of the free space.
+        if slots.end.is_multiple_of(STEP_BLOCKS) {
+            self.require_free(slots.end)?;
         }
         slots.end += 1;
         Ok(slots.end - 1)
+    }
+
+    fn write_all(self: &Arc<Self>, blocks: &[Vec<u8>], is_for_downloads: bool) -> io::Result<Vec<Block>> {
+        if is_for_downloads {
+            let used = self.slots().used();
+            // The file is half full when its blocks are a quarter of the space.
+            self.require_free(3 * used)?;
+        }
+        blocks.iter().map(|bytes| self.write(bytes).map(Block::File)).collect()
     }
 
     fn write(self: &Arc<Self>, bytes: &[u8]) -> io::Result<Stored> {
@@ -313,6 +332,27 @@ mod tests {
         assert!(!first.windows(16).any(|run| run.iter().all(|byte| *byte == run[0])));
         file.file.write_all_at(&first, BLOCK_BYTES as u64).expect("a write");
         assert!(matches!(spooled.pop().await, Err(EngineError::Spool(_))));
+    }
+
+    #[test]
+    fn the_file_leaves_a_device_on_its_disk_more_than_that_reserves() {
+        for total in (28..46).map(|bits| 1 << bits) {
+            let device = holdfast_storage_node_store::StoreConfig::for_capacity(total);
+            assert!(disk_reserve(total) > device.reserve_user, "{total}");
+        }
+    }
+
+    #[tokio::test]
+    async fn downloads_leave_room_for_uploads() {
+        let (spool, file) = small_spool();
+        let disk = rustix::fs::fstatvfs(&file.file).expect("a file system");
+        // The sparse file pretends to hold half as much as is free.
+        file.slots().end = disk.f_bavail * disk.f_frsize / 2 / BLOCK_BYTES as u64;
+        for (spool, overflows) in [(spool.for_downloads(), true), (spool, false)] {
+            let mut spooled = Spooled::default();
+            spooled.push(&spool, &vec![7; MIB]).await.expect("memory");
+            assert_eq!(spooled.overflows(), overflows);
+        }
     }
 
     #[tokio::test]

@@ -50,7 +50,7 @@ impl Party {
 
 #[derive(Debug, Clone, Copy)]
 pub enum Work {
-    /// A download of so many bytes. `u64::MAX` if the size is unknown. It is never refused: a party's downloads take
+    /// A download of so many bytes. `u64::MAX` if the size is unknown. A party's downloads take
     /// turns at its share of the download memory, piece by piece.
     Download(u64),
     /// An upload of so many bytes. `u64::MAX` if the size is unknown. The pipeline takes the party's slots as needed.
@@ -74,6 +74,7 @@ pub(crate) struct Budgets {
     downloads: Budget<Party>,
     paced_downloads: Budget<Party>,
     uploads: Budget<Party>,
+    transfers: Budget<Party>,
     listings: Budget<Party>,
     searches: Budget<Party>,
     thumbnails: Budget<Party>,
@@ -98,6 +99,7 @@ impl Budgets {
             // These free their memory only at the limited rate, so half of it is kept from them.
             paced_downloads: Budget::new(download / 4, Some(download / 2)),
             uploads: Budget::new(count(config.uploads_max) / 4 * 3, None),
+            transfers: Budget::new(config.transfers_per_caller, None),
             listings: Budget::new(2 * cores, None),
             searches: Budget::new(cores / 2, None),
             // One more request can wait for another party's result.
@@ -147,6 +149,9 @@ impl Gateway {
     /// # Errors
     /// If the queue is too long.
     pub async fn admit(&self, party: &Party, work: Work) -> Result<(), Throttled> {
+        if matches!(work, Work::Download(bytes) | Work::Upload(bytes) if bytes > SMALL_BODY as u64) {
+            self.count_transfer(party)?;
+        }
         if matches!(work, Work::Download(bytes) if bytes > SMALL_BODY as u64) {
             let (plain, paced) = (&self.budgets.downloads, &self.budgets.paced_downloads);
             Meter::current().set_download_shares(plain.share_of(party), paced.share_of(party));
@@ -161,6 +166,17 @@ impl Gateway {
         let meter = Meter::current();
         if meter.is_first(name) {
             meter.hold(self.reserve(party, work).await?);
+        }
+        Ok(())
+    }
+
+    /// A slow transfer keeps its connection for long, so one beyond the party's share is refused instead of queued.
+    fn count_transfer(&self, party: &Party) -> Result<(), Throttled> {
+        let (meter, name) = (Meter::current(), "transfers");
+        if meter.is_first(name) {
+            let message = "too many of your transfers are running at once: try again in a moment";
+            let place = self.budgets.transfers.try_reserve(party);
+            meter.hold(place.ok_or_else(|| self.throttled(name, message.to_owned()))?);
         }
         Ok(())
     }

@@ -11,6 +11,9 @@ use holdfast_meta_raft_machine::ask::LookedUp;
 use hyper::header;
 use s3s::{S3Error, S3ErrorCode, S3Result, dto::Range};
 
+/// The root key's name among the callers. No user's name has a space.
+const ROOT_KEY: &str = "root key";
+
 fn slow_down(throttled: Throttled) -> S3Error {
     S3Error::with_message(S3ErrorCode::SlowDown, format!("Please reduce your request rate: {throttled}"))
 }
@@ -55,7 +58,7 @@ impl S3Door {
         let principal = match who {
             Who::User(principal) => principal,
             Who::Owner => {
-                self.gateway.callers.notice("root key");
+                self.gateway.callers.notice(ROOT_KEY);
                 return Ok(());
             }
             Who::Anonymous => return Ok(()),
@@ -80,12 +83,13 @@ impl S3Door {
         self.gateway.charge(payer).await.map_err(slow_down)
     }
 
-    /// Waits for the caller's share. The root key has no share: it may use the whole gateway.
+    /// Waits for the caller's share. The root key has one only for downloads, because each slow one briefly blocks its memory.
     pub(super) async fn admit_work(&self, scene: &Scene, operation: &str) -> S3Result<()> {
         let Some(work) = work_of(scene, operation) else { return Ok(()) };
         let party = match (&scene.who, scene.peer()) {
             (Who::User(principal), _) => party_of(principal),
             (Who::Anonymous, Some(peer)) => Party::anonymous(peer),
+            (Who::Owner, _) if matches!(work, Work::Download(_)) => Party::User(ROOT_KEY.to_owned()),
             (Who::Anonymous, None) | (Who::Owner, _) => return Ok(()),
         };
         self.gateway.admit(&party, work).await.map_err(slow_down)

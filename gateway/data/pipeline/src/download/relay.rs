@@ -143,7 +143,7 @@ impl Relay {
             self.runs = None;
         }
         let Some(held) = self.held.take() else { return };
-        let spool = self.source.shared.spool.without_memory();
+        let spool = self.source.shared.spool.for_downloads();
         for piece in &held.pieces {
             if self.spooled.push(&spool, piece).await.is_err() || self.spooled.overflows() {
                 return self.discard();
