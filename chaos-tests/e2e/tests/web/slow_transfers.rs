@@ -64,7 +64,10 @@ fn all_slow_uploads_finish_with_the_content_and_etag_of_fast_ones() {
             scope.spawn(move || upload_slowly(web, &target, body, bursts));
         }
     });
-    let written = server.metric("holdfast_pack_plain_bytes_total");
+    // The counters of packs would include those that compaction writes meanwhile.
+    let new_bytes =
+        || server.metric("holdfast_chunk_bytes_total") - server.metric("holdfast_dedup_bytes_total");
+    let written = new_bytes();
     for (key, body) in stored {
         let found = s3.request("GET", &key, &[], b"");
         assert!(found.body == body, "{key}");
@@ -76,7 +79,7 @@ fn all_slow_uploads_finish_with_the_content_and_etag_of_fast_ones() {
             );
         }
     }
-    let again = server.metric("holdfast_pack_plain_bytes_total") - written;
+    let again = new_bytes() - written;
     assert!(again < 100_000.0, "pauses do not change the chunks, but {again} bytes were stored again");
 }
 
