@@ -132,6 +132,15 @@ pub fn command(data: &Path, extra: &[&str]) -> Command {
     command
 }
 
+/// `plain` under strace with these options. With -D the program is the child, and ends with the test.
+pub fn under_strace(plain: &Command, options: &[&str]) -> Command {
+    let mut traced = Command::new("strace");
+    traced.args(["-D", "-f", "-qq", "--seccomp-bpf", "-o", "/dev/null"]).args(options);
+    traced.arg(plain.get_program()).args(plain.get_args());
+    traced.envs(plain.get_envs().filter_map(|(name, value)| Some((name, value?))));
+    traced
+}
+
 impl Server {
     pub fn start(data: &Path, extra: &[&str]) -> Self {
         Self::spawn(command(data, extra), data)

@@ -142,7 +142,7 @@ pub async fn serve(
         web: None,
         engine: gateway.engine.clone(),
         streams: Streams::new(2 * connections),
-        ticket: Ticket::new(connections),
+        ticket: Arc::new(Ticket::new(connections)),
         proxies,
         idle_timeout,
         closing,
@@ -188,7 +188,9 @@ pub async fn serve(
             () = &mut stop => break,
         };
         let Some((stream, address)) = usable(accepted).await else { continue };
-        let (server, tls, watcher) = (Connections { web, ..server.clone() }, tls.clone(), graceful.watcher());
+        let server =
+            Connections { web, ticket: Arc::new(server.ticket.for_next_connection()), ..server.clone() };
+        let (tls, watcher) = (tls.clone(), graceful.watcher());
         let of_address = of_address.clone();
         tasks.spawn(prioritized(Box::pin(async move {
             server.open(stream, address, tls, &of_address, watcher).await;
@@ -219,7 +221,7 @@ struct Connections {
     web: Option<Arc<WebRoutes>>,
     engine: Engine,
     streams: Streams,
-    ticket: Ticket,
+    ticket: Arc<Ticket>,
     proxies: Proxies,
     idle_timeout: Duration,
     /// Set shortly before a stop. HTTP/1 clients are then asked to reconnect; HTTP/2 clients get GOAWAY at the stop.

@@ -7,27 +7,34 @@ use std::{
 };
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// One connection's right to be served. A clone is for another connection.
+/// One connection's right to be served.
 pub struct Ticket {
     all: Arc<Semaphore>,
     of_address: Seats<IpAddr>,
     held: OnceLock<(OwnedSemaphorePermit, Option<Seat<IpAddr>>)>,
 }
 
-impl Clone for Ticket {
-    fn clone(&self) -> Self {
-        Self { all: self.all.clone(), of_address: self.of_address.clone(), held: OnceLock::new() }
-    }
+fn served(connections: usize) -> usize {
+    connections / 16 * 15
+}
+
+/// The connections that are served for one address, where a gateway accepts so many.
+pub fn served_per_address(connections: usize) -> usize {
+    served(connections) / 4 * 3
 }
 
 impl Ticket {
     pub fn new(connections: usize) -> Self {
-        let served = connections / 16 * 15;
         Self {
-            all: Arc::new(Semaphore::new(served)),
-            of_address: Seats::new(served / 4 * 3),
+            all: Arc::new(Semaphore::new(served(connections))),
+            of_address: Seats::new(served_per_address(connections)),
             held: OnceLock::new(),
         }
+    }
+
+    /// An unused ticket under the same limits.
+    pub fn for_next_connection(&self) -> Self {
+        Self { all: self.all.clone(), of_address: self.of_address.clone(), held: OnceLock::new() }
     }
 
     /// Once this is true, it stays true until the connection ends.

@@ -8,6 +8,7 @@ mod access;
 mod faults;
 mod foreground;
 mod index;
+mod linger;
 mod load;
 mod metrics;
 mod notes;

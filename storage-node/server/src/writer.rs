@@ -1,6 +1,6 @@
 //! The thread that writes to a device. The shards of a batch share one flush, and none is acknowledged before it.
 
-use crate::{DeviceMetrics, FsStore, Health, publish_usage, slowness::Operation};
+use crate::{DeviceMetrics, FsStore, Health, linger::Linger, publish_usage, slowness::Operation};
 use crossbeam_channel::Receiver;
 use holdfast_storage_node_store::{PutShard, ShardError};
 use std::{
@@ -14,10 +14,6 @@ use tokio::sync::oneshot;
 /// Shards, and bytes of them, that share a sync at most: a bound on how long the first one waits.
 const BATCH_SHARDS: usize = 64;
 const BATCH_BYTES: usize = 32 << 20;
-
-/// The idle time of a batch, in flushes. A disk that flushes quickly therefore hardly waits.
-const LINGER_FLUSHES: u32 = 10;
-const LINGER_MAX: Duration = Duration::from_millis(200);
 
 /// When a shard is made durable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -46,8 +42,6 @@ struct Batch<'a> {
     /// The time that it may wait for more shards, and the time that it has waited.
     linger: Duration,
     idle: Duration,
-    /// When the store last asked for a shard. After the last one, it flushes.
-    asked_at: Instant,
 }
 
 impl<'a> Batch<'a> {
@@ -60,7 +54,6 @@ impl<'a> Batch<'a> {
             is_urgent: false,
             linger,
             idle: Duration::ZERO,
-            asked_at: Instant::now(),
         };
         batch.add_with_queued(Some(first));
         batch
@@ -91,7 +84,6 @@ impl Iterator for Batch<'_> {
             self.add_with_queued(self.queue.recv_timeout(self.linger.saturating_sub(self.idle)).ok());
             self.idle += start.elapsed();
         }
-        self.asked_at = Instant::now();
         let put = self.unwritten.pop_front()?;
         self.answers.push(put.answer);
         Some(put.shard)
@@ -118,16 +110,15 @@ pub(crate) fn write_batches(
 ) {
     // However this ends while others may still want to write, the device must be opened anew.
     let _failed = FailsOnPanic(&health.failed);
-    let mut flush_time = Duration::ZERO;
+    let mut linger = Linger::default();
     while let Ok(first) = queue.recv() {
-        let (start, is_deferred) = (Instant::now(), first.flush == Flush::Deferred);
-        let mut batch = Batch::new(first, queue, (flush_time * LINGER_FLUSHES).min(LINGER_MAX));
+        let wait = match first.flush {
+            Flush::Deferred => metrics.monitor.track(|| linger.of(&health.dir)),
+            Flush::Now => Duration::ZERO,
+        };
+        let (start, mut batch) = (Instant::now(), Batch::new(first, queue, wait));
         let stored = metrics.monitor.track(|| store.put_each(&mut batch));
-        let Batch { unwritten, answers, bytes, idle, asked_at, .. } = batch;
-        // Small batches flush faster, and would shorten the wait too much.
-        if is_deferred {
-            flush_time = (flush_time + asked_at.elapsed()) / 2;
-        }
+        let Batch { unwritten, answers, bytes, idle, .. } = batch;
         match stored {
             Ok(results) => {
                 let busy = start.elapsed().saturating_sub(idle);

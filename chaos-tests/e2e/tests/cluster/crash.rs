@@ -1,10 +1,9 @@
 //! What was acknowledged is there, whatever happens to the process, the machine or the disks.
 
 use crate::common;
-use common::{Client, Server, can, command, mounted::Image, noise, possible, succeeds};
+use common::{Client, Server, can, command, mounted::Image, noise, possible, succeeds, under_strace};
 use std::{
     collections::BTreeMap,
-    process::Command,
     sync::{
         Mutex,
         atomic::{AtomicBool, AtomicU64, Ordering},
@@ -142,14 +141,10 @@ fn survives_a_power_cut(fault: &str) -> Option<bool> {
     let data = dir.path().join("data");
     let image = possible("making a disk", Image::ext4(data.join("devices"), 1 << 10))?;
     let disk = possible("mounting a disk", image.mount())?;
-    // With -D the server is the child.
-    let (plain, mut traced) = (command(&data, &[]), Command::new("strace"));
-    traced.args(["-D", "-f", "-qq", "--seccomp-bpf", "-o", "/dev/null", "-e", "trace=fdatasync"]);
-    for device in 0..6 {
-        traced.arg("-P").arg(image.path.join(format!("dev-{device}/segments/segment-00000000")));
-    }
-    traced.args(["-e", &format!("inject=fdatasync:{fault}")]).arg(plain.get_program()).args(plain.get_args());
-    traced.envs(plain.get_envs().filter_map(|(name, value)| Some((name, value?))));
+    let segments = (0..6).map(|n| format!("-P{}/dev-{n}/segments/segment-00000000", image.path.display()));
+    let options: Vec<_> =
+        segments.chain(["-etrace=fdatasync".into(), format!("-einject=fdatasync:{fault}")]).collect();
+    let traced = under_strace(&command(&data, &[]), &options.iter().map(String::as_str).collect::<Vec<_>>());
     let (server, body) = (Server::spawn(traced, &data), noise(1, 18 << 20));
     server.client().create_bucket("box");
     server.client().put("/box/large", &body);

@@ -335,11 +335,7 @@ async fn what_is_read_ahead_for_nobody_keeps_no_turn_at_a_slow_disk() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let data = dir.path().join("data");
     let plain = common::command(&data, &["--ec", "2+1", "--devices", "3"]);
-    // With -D the server is the child, and ends with the test.
-    let mut slow = Command::new("strace");
-    slow.args(["-D", "-f", "-qq", "--seccomp-bpf", "-o", "/dev/null", "-e", "trace=pread64"]);
-    slow.args(["-e", "inject=pread64:delay_enter=100ms"]).arg(plain.get_program()).args(plain.get_args());
-    slow.envs(plain.get_envs().filter_map(|(name, value)| Some((name, value?))));
+    let slow = common::under_strace(&plain, &["-etrace=pread64", "-einject=pread64:delay_enter=100ms"]);
     let server = Server::spawn(slow, &data);
     let (client, large) = (server.client(), noise(1, 8 << 20));
     for (path, body) in [("/open", &[][..]), ("/open/large", &large)] {

@@ -36,7 +36,7 @@ use tokio::sync::{Mutex, OwnedSemaphorePermit};
 /// Runs that are read at once for one client.
 const READ_AHEAD: usize = 4;
 
-/// On a quiet gateway a download reads further ahead, because hard disks would idle between its runs.
+/// The only large download reads further ahead, because hard disks would idle between its runs.
 const QUIET_READ_AHEAD: usize = 16;
 
 /// A download under a bandwidth limit holds each run for long, so it reads fewer ahead.
@@ -144,7 +144,7 @@ impl Engine {
         };
         let meter = Meter::current();
         let used_mib = self.config().download_budget_mib - self.shared.download_memory.available_permits();
-        let read_ahead = if used_mib <= QUIET_READ_AHEAD { QUIET_READ_AHEAD } else { READ_AHEAD };
+        let read_ahead = if used_mib < READ_AHEAD { QUIET_READ_AHEAD } else { READ_AHEAD };
         let source = Source {
             shared: self.of(bucket).shared,
             origin: Origin { bucket, node: version.node, version: version.id, at: 0 },

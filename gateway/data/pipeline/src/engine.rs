@@ -43,7 +43,7 @@ const IDLE_BUFFERS_MAX: usize = 48;
 const EXTRA_PACKS: usize = 12;
 
 /// The spool's memory. Beyond it, the page cache does the same job.
-const SPOOL_MIB_MAX: usize = 64;
+const SPOOL_MIB_MAX: usize = 16;
 
 /// The default of [`EngineConfig::client_timeout`].
 pub const CLIENT_TIMEOUT: Duration = Duration::from_secs(60);
@@ -60,7 +60,7 @@ pub struct EngineConfig {
     /// Streaming uploads that hold buffers at once; others wait for their turn.
     pub uploads_max: usize,
     /// Large uploads and downloads that one caller may run at once, however slow they are.
-    pub transfers_per_caller: u32,
+    pub transfers_per_caller: usize,
     /// Where slow transfers keep their bytes when memory is short.
     pub spool_dir: Option<PathBuf>,
     /// Memory for bodies on their way to clients.

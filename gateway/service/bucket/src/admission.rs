@@ -99,7 +99,7 @@ impl Budgets {
             // These free their memory only at the limited rate, so half of it is kept from them.
             paced_downloads: Budget::new(download / 4, Some(download / 2)),
             uploads: Budget::new(count(config.uploads_max) / 4 * 3, None),
-            transfers: Budget::new(config.transfers_per_caller, None),
+            transfers: Budget::new(count(config.transfers_per_caller), None),
             listings: Budget::new(2 * cores, None),
             searches: Budget::new(cores / 2, None),
             // One more request can wait for another party's result.

@@ -430,8 +430,9 @@ impl Host {
             upload_budget_mib,
             // An upload that waits for memory keeps about 2 MiB outside the budget.
             uploads_max: upload_budget_mib / 2,
-            // As many as the connections that are served for one address.
-            transfers_per_caller: self.budgets.http_connections / 16 * 15 / 4 * 3,
+            transfers_per_caller: holdfast_gateway_server::served_per_address(
+                self.budgets.http_connections as usize,
+            ),
             spool_dir: Some(self.config.data.clone()),
             download_budget_mib: (self.budgets.download / MIB) as usize,
             read_cache: self.budgets.read_cache.clone(),
