@@ -154,11 +154,13 @@ pub async fn pair(
         Secret::Code(code) => (String::new(), code),
     };
     let pair = Pair { user: user.to_owned(), password, device: name.to_owned(), code };
-    let Reply::Paired(Paired { device, secret }) = ask(&connection, Asked::Pair(pair), PATIENCE).await?
+    let Reply::Paired(Paired { device, secret, user: name_there }) =
+        ask(&connection, Asked::Pair(pair), PATIENCE).await?
     else {
         return unexpected();
     };
     connection.close();
+    let user = if name_there.is_empty() { user } else { &name_there };
     let account = Account::new(&route.address, user, name, device, &secret, connection.fingerprint);
     Ok(account.reached_by(route, connection.transport()))
 }

@@ -189,7 +189,7 @@ pub async fn log_in(
     let last = last.filter(|last| last.fingerprint().ok() == account.fingerprint().ok());
     account.web = endpoint.web.clone().or_else(|| last.as_ref()?.web.clone());
     // Spaces have the same names on many servers. Local files go to another server only when the user says so.
-    let is_other = last.as_ref().is_none_or(|last| !last.has_secret() && last.user != user);
+    let is_other = last.as_ref().is_none_or(|last| !last.has_secret() && last.user != account.user);
     let is_paused = is_other && !Database::open(home)?.roots()?.is_empty();
     if is_paused {
         Database::open(home)?.pause(true)?;
@@ -198,7 +198,7 @@ pub async fn log_in(
     mounts::remove_all(home, Some(&account), &mut notices).await?;
     home.keep(&account)?;
     let _none_runs = control::reload(home).await;
-    let earlier = last.filter(|last| last.has_secret() && last.user == user);
+    let earlier = last.filter(|last| last.has_secret() && last.user == account.user);
     Ok(LoggedIn { account, is_paused, earlier, notices })
 }
 

@@ -77,10 +77,11 @@ impl<K: Clone + Eq + Hash> Budget<K> {
         Share { own: self.semaphore_of(owner), whole: self.whole.clone(), units: self.share }
     }
 
-    /// One unit, if it is free now.
-    pub fn try_reserve(&self, owner: &K) -> Option<Reservation> {
-        let own = self.semaphore_of(owner).try_acquire_owned().ok()?;
-        let whole = self.whole.clone().map(Semaphore::try_acquire_owned).transpose().ok()?;
+    /// [`Self::reserve`], if the units are free now.
+    pub fn try_reserve(&self, owner: &K, units: u64) -> Option<Reservation> {
+        let units = units.min(u64::from(self.share)) as u32;
+        let own = self.semaphore_of(owner).try_acquire_many_owned(units).ok()?;
+        let whole = self.whole.clone().map(|whole| whole.try_acquire_many_owned(units)).transpose().ok()?;
         Some(Reservation { _own: Some(own), _whole: whole })
     }
 

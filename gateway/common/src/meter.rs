@@ -41,6 +41,8 @@ tokio::task_local! {
 #[derive(Default)]
 struct State {
     charged: Vec<String>,
+    /// `Some(None)` for the visitor of a link.
+    caller: Option<Option<String>>,
     pacers: Vec<Pacer>,
     reservations: Vec<Reservation>,
     /// The caller's shares of the download memory: without a bandwidth limit, and with one.
@@ -76,6 +78,20 @@ impl Meter {
             state.charged.push(name.to_owned());
         }
         is_first
+    }
+
+    /// Names the user who sends the request, or with `None` says that it is the visitor of a link.
+    pub fn set_caller(&self, user: Option<&str>) {
+        self.state().caller = Some(user.map(str::to_owned));
+    }
+
+    /// `None` until [`Self::set_caller`].
+    pub fn caller(&self) -> Option<Option<String>> {
+        self.state().caller.clone()
+    }
+
+    pub fn take_reservations(&self) -> Vec<Reservation> {
+        std::mem::take(&mut self.state().reservations)
     }
 
     pub(crate) fn is_counted(&self) -> bool {
@@ -174,8 +190,7 @@ impl<B> Paced<B> {
 
     /// A body that also keeps the request's reservations until it is dropped.
     pub fn response(body: B, meter: Meter) -> Self {
-        let reservations = std::mem::take(&mut meter.state().reservations);
-        let sending = Sending { meter: meter.clone(), _reservations: reservations };
+        let sending = Sending { meter: meter.clone(), _reservations: meter.take_reservations() };
         Self { sending: Some(sending), ..Self::new(body, meter) }
     }
 

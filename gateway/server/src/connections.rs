@@ -5,7 +5,7 @@ use crate::{
     listener::usable,
     minio::MinioRoutes,
     minio_health::{MinioProbe, is_web_probe},
-    patience,
+    patience, responses,
     routes::Routes,
     streams::{BACKLOG_TIME_MAX, OfConnection, Streams},
     ticket::Ticket,
@@ -16,6 +16,7 @@ use futures::future::BoxFuture;
 use holdfast_boxed::boxed;
 use holdfast_client_link::TunnelSender;
 use holdfast_core::seats::{Seats, address_of};
+use holdfast_gateway_bucket::{Gateway, admission::Party};
 use holdfast_gateway_common::{
     BasePath, Operation, Peer, SMALL_BODY, Tls,
     meter::{Meter, Paced},
@@ -140,7 +141,7 @@ pub async fn serve(
     let server = Connections {
         front,
         web: None,
-        engine: gateway.engine.clone(),
+        gateway: gateway.clone(),
         streams: Streams::new(2 * connections),
         ticket: Arc::new(Ticket::new(connections)),
         proxies,
@@ -151,6 +152,7 @@ pub async fn serve(
     let (connections, of_address) = (Arc::new(Semaphore::new(connections)), Seats::new(connections / 4 * 3));
     let mut tasks = JoinSet::new();
     tasks.spawn(previews.maintain());
+    tasks.spawn(holdfast_gateway_teamwork::follow::watch(logged.clone()));
     if let Some(tls) = tls.clone() {
         tasks.spawn(tls.follow());
     }
@@ -219,7 +221,7 @@ struct Connections {
     front: Front,
     /// Set for a connection to the web port.
     web: Option<Arc<WebRoutes>>,
-    engine: Engine,
+    gateway: Gateway,
     streams: Streams,
     ticket: Arc<Ticket>,
     proxies: Proxies,
@@ -288,7 +290,7 @@ impl Connections {
             return;
         }
         // Load balancers open connections before they need them.
-        let wait = if origin.is_proxy { self.idle_timeout } else { header_timeout(&self.engine) };
+        let wait = if origin.is_proxy { self.idle_timeout } else { header_timeout(&self.gateway.engine) };
         match tls {
             Some(tls) => {
                 let Ok(Some(stream)) = timeout(wait, tls.accept(stream)).await else { return };
@@ -314,7 +316,7 @@ impl Connections {
     {
         let streams = is_2.then(|| self.streams.of_connection(address_of(origin.peer.address)));
         let (header_timeout, write_timeout) =
-            (header_timeout(&self.engine), self.engine.config().client_timeout);
+            (header_timeout(&self.gateway.engine), self.gateway.engine.config().client_timeout);
         let (own, idle_timeout) = (streams.clone(), self.idle_timeout);
         let draining = self.web.as_ref().map(|web| web.draining.clone());
         // A clone of the state would update dozens of reference counts that all threads share.
@@ -390,7 +392,7 @@ impl Connections {
                 Ok(origin.peer)
             }
         };
-        let metrics = self.engine.metrics();
+        let metrics = self.gateway.engine.metrics();
         let span = crate::traces::start(&request);
         let is_http1 = streams.is_none();
         let is_served = self.ticket.is_served(origin.limited_address());
@@ -423,14 +425,23 @@ impl Connections {
         peer: Peer,
         request: Request<Incoming>,
     ) -> Result<Response<s3s::Body>, s3s::HttpError> {
-        let meter = Meter::default();
-        let response = match &self.web {
+        let (meter, is_repeatable) = (Meter::default(), responses::is_repeatable(request.method()));
+        let mut response = match &self.web {
             Some(web) => match crate::minio_health::web_probe(&request, &web.availability) {
                 Some(response) => response,
                 None => meter.scope(web.answer(peer, request)).await,
             },
             None => meter.scope(self.front.answer(peer, request)).await?,
         };
+        let party = || match meter.caller() {
+            Some(Some(user)) => Some(Party::User(user)),
+            // The web app's own files take no memory.
+            None if self.web.is_some() => None,
+            Some(None) | None => Some(Party::anonymous(peer)),
+        };
+        if !responses::charge(&self.gateway, party, &meter, is_repeatable, &mut response) {
+            response = if self.web.is_some() { responses::too_many_unread() } else { slow_down() };
+        }
         if !meter.is_used() || hyper::body::Body::is_end_stream(response.body()) {
             meter.set_idle();
             return Ok(response);
@@ -447,7 +458,7 @@ impl Connections {
     ) -> Result<Response<s3s::Body>, s3s::HttpError> {
         let Some(streams) = &streams else { return self.route(peer, request).await };
         let Some(place) = streams.take() else { return Ok(self.turn_away(request)) };
-        let patient = |body| patience::patient(body, self.engine.config().client_timeout);
+        let patient = |body| patience::patient(body, self.gateway.engine.config().client_timeout);
         Ok(self.route(peer, request).await?.map(|body| place.until_sent(patient(body))))
     }
 
@@ -459,7 +470,7 @@ impl Connections {
     /// Asks the client to try again. The answer has no body, which a client could leave unread.
     fn turn_away(&self, request: Request<Incoming>) -> Response<s3s::Body> {
         let (head, body) = request.into_parts();
-        self.engine.metrics().requests.with_label_values(&[method_label(&head.method), "503"]).inc();
+        self.gateway.engine.metrics().requests.with_label_values(&[method_label(&head.method), "503"]).inc();
         // This drains the body, so that a client that is still sending gets the answer.
         drop(RequestBody::of(body, head.version, &head.headers));
         slow_down().map(|_| s3s::Body::empty())

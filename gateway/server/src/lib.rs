@@ -9,6 +9,7 @@ mod metrics_page;
 mod minio;
 mod minio_health;
 mod patience;
+mod responses;
 mod routes;
 mod streams;
 mod sync_tunnel;

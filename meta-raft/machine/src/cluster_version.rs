@@ -284,3 +284,6 @@ pub const PROTECTION_PERIOD: u32 = 29;
 
 /// [Moves between buckets](crate::moves) keep versions and addresses.
 pub const SPACE_MOVES: u32 = 29;
+
+/// `ShareChange::AdoptLink`. Gateways know roles in team spaces, guests, followed folders and OAuth for mail.
+pub const TEAMS: u32 = 29;

@@ -35,6 +35,7 @@ mod remotes;
 mod search;
 mod shares;
 mod sign_on;
+mod teams;
 mod users;
 
 pub use problem::Problem;
@@ -290,6 +291,7 @@ fn routes() -> OpenApiRouter<Admin> {
         .merge(remotes::routes())
         .merge(search::routes())
         .merge(sign_on::routes())
+        .merge(teams::routes())
         .merge(users::routes())
 }
 

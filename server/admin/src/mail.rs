@@ -2,7 +2,9 @@
 
 use crate::{Admin, AdminError};
 use holdfast_gateway_identity::current;
-use holdfast_gateway_inbox::mail::{self, BUNDLE_SECONDS_DEFAULT, QueueStatus, Security, Settings};
+use holdfast_gateway_inbox::mail::{
+    self, BUNDLE_SECONDS_DEFAULT, OAuth, QueueStatus, SCOPE_DEFAULT, Security, Settings,
+};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use utoipa::ToSchema;
@@ -20,6 +22,16 @@ pub enum MailSecurity {
     None,
 }
 
+/// OAuth's client credentials grant, as Microsoft 365 needs it.
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct MailOAuth {
+    pub token_url: String,
+    pub client_id: String,
+    /// Default: `https://outlook.office365.com/.default`.
+    pub scope: Option<String>,
+}
+
 /// New mail settings.
 #[derive(Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -30,8 +42,11 @@ pub struct MailOrder {
     #[serde(default)]
     pub security: MailSecurity,
     pub username: Option<String>,
-    /// If it is left out, the stored password is kept. Host, port, user name and CA must then stay the same.
+    /// If it is left out, the stored password is kept. Host, port, user name, CA and token URL must then stay the same.
     pub password: Option<String>,
+    /// Signs in with a token. `username` is then the mailbox, and `password` the client secret.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub oauth: Option<MailOAuth>,
     /// The only certificates to trust, as PEM. Default: the host's CAs.
     pub ca_pem: Option<String>,
     /// `ADDRESS` or `NAME <ADDRESS>`.
@@ -49,6 +64,7 @@ pub struct MailSettingsShown {
     pub security: MailSecurity,
     pub username: Option<String>,
     pub has_password: bool,
+    pub oauth: Option<MailOAuth>,
     pub ca_pem: Option<String>,
     pub from: String,
     pub web_url: String,
@@ -95,6 +111,11 @@ impl From<Settings> for MailSettingsShown {
             },
             username: settings.username,
             has_password: settings.password.is_some(),
+            oauth: settings.oauth.map(|OAuth { token_url, client_id, scope }| MailOAuth {
+                token_url,
+                client_id,
+                scope: Some(scope),
+            }),
             ca_pem: settings.ca_pem,
             from: settings.from,
             web_url: settings.web_url,
@@ -118,6 +139,11 @@ impl MailOrder {
             security,
             username: filled(self.username),
             password: filled(self.password),
+            oauth: self.oauth.map(|oauth| OAuth {
+                token_url: oauth.token_url.trim().to_owned(),
+                client_id: oauth.client_id.trim().to_owned(),
+                scope: filled(oauth.scope).unwrap_or_else(|| SCOPE_DEFAULT.to_owned()),
+            }),
             ca_pem: filled(self.ca_pem),
             from: self.from,
             web_url: self.web_url,
@@ -127,12 +153,14 @@ impl MailOrder {
             && new.password.is_none()
             && let Some(old) = stored.filter(|old| old.password.is_some())
         {
-            let is_same_account =
-                (&old.host, old.port, &old.username) == (&new.host, new.port, &new.username);
+            let token_url =
+                |settings: &Settings| settings.oauth.as_ref().map(|oauth| oauth.token_url.clone());
+            let is_same_account = (&old.host, old.port, &old.username, token_url(&old))
+                == (&new.host, new.port, &new.username, token_url(&new));
             if !is_same_account || new.security == Security::None || old.ca_pem != new.ca_pem {
                 return Err(AdminError::invalid(
                     "enter the password again: the stored one is kept only with TLS, and while the host, the port, \
-                     the user name and the CA certificate stay the same",
+                     the user name, the CA certificate and the token URL stay the same",
                 ));
             }
             new.password = old.password;

@@ -6,13 +6,14 @@ use holdfast_gateway_bucket::grants::may_issue;
 use holdfast_gateway_files::stored_links;
 use holdfast_gateway_identity::{current, shown};
 use holdfast_meta_raft_machine::{
-    ask::{BucketById, ShareListing},
+    ask::{BucketById, BucketNamed, ShareListing},
     cluster_version::SHARE_ISSUERS,
     command::{Command, Rejection, Request, ShareChange},
     people::{ListedShare, ShareFilter},
 };
 use holdfast_meta_raft_server::Meta;
 use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
 use utoipa::{IntoParams, ToSchema};
 
 /// Shares in one page, at most and by default, as in the other lists.
@@ -68,7 +69,7 @@ pub struct ShareAdoption {
     /// A folder's ends with a slash. Empty for the whole bucket.
     pub path: String,
     pub guest: String,
-    /// The new issuer: a member of the owning team. Without one, the bucket's owner or team itself.
+    /// The new issuer: a manager of the team space. Without one, the bucket's owner or team itself.
     pub issuer: Option<String>,
 }
 
@@ -95,7 +96,7 @@ pub(super) async fn prepare_hand_over(meta: &Meta, bucket: BucketId, to: &str) -
         return Ok(());
     }
     for (_, id, link) in stored_links(meta, bucket).await? {
-        if !may_issue(&identities, &owner, &link.creator) {
+        if !may_issue(&identities, bucket, &owner, &link.creator) {
             // The only rejection is for a link that is already gone.
             let _outcome = meta.request(Request::idempotent(Command::RemoveLink { bucket, id })).await?;
         }
@@ -126,14 +127,20 @@ impl Admin {
         let found =
             meta.ask(ShareListing { filter: ShareFilter { bucket, guest, issuer, after, limit } }).await?;
         let identities = current(&meta).await?;
+        let mut ids = BTreeMap::new();
+        for name in BTreeSet::from_iter(found.iter().map(|share| share.bucket.clone())) {
+            ids.extend(meta.ask(BucketNamed { name }).await?.map(|bucket| (bucket.name, bucket.id)));
+        }
         let show = |share: ListedShare| ShareShown {
+            suspended: !ids
+                .get(&share.bucket)
+                .is_some_and(|id| may_issue(&identities, *id, &share.owner, &share.issuer)),
             position: hex::encode(share.position),
             bucket: share.bucket,
             path: String::from_utf8_lossy(&share.path).into_owned(),
             guest: share.guest,
             role: if share.writes { "editor" } else { "viewer" },
             issuer: shown(&share.issuer).to_owned(),
-            suspended: !may_issue(&identities, &share.owner, &share.issuer),
         };
         Ok(found.into_iter().map(show).collect())
     }
@@ -144,9 +151,9 @@ impl Admin {
         let view = find(&meta, &share.bucket).await?;
         let owner = &view.config.owner;
         let (issuer, identities) = (share.issuer.unwrap_or_else(|| owner.clone()), current(&meta).await?);
-        if !may_issue(&identities, owner, &issuer) {
+        if !may_issue(&identities, view.bucket.id, owner, &issuer) {
             return Err(AdminError::invalid(format!(
-                "{} cannot share this bucket: name its enabled owner or a member of its team, or hand it over first",
+                "{} cannot share this bucket: name its enabled owner or one of its managers, or hand it over first",
                 shown(&issuer)
             )));
         }

@@ -155,6 +155,9 @@ pub async fn follow_providers(meta: Meta, member: MetaHandle) {
         if let Err(error) = status::start_lapse_clock(&meta, time.latest_ms).await {
             tracing::debug!(%error, "cannot start the clock for lapsing credentials, will retry");
         }
+        if let Err(error) = sign_on::access::settle(&meta, time.latest_ms).await {
+            tracing::debug!(%error, "cannot apply changed groups or mappings, will retry");
+        }
         if let Err(error) = status::remove_long_suspended(&meta, time.earliest_ms).await {
             tracing::debug!(%error, "cannot delete the credentials of suspended users, will retry");
         }

@@ -7,6 +7,7 @@ use holdfast_gateway_identity::{
     administrators::{self, AdminRole},
     change::{self, IdentityError, NewUser, Pair},
     current, devices,
+    guests::Guest,
     iam_admin::IamEntry,
     root_key::{self, RootKey},
     sign_on::{
@@ -14,12 +15,12 @@ use holdfast_gateway_identity::{
         status::{self, ProviderStatus},
     },
 };
-use holdfast_gateway_inbox::mail::check_address;
+use holdfast_gateway_inbox::mail::{self, check_address};
 use holdfast_meta_raft_machine::{
     ask::{AccountOf, UsedByOwners},
     command::Command,
 };
-use holdfast_meta_raft_server::{Meta, MetaError};
+use holdfast_meta_raft_server::{Meta, MetaError, audit_log::outside_action};
 use serde::{Deserialize, Serialize};
 use std::{
     collections::BTreeMap,
@@ -63,6 +64,9 @@ pub struct UserShown {
     pub issuer: Option<String>,
     /// Set while a user from a provider is suspended, removed or lapsed.
     pub provider_status: Option<ProviderStatus>,
+    /// Set for a guest from outside.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub guest: Option<Guest>,
     pub has_password: bool,
     /// The user has two-step verification.
     pub totp: bool,
@@ -90,6 +94,7 @@ impl UserShown {
             groups: identities.groups_of(&user.name).collect(),
             issuer: user.external.map(|external| external.issuer),
             provider_status: status::provider_status(identities, &user.name, unix_ms()),
+            guest: user.guest,
             has_password: user.password.is_some(),
             totp: identities.has_totp(&user.name),
             warnings: Vec::new(),
@@ -412,7 +417,8 @@ impl Admin {
         let display_name = wanted.display_name.as_deref().map(checked_display_name).transpose()?;
         if let Some(email) = wanted.email.as_deref() {
             let email = if email.is_empty() { None } else { Some(check_address(email)?) };
-            address::set(&meta, &name, email).await?;
+            let old = address::set(&meta, &name, email.clone()).await?;
+            outside_action(mail::report_address_change(&meta, &name, old, &email.unwrap_or_default())).await;
         }
         if wanted.readmit {
             scim::readmit(&meta, &name, unix_ms()).await?;

@@ -214,6 +214,18 @@ pub enum OperatorCommand {
         after_help = "Examples:\n  holdfast link list --creator ann\n  holdfast link policy --require-password true --max-lifetime 30d"
     )]
     Link(LinkCommand),
+    /// List and change the members of a team space
+    #[command(
+        subcommand,
+        after_help = "Examples:\n  holdfast team set drawings ann manager\n  holdfast team set drawings group:sales viewer"
+    )]
+    Team(crate::operator::teams::TeamCommand),
+    /// Allow guests from outside, list them, and end their access
+    #[command(
+        subcommand,
+        after_help = "Examples:\n  holdfast guest allow example.net\n  holdfast guest end kim@example.net --at 2030-06-30"
+    )]
+    Guest(crate::operator::teams::GuestCommand),
     /// Limit the requests and the bandwidth of users, groups and buckets
     #[command(
         subcommand,

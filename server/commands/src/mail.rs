@@ -4,7 +4,7 @@ use clap::{Args, Subcommand, ValueEnum};
 use holdfast_server_admin::{
     AdminError,
     client::AdminClient,
-    mail::{MailOrder, MailSecurity, MailTest},
+    mail::{MailOAuth, MailOrder, MailSecurity, MailTest},
 };
 use hyper::Method;
 use serde_json::Value;
@@ -58,9 +58,18 @@ pub struct MailArgs {
     /// User name at the SMTP server
     #[arg(long)]
     username: Option<String>,
-    /// Read the password from standard input
+    /// Read the password, or with OAuth the client secret, from standard input
     #[arg(long, requires = "username")]
     password_stdin: bool,
+    /// Sign in with an OAuth token from this URL, as Microsoft 365 needs; --username is the mailbox
+    #[arg(long, value_name = "URL", requires = "oauth_client_id", requires = "username")]
+    oauth_token_url: Option<String>,
+    /// OAuth client ID
+    #[arg(long, value_name = "ID", requires = "oauth_token_url")]
+    oauth_client_id: Option<String>,
+    /// OAuth scope [default: that of Microsoft 365]
+    #[arg(long, value_name = "SCOPE", requires = "oauth_token_url")]
+    oauth_scope: Option<String>,
     /// PEM file with the certificate authority of the SMTP server, if it is a private one
     #[arg(long, value_name = "FILE")]
     ca_file: Option<PathBuf>,
@@ -108,6 +117,11 @@ impl MailArgs {
                 Security::None => MailSecurity::None,
             },
             username: self.username,
+            oauth: self.oauth_token_url.zip(self.oauth_client_id).map(|(token_url, client_id)| MailOAuth {
+                token_url,
+                client_id,
+                scope: self.oauth_scope,
+            }),
             ca_pem: self.ca_file.map(read).transpose()?,
             password: self.password_stdin.then(read_password).transpose()?,
             from: self.from,

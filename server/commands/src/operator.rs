@@ -11,6 +11,7 @@ mod rotation;
 mod sharing;
 mod show;
 mod sign_on;
+pub mod teams;
 pub mod users;
 
 pub use health::check;
@@ -73,6 +74,8 @@ impl Connection {
             OperatorCommand::Share(command) => self.share_command(command).await,
             OperatorCommand::Limit(command) => self.limit_command(command).await,
             OperatorCommand::Link(command) => self.link_command(command).await,
+            OperatorCommand::Team(command) => self.team_command(command).await,
+            OperatorCommand::Guest(command) => self.guest_command(command).await,
             OperatorCommand::PurgePolicy { bucket, administrators_only } => {
                 self.purge_policy(&bucket, administrators_only).await
             }

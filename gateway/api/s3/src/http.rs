@@ -248,6 +248,8 @@ impl Front {
             .of_address
             .take(address_of(peer.address))
             .zip(self.requests.clone().try_acquire_owned().ok());
+        let directory = &self.door.identities.directory;
+        let identities_number = directory.now().number;
         let mut response = match turn {
             None => slow_down(),
             Some(turn) => match self.place(&request).await {
@@ -285,8 +287,15 @@ impl Front {
             let key = key_of(&path, by_host);
             let failed = Failed { heard: &heard, bucket: &bucket, key, ids: (&id, &self.id) };
             (response, code) = details::complete(response, &failed).await;
+            // The signature was checked against the cache, which may have lacked a new secret. Clients repeat after a 503.
+            if code.as_deref() == Some("SignatureDoesNotMatch")
+                && directory.look_again().await.is_ok()
+                && directory.now().number != identities_number
+            {
+                (response, code) = details::complete(slow_down(), &failed).await;
+            }
         }
-        let (code, took) = (code.as_deref(), start.elapsed());
+        let (code, took, status) = (code.as_deref(), start.elapsed(), response.status());
         let answered = Answered { visits, status, id: &id, code, took, sent: &response };
         heard.log(&self.door, &bucket, peer, &answered);
         if let Some(origin) = origin.as_ref().and_then(|origin| origin.to_str().ok())

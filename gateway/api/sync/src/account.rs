@@ -1,10 +1,9 @@
 //! Pairing, sign-in and the devices of a user, and the record that all sync listeners of a cluster share.
 
-use super::{Answer, Session, Signed, refuse, say, say_done};
+use super::{Answer, SYNC_TLS, Session, Signed, refuse, say, say_done};
 use holdfast_client_link::{Identity, Stream};
-use holdfast_core::seats::address_of;
-use holdfast_gateway_common::{clock::unix_ms, guesses::too_many};
-use holdfast_gateway_files::LoginError;
+use holdfast_gateway_common::{Peer, Tls, clock::unix_ms, guesses::too_many};
+use holdfast_gateway_files::{LoginError, PairedDevice, PairingProof};
 use holdfast_gateway_identity::{IdentityError, SYNC_RECORD, change::change, devices};
 use holdfast_meta_raft_machine::records::AuditClass;
 use holdfast_meta_raft_server::{Meta, audit_log::Action};
@@ -13,7 +12,7 @@ use holdfast_proto::sync::{
     SignedIn, failure::Code, reply::Reply,
 };
 use serde::{Deserialize, Serialize};
-use std::{sync::Arc, time::Instant};
+use std::sync::Arc;
 
 /// Starts of doors that are remembered.
 const LIVES: usize = 2000;
@@ -83,6 +82,10 @@ pub async fn renew_epoch(meta: &Meta) -> Result<(), IdentityError> {
 }
 
 impl Session {
+    pub(super) fn peer(&self) -> Peer {
+        Peer { address: self.address, tls: Some(Tls::Version(SYNC_TLS)) }
+    }
+
     /// Ends the connection if the metadata was recovered since the sign-in, as of the last lookup. The call gets no
     /// answer, because a device signs in again, and learns the new epoch, only after a broken connection.
     pub(super) async fn end_if_recovered(&self, signed: &Signed) {
@@ -108,66 +111,31 @@ impl Session {
     }
 
     pub(super) async fn pair(&self, stream: &mut Stream, asked: Pair) -> Answer {
-        let door = &self.door;
-        let seat = door.pairing.take(address_of(self.address));
-        let (Ok(waiting), Some(seat)) = (door.waiting.clone().try_acquire_owned(), seat) else {
+        let Ok(_waiting) = self.door.waiting.clone().try_acquire_owned() else {
             return Ok(refuse(Code::Busy, "too many devices are signing in at once: try again in a moment")?);
         };
-        let turn = door.files.accounts().password_hashes().clone().acquire_owned().await;
-        door.gateway().refresh_identities().await?;
-        let identities = door.gateway().identities.directory.now();
-        let user = identities.user(&asked.user).map(|known| known.user.clone());
-        let (name, Pair { password, code: given, .. }) = (asked.user.clone(), asked.clone());
-        let code = identities.pairing_code(&name).filter(|_| !given.is_empty());
-        let by = code.clone();
-        let guesses = door.guesses.clone();
-        let guesser = (*blake3::hash(name.as_bytes()).as_bytes(), address_of(self.address));
-        // It goes on where whoever asks is gone: so does what it takes.
-        let checked = tokio::task::spawn_blocking(move || {
-            let _while_it_lasts = (waiting, seat, turn);
-            match given.is_empty() {
-                true => guesses.check(guesser, Instant::now(), || devices::verify(user.as_ref(), &password)),
-                // Nobody guesses a code in its time: it lets in a user whose password others are guessing at.
-                false => Ok(devices::verify_code(user.as_ref(), code.as_ref(), &given, unix_ms())),
-            }
-        });
-        let wait = |wait| {
-            let text = format!(
-                "{}, or sign in with a code from \"hf devices code\" or from your administrator",
-                too_many(wait)
-            );
-            refuse(Code::Busy, text)
-        };
-        let checked = checked.await.unwrap_or(Ok(false));
-        let method = if asked.code.is_empty() { "password" } else { "code" };
-        let action =
-            self.login_action(&name, "sync.login").with("name", &asked.device).with("method", method);
-        if checked == Ok(true) && by.is_none() && identities.needs_second_factor(&name) {
-            door.meta()
-                .audit_failed_login(action.clone(), self.address, "a password alone is not enough")
-                .await;
-            refuse(
-                Code::NotSignedIn,
-                "this account uses two-step verification: run \"hf login\" with the address of the web app",
-            )?;
-        }
-        if checked != Ok(true) {
-            let error =
-                if checked.is_ok() { "wrong user name, password or code" } else { "too many attempts" };
-            door.meta().audit_failed_login(action.clone(), self.address, error).await;
-        }
-        if !checked.or_else(wait)? {
-            let has_provider = identities.sign_on.oidc.is_some() || identities.sign_on.ldap.is_some();
-            let hint = if has_provider {
-                ". With single sign-on, run \"hf login\" with the address of the web app"
-            } else {
-                ""
+        let Pair { user, password, device, code } = asked;
+        let proof = if code.is_empty() { PairingProof::Password(password) } else { PairingProof::Code(code) };
+        let PairedDevice { user, device, secret } =
+            match self.door.files.accounts().pair(&user, proof, &device, self.peer()).await {
+                Ok(paired) => paired,
+                Err(LoginError::Other(error)) => return Err(error.into()),
+                Err(LoginError::TooManyAttempts(wait)) => {
+                    let advice = "or sign in with a code from \"hf devices code\" or from your administrator";
+                    return Ok(refuse(Code::Busy, format!("{}, {advice}", too_many(wait)))?);
+                }
+                Err(LoginError::Wrong | LoginError::WrongCode) => {
+                    let hint = match self.door.files.accounts().sso_label() {
+                        Some(_) => ". With single sign-on, run \"hf login\" with the address of the web app",
+                        None => "",
+                    };
+                    return Ok(refuse(
+                        Code::NotSignedIn,
+                        format!("wrong user name, password or code{hint}"),
+                    )?);
+                }
             };
-            refuse(Code::NotSignedIn, format!("wrong user name, password or code{hint}"))?;
-        }
-        let paired = devices::pair(door.meta(), &name, &asked.device, by.as_ref(), unix_ms());
-        let (device, secret) = door.meta().audited(action, paired, ToString::to_string).await??;
-        say(stream, Reply::Paired(Paired { device: device.id, secret: secret.to_vec() })).await
+        say(stream, Reply::Paired(Paired { device: device.id, secret: secret.to_vec(), user })).await
     }
 
     pub(super) async fn make_code(&self, stream: &mut Stream) -> Answer {
@@ -184,10 +152,12 @@ impl Session {
         say(stream, Reply::Code(PairingCode { code, seconds })).await
     }
 
-    pub(super) async fn sign_in(&self, stream: &mut Stream, asked: SignIn) -> Answer {
+    pub(super) async fn sign_in(&self, stream: &mut Stream, mut asked: SignIn) -> Answer {
         self.door.gateway().refresh_identities().await?;
         let identities = self.door.gateway().identities.directory.now();
         let known = identities.device(&asked.device);
+        // Older clients keep the name as it was typed.
+        asked.user = identities.resolve_sign_in(&asked.user);
         let good = known.is_some_and(|(user, device)| user == asked.user && device.has(&asked.secret));
         let suspension =
             holdfast_gateway_identity::sign_on::status::suspension(&identities, &asked.user, unix_ms());

@@ -43,8 +43,6 @@ use holdfast_gateway_bucket::{
     rates::Payer,
 };
 use holdfast_gateway_common::{
-    Tls,
-    guesses::Guesses,
     meter::Meter,
     priority::prioritized,
     proxy::{Proxies, read_proxy_header},
@@ -93,9 +91,8 @@ const EXPANDING: usize = 4;
 /// Staged files of one user that are committed at once: all their chunks are read.
 const STAGED_OF_USER: usize = 2;
 
-/// Pairings that wait for their password check, in all and from one address.
+/// Pairings that wait for their password check.
 const PASSWORDS_WAITING: usize = 64;
-const PASSWORDS_OF_ONE: usize = 8;
 
 /// Strangers at once, who have so long to say who they are, in frames of so many bytes, one call at a time.
 const STRANGERS_MAX: usize = 1000;
@@ -120,12 +117,10 @@ const OVER_QUOTA: &str = "the owner of the space has reached the storage quota: 
 pub struct SyncDoor {
     files: Files,
     search: Search,
-    guesses: Guesses,
     waiting: Arc<Semaphore>,
     strangers: Arc<Semaphore>,
     connections: ConnectionLimit,
     seats: Seats<IpAddr>,
-    pairing: Seats<IpAddr>,
     of_device: Seats<String>,
     of_user: Seats<String>,
     transfers: Seats<String>,
@@ -281,11 +276,9 @@ impl SyncDoor {
     ) -> Result<(Self, Identity), IdentityError> {
         let identity = found(files.gateway().meta()).await?;
         let door = Self {
-            guesses: Guesses::default(),
             waiting: Arc::new(Semaphore::new(PASSWORDS_WAITING)),
             strangers: Arc::new(Semaphore::new(STRANGERS_MAX)),
             seats: Seats::new(STRANGERS_OF_ONE),
-            pairing: Seats::new(PASSWORDS_OF_ONE),
             of_device: Seats::new(CONNECTIONS_OF_DEVICE),
             of_user: Seats::new(connections.of_user()),
             connections,
@@ -502,7 +495,7 @@ impl Session {
         let Some(signed) = self.signed.load_full() else {
             return refuse(Code::NotSignedIn, "this device is not signed in: run \"hf login\"");
         };
-        let peer = holdfast_gateway_common::Peer { address: self.address, tls: Some(Tls::Version(SYNC_TLS)) };
+        let peer = self.peer();
         let via = holdfast_gateway_files::Via::Sync;
         let caller = Caller { user: signed.user.clone(), device: Some(signed.device.clone()), peer, via };
         Ok((signed, caller))

@@ -4,9 +4,13 @@ use crate::{
     Identities, IdentityError, Records, User, attached,
     change::{change_indexed, invalid, read, write},
     invitations, mailed_links,
+    sign_on::status::Status,
 };
 use holdfast_boxed::boxed;
 use holdfast_meta_raft_server::Meta;
+
+/// The limit of RFC 5321.
+const BYTES_MAX: usize = 254;
 
 pub(crate) fn require_free(identities: &Identities, name: &str, address: &str) -> Result<(), IdentityError> {
     if identities.users_with_email(address).any(|known| known.user.name != name) {
@@ -38,12 +42,42 @@ pub(crate) fn replace(
     Ok(old)
 }
 
+/// Whether the text is one address in ASCII, without quotes or comments.
+pub fn is_plain(text: &str) -> bool {
+    let is_allowed = |byte: u8| byte.is_ascii_graphic() && !b"\"<>[](),;:\\".contains(&byte);
+    let parts = text.split_once('@').filter(|(local, domain)| !local.is_empty() && !domain.is_empty());
+    text.len() <= BYTES_MAX
+        && text.bytes().all(is_allowed)
+        && parts.is_some_and(|(_, domain)| !domain.contains('@'))
+}
+
+/// Stores the address that a provider has given. Another user keeps it, unless the provider has removed that user.
+pub(crate) fn take_from_provider(
+    records: &mut Records,
+    before: &Identities,
+    name: &str,
+    address: Option<&str>,
+) -> Result<(), IdentityError> {
+    let Some(address) = address.map(str::trim).filter(|address| is_plain(address)) else { return Ok(()) };
+    let holders = before.users_with_email(address).map(|known| known.user.name.clone());
+    let holders: Vec<String> = holders.filter(|holder| holder != name).collect();
+    if holders.iter().any(|holder| Status::of(records, holder).removed.is_none()) {
+        return Ok(());
+    }
+    for (user, email) in holders.iter().map(|holder| (holder.as_str(), None)).chain([(name, Some(address))]) {
+        let record = User { email: email.map(str::to_owned), ..records.require(user)? };
+        records.store(user, &record)?;
+    }
+    Ok(())
+}
+
 /// Sets or removes the address without confirmation. Links that may have been mailed to the earlier address stop working.
+/// Returns that address.
 ///
 /// # Errors
 /// If the user does not exist, or another user has the address.
 #[boxed]
-pub async fn set(meta: &Meta, name: &str, address: Option<String>) -> Result<(), IdentityError> {
+pub async fn set(meta: &Meta, name: &str, address: Option<String>) -> Result<Option<String>, IdentityError> {
     let old = change_indexed::<Option<String>, IdentityError>(meta, |records, before| {
         replace(records, before, name, address.as_deref())
     })
@@ -51,7 +85,7 @@ pub async fn set(meta: &Meta, name: &str, address: Option<String>) -> Result<(),
     if old != address && attached::is_available(meta).await? {
         mailed_links::end_links(meta, name).await?;
     }
-    Ok(())
+    Ok(old)
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use super::{
     IdentityError, Records, User,
-    change::{NewUser, change, change_indexed, insert_user, invalid, read, write},
+    change::{NewUser, change, change_indexed, insert_user, invalid, write},
     logins::new_secret,
     revocation,
 };
@@ -109,7 +109,10 @@ pub(super) fn mark(records: &mut Records, user: &str, role: Option<AdminRole>) {
 /// If the user does not exist.
 pub async fn set(meta: &Meta, user: &str, role: Option<AdminRole>) -> Result<(), IdentityError> {
     change(meta, |records| {
-        let _exists: User = read(records, &format!("user/{user}"), "user")?;
+        match role {
+            Some(_) => crate::guests::require_full_user(records, user, "be an administrator")?,
+            None => drop(records.require::<User>(user)?),
+        }
         mark(records, user, role);
         Ok(())
     })

@@ -117,10 +117,15 @@ pub(super) async fn change_indexed<T, E: From<IdentityError>>(
         let mut after = before.records.clone();
         let result = edit(&mut after, &before)?;
         revocation::keep_sessions_ended(&before, &mut after);
+        let is_changed = after.is_touched_below("key/");
         if commit(meta, &before, after).await? {
             turn.changes = (turn.changes + 1) % CHANGES_PER_PAUSE;
             let pause = (started.elapsed() * 3).clamp(Duration::from_millis(30), Duration::from_secs(1));
             turn.pause_until = (turn.changes == 0).then(|| Instant::now() + pause);
+            if is_changed {
+                // A signature is checked against the cache, so a new secret must be there before the answer.
+                let _read_again_later = cache.at_least(meta, before.number + 1).await;
+            }
             return Ok(result);
         }
     }
@@ -224,6 +229,7 @@ pub(super) fn insert_user(
         attached: Default::default(),
         password: new.password.clone(),
         external: None,
+        guest: None,
     };
     write(records, key, &user)?;
     Ok(user)
@@ -282,6 +288,7 @@ pub async fn delete_user(meta: &Meta, name: &str) -> Result<(), IdentityError> {
         for kind in ["device", "login", "member"] {
             records.remove_below(&format!("{kind}/{name}/"));
         }
+        crate::teams::remove_subject(records, name);
         for (access, _) in before.keys_of(name) {
             records.remove(&format!("key/{access}"));
         }
@@ -352,7 +359,7 @@ pub async fn create_key(
         return Err(IdentityError::Exists("access key"));
     }
     change(meta, |records| {
-        let _exists: User = read(records, &format!("user/{user}"), "user")?;
+        crate::guests::require_full_user(records, user, "have S3 keys")?;
         let key = format!("key/{}", pair.access);
         if records.contains_key(&key) {
             return Err(IdentityError::Exists("access key"));

@@ -52,6 +52,7 @@ pub fn visible_groups<'a>(
 ) -> Box<dyn Iterator<Item = String> + 'a> {
     let all = identities.records.below("group/").map(|(name, _)| name);
     match Discovery::of_cluster(&identities.records) {
+        _ if identities.is_guest(user) => Box::new(std::iter::empty()),
         Discovery::Everyone => Box::new(all),
         Discovery::Groups => Box::new(identities.groups_of(user)),
         Discovery::Exact => {

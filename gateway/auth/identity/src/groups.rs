@@ -3,8 +3,9 @@
 //! The record `group/NAME` is the group, and `member/USER/NAME` a membership.
 
 use crate::{
-    IdentityError, Records, User,
-    change::{change, change_indexed, check_name, invalid, read, require_upgrade},
+    IdentityError, Records,
+    change::{change, change_indexed, check_name, invalid, require_upgrade},
+    guests, teams,
 };
 use holdfast_meta_raft_server::Meta;
 
@@ -79,6 +80,7 @@ pub async fn delete(meta: &Meta, name: &str) -> Result<(), IdentityError> {
             let is_last = members.len() < REMOVED_AT_ONCE;
             if is_last {
                 records.remove(&format!("group/{name}"));
+                teams::remove_subject(records, &subject(name));
                 records.insert(format!("gone/{}", subject(name)), String::new());
             }
             Ok(is_last)
@@ -93,7 +95,7 @@ pub async fn delete(meta: &Meta, name: &str) -> Result<(), IdentityError> {
 /// If the group or the user does not exist, or the user is in too many groups.
 pub async fn add_member(meta: &Meta, group: &str, user: &str) -> Result<(), IdentityError> {
     change_indexed(meta, |records, before| {
-        let _exists: User = read(records, &format!("user/{user}"), "user")?;
+        guests::require_full_user(records, user, "be in a group")?;
         if !exists(records, group) {
             return Err(IdentityError::Unknown("group"));
         }

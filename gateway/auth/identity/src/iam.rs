@@ -217,6 +217,8 @@ impl Role {
             limits: self.limits.iter().cloned().chain(limit).collect(),
             minio_name: None,
             groups: BTreeSet::new(),
+            teams: BTreeMap::new(),
+            is_guest: false,
         }
     }
 }
@@ -393,6 +395,8 @@ impl Account {
             policies,
             limits,
             groups: BTreeSet::new(),
+            teams: BTreeMap::new(),
+            is_guest: false,
             name: entity.name,
             id: entity.id,
             tags,

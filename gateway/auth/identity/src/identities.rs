@@ -7,28 +7,36 @@ use crate::{
     administrators::{self, AdminRole},
     bounded::BoundedCache,
     devices::{Code, Device},
-    groups, iam,
+    groups,
+    guests::GuestPolicy,
+    iam,
     kms::KmsKey,
     logins::{Login, LoginKind},
     paged::PagedMap,
     rate_limits::RateLimit,
     read_policy,
+    record::Record,
     records::Map,
     root_key::RootKey,
     sign_on::{
         self, SignOn,
         status::{self, Status},
     },
-    totp,
+    teams, totp,
 };
 use serde::de::DeserializeOwned;
-use std::sync::{Arc, atomic::AtomicU64};
+use std::{
+    collections::BTreeSet,
+    sync::{Arc, atomic::AtomicU64},
+};
 
 const PARSED_USERS_BYTES: u64 = 16 << 20;
 /// The memory of a parsed user, without groups and inline policies.
 const PARSED_USER_BYTES: usize = 1200;
 /// The memory of parsed policies and groups, as a multiple of their text.
 const PARSED_FACTOR: usize = 4;
+/// The text of a role in a team space.
+const MEMBERSHIP_BYTES: usize = 64;
 
 type ParsedUsers = BoundedCache<(String, u64), Option<Arc<Known>>, PARSED_USERS_BYTES>;
 
@@ -39,7 +47,7 @@ pub struct Identities {
     pub records: Records,
     /// The revision of each user. It changes with the user's record, groups and status.
     users: PagedMap,
-    /// Changes with any shared policy, so that such a change costs the same with any number of users.
+    /// Changes with any shared policy and with any group's role in a team space, so that such a change costs the same with any number of users.
     policy_revision: u64,
     /// Users by both revisions. All copies of the identities share it.
     parsed_users: Arc<ParsedUsers>,
@@ -50,12 +58,14 @@ pub struct Identities {
     by_email: PagedMap,
     /// `POLICY/USER`.
     by_policy: PagedMap,
-    /// User names by `device/ID` and `login/ID`.
+    /// User names by `device/ID` and `login/ID`. Names with capitals are also under `name/LOWER_CASE/NAME`.
     by_credential: PagedMap,
     /// The [line](search::line) of each enabled user.
     pub(crate) search: PagedMap,
     /// `GROUP/USER`.
     members: PagedMap,
+    /// `OWNER/BUCKET_ID/SUBJECT`.
+    pub(crate) team_members: PagedMap,
     /// The users whose credentials are to be deleted at some time.
     pub(crate) suspended: PagedMap,
     shared_policies: Map<Read>,
@@ -73,6 +83,9 @@ pub struct Identities {
     /// `None` until the root key is first rotated.
     pub(crate) root_keys: Option<Vec<RootKey>>,
     pub sign_on: Arc<SignOn>,
+    /// The settings cannot be read. Users from a provider have no access, and the others need one-time codes.
+    pub(crate) is_sign_on_damaged: bool,
+    pub guest_policy: Arc<GuestPolicy>,
     /// The time from which lapses are counted.
     pub(crate) lapse_start_ms: Option<u64>,
     /// Limits on requests and bandwidth, by `KIND/NAME`.
@@ -90,11 +103,13 @@ pub enum Affected<'a> {
 
 impl<'a> Affected<'a> {
     pub fn by_record(name: &'a str) -> Self {
-        let (kind, rest) = name.split_once('/').unwrap_or_default();
+        let (kind, rest) = name.split_once('/').unwrap_or((name, ""));
         match kind {
             "user" => Self::User(rest),
             "device" | "member" => Self::User(rest.split_once('/').map_or(rest, |(user, _)| user)),
-            "group" | "policy" => Self::Everyone,
+            "group" | "policy" | GuestPolicy::PREFIX => Self::Everyone,
+            "team" if groups::name_of(rest).is_some() => Self::Everyone,
+            "team" => Self::User(rest.split_once('/').map_or(rest, |(user, _)| user)),
             _ if [SYNC_RECORD, sign_on::RECORD, status::LAPSE_START].contains(&name) => Self::Everyone,
             _ => name.strip_prefix(status::PREFIX).map_or(Self::Nobody, Self::User),
         }
@@ -115,7 +130,10 @@ impl Identities {
         let attached = user.attached.iter().map(|name| self.shared_policies.get(name).cloned().flatten());
         let mut principal = Principal::account(name, &user.account, own.chain(attached).collect());
         principal.groups = self.stored_groups(name).map(|group| groups::subject(&group)).collect();
+        principal.teams = teams::memberships(&self.records, principal.groups.iter().chain([&user.name]));
+        principal.is_guest = user.guest.is_some();
         let text: usize = user.policies.values().chain(&principal.groups).map(String::len).sum();
+        let text = text + principal.teams.len() * MEMBERSHIP_BYTES;
         let known = Known { status: self.status_of(&user), user, principal: Arc::new(principal) };
         (Some(Arc::new(known)), PARSED_USER_BYTES + PARSED_FACTOR * text)
     }
@@ -126,6 +144,10 @@ impl Identities {
 
     pub fn has_user(&self, name: &str) -> bool {
         self.users.contains_key(name)
+    }
+
+    pub fn is_guest(&self, name: &str) -> bool {
+        self.user(name).is_some_and(|known| known.user.guest.is_some())
     }
 
     /// The users who have a shared policy attached.
@@ -315,6 +337,19 @@ impl Identities {
     pub fn resolve_login(&self, text: &str) -> String {
         let known = self.by_email(text).filter(|_| !self.is_subject(text));
         known.as_ref().map_or(text, |known| known.user.name.as_str()).to_owned()
+    }
+
+    /// The user whom a person means at a sign-in: by login or address, and in any case if only one user fits. Any other text
+    /// is returned as it is.
+    pub fn resolve_sign_in(&self, text: &str) -> String {
+        let (trimmed, lower) = (text.trim(), text.trim().to_lowercase());
+        if self.has_user(trimmed) {
+            return trimmed.to_owned();
+        }
+        let mut names: BTreeSet<String> = self.by_credential.names(&format!("name/{lower}/"), None).collect();
+        names.extend(Some(lower).filter(|name| self.has_user(name)));
+        names.extend(self.by_email(trimmed).map(|known| known.user.name.clone()));
+        names.pop_first().filter(|_| names.is_empty()).unwrap_or_else(|| text.to_owned())
     }
 
     /// [`resolve_login`](Self::resolve_login) for shares. They outlast their user, so a deleted login also wins over an

@@ -2,7 +2,7 @@
 
 use crate::{
     IdentityError, Records, User,
-    change::{change, invalid, read, write},
+    change::{change, invalid, write},
     logins::{new_secret, replace_password},
     revocation::{check_issuer, may_issue},
 };
@@ -15,7 +15,7 @@ pub const LIFETIME_MS: u64 = 7 * 24 * 60 * 60 * 1000;
 pub struct Invitation {
     hash: String,
     pub until_ms: u64,
-    /// Who created it, named as in the audit log. Older links have none.
+    /// Who created it, named as in the audit log. Older links and those of guests have none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub issuer: Option<String>,
 }
@@ -42,24 +42,32 @@ pub(crate) fn key_of(user: &str) -> String {
 /// # Errors
 /// If the user does not exist, is disabled, or signs in through a provider.
 pub async fn create(meta: &Meta, name: &str, issuer: &str, until_ms: u64) -> Result<String, IdentityError> {
-    let token = format!("{name}.{}", new_secret());
-    let invitation = Invitation {
-        hash: blake3::hash(token.as_bytes()).to_string(),
-        until_ms,
-        issuer: Some(issuer.to_owned()),
-    };
-    change(meta, |records| match read(records, &format!("user/{name}"), "user")? {
+    change(meta, |records| match records.require::<User>(name)? {
         User { external: Some(_), .. } => {
             invalid("this user signs in through a provider, and has no password here")
         }
         User { disabled: true, .. } => invalid("this user is disabled: enable the user first"),
         _ => {
             check_issuer(records, issuer)?;
-            write(records, key_of(name), &invitation)
+            insert(records, name, Some(issuer), until_ms)
         }
     })
-    .await?;
-    Ok(token)
+    .await
+}
+
+pub(crate) fn insert(
+    records: &mut Records,
+    name: &str,
+    issuer: Option<&str>,
+    until_ms: u64,
+) -> Result<String, IdentityError> {
+    let token = format!("{name}.{}", new_secret());
+    let (hash, issuer) = (blake3::hash(token.as_bytes()).to_string(), issuer.map(str::to_owned));
+    write(records, key_of(name), &Invitation { hash, until_ms, issuer }).map(|()| token)
+}
+
+pub(crate) fn is_pending(records: &Records, name: &str, now_ms: u64) -> bool {
+    records.parse::<Invitation>(&key_of(name)).is_some_and(|invitation| invitation.is_valid(records, now_ms))
 }
 
 /// The user whose valid token this is.

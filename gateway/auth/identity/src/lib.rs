@@ -28,6 +28,7 @@ pub mod download_keys;
 pub mod external_keys;
 mod global;
 pub mod groups;
+pub mod guests;
 pub mod iam;
 pub mod iam_admin;
 mod identities;
@@ -42,6 +43,7 @@ mod paged;
 pub mod pause;
 mod principal;
 pub mod rate_limits;
+mod record;
 mod records;
 pub mod revocation;
 pub mod root_key;
@@ -49,6 +51,7 @@ pub mod search;
 pub mod session;
 pub mod sign_on;
 pub mod targets;
+pub mod teams;
 pub mod totp;
 pub mod vault;
 
@@ -57,6 +60,7 @@ pub use cache::{cache_in, current};
 pub use global::Global;
 pub use identities::{Affected, Identities};
 pub use principal::{OWNER_ACCOUNT, Principal, PrincipalKind, Read, Who, read_policy};
+pub use record::Record;
 pub use records::Records;
 
 /// What the system's owner is called where S3 shows owners.
@@ -96,6 +100,8 @@ pub struct User {
     /// Set if the user signs in through a provider.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub external: Option<sign_on::External>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub guest: Option<guests::Guest>,
 }
 
 /// An access key as the metadata keeps it.

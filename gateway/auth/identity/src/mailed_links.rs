@@ -39,7 +39,11 @@ struct Link {
 /// password.
 fn state_of(records: &Records, name: &str) -> Option<String> {
     let user: User = records.parse(&format!("user/{name}"))?;
-    let password = user.password.filter(|_| !user.disabled && user.external.is_none())?;
+    // A guest who has lost the invitation gets the first password this way.
+    let password = user
+        .password
+        .or(user.guest.map(|_| String::new()))
+        .filter(|_| !user.disabled && user.external.is_none())?;
     let state = serde_json::json!([password, user.email, records.get(&format!("cutoff/{}", user.account))]);
     Some(digest(&state.to_string()))
 }

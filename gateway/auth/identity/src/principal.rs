@@ -64,6 +64,9 @@ pub struct Principal {
     pub limits: Vec<Vec<Read>>,
     /// The groups of an account, each as `group:NAME`.
     pub groups: BTreeSet<String>,
+    /// The roles in team spaces that the account and its groups were given.
+    pub teams: crate::teams::Memberships,
+    pub is_guest: bool,
     /// The value of `aws:username`, if its policies have MinIO's meaning.
     pub minio_name: Option<String>,
 }
@@ -84,6 +87,8 @@ impl Principal {
             policies,
             limits: Vec::new(),
             groups: BTreeSet::new(),
+            teams: BTreeMap::new(),
+            is_guest: false,
             minio_name: None,
         }
     }

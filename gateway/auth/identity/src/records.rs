@@ -187,6 +187,10 @@ impl Records {
         self.bytes
     }
 
+    pub(crate) fn is_touched_below(&self, prefix: &str) -> bool {
+        self.touched.iter().any(|name| name.starts_with(prefix))
+    }
+
     /// The names that were written or removed since the last call.
     pub(crate) fn take_touched(&mut self) -> BTreeSet<String> {
         std::mem::take(&mut self.touched)

@@ -1,6 +1,6 @@
 //! Finds people and groups by the beginnings of words, within the [discovery setting](crate::discovery).
 //!
-//! The index is plain text with one line for each enabled user, about 80 bytes. A search reads all of it in sequence.
+//! The index is plain text with one line for each enabled user who is no guest, about 80 bytes. A search reads all of it in sequence.
 
 use crate::{
     Identities, User,
@@ -167,6 +167,9 @@ fn best_people(
 /// The best matches for `text` that `caller` may find, without the caller and disabled users. Each word of the text
 /// must begin a word of the name, the login or the address. The time grows with the number of users.
 pub fn find(identities: &Identities, caller: &str, text: &str) -> Vec<Found> {
+    if identities.is_guest(caller) {
+        return Vec::new();
+    }
     let (text, discovery) = (text.trim(), Discovery::of_cluster(&identities.records));
     let group_text = groups::name_of(text).unwrap_or(text);
     let query = Query::new(group_text);

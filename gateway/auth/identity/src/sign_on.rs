@@ -2,8 +2,11 @@
 //!
 //! A user is bound to the provider's issuer and subject. Names and e-mail addresses never link to a user who has signed in.
 
+pub mod access;
 pub mod directory_check;
-mod names;
+#[cfg(test)]
+mod model_test;
+pub(crate) mod names;
 mod provision;
 pub mod scim;
 pub mod scim_tokens;
@@ -14,12 +17,13 @@ mod tests;
 pub use provision::{Barred, provision};
 
 use crate::{
-    Identities, IdentityError,
+    Identities, IdentityError, Records,
     administrators::AdminRole,
     change::{change_indexed, invalid, require_upgrade, write},
     groups,
     revocation::require_version,
 };
+use access::Pending;
 use holdfast_meta_raft_machine::cluster_version::CREDENTIAL_REVOCATION;
 use holdfast_meta_raft_server::{Meta, audit_log::add_detail};
 use reqwest::Url;
@@ -114,7 +118,7 @@ pub struct Ldap {
 }
 
 /// What the members of a provider's group get.
-#[derive(Clone, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Mapping {
     /// A value of the groups claim, or the DN of a directory group.
@@ -148,6 +152,8 @@ pub struct Profile {
     /// The domain that the provider has verified for the account.
     pub domain: Option<String>,
     pub display_name: Option<String>,
+    /// An e-mail address that the provider vouches for.
+    pub address: Option<String>,
     /// `None` if the provider has left the groups out because there are too many.
     pub groups: Option<Vec<String>>,
 }
@@ -251,10 +257,14 @@ impl Oidc {
         self.issuer == GOOGLE
     }
 
+    pub fn is_entra(&self) -> bool {
+        ENTRA.iter().any(|prefix| self.issuer.starts_with(prefix))
+    }
+
     /// The claim that identifies a person. Entra ID's `sub` differs for each client ID, and its `oid` does not.
     pub fn identifying_claim(&self) -> &str {
         match self.subject_claim.as_str() {
-            "" if ENTRA.iter().any(|prefix| self.issuer.starts_with(prefix)) => "oid",
+            "" if self.is_entra() => "oid",
             "" => "sub",
             claim => claim,
         }
@@ -361,17 +371,25 @@ pub async fn configure(meta: &Meta, settings: &SignOn) -> Result<SignOn, Identit
     settings.oidc.iter().for_each(|oidc| add_detail("oidc", &oidc.issuer));
     settings.ldap.iter().for_each(|ldap| add_detail("ldap", &ldap.url));
     add_detail("mappings", serde_json::json!(settings.mappings));
-    change_indexed(meta, |records, before| {
-        let settings = settings.clone().complete(before)?;
-        if settings.oidc.as_ref().and_then(Oidc::credential_lifetime_ms).is_none() {
-            // Turning the lapse on again gives everybody the full time.
-            records.remove(status::LAPSE_START);
-        }
-        let warnings = settings.warnings(&before.sign_on);
-        if !warnings.is_empty() {
-            add_detail("warning", warnings.join("; "));
-        }
-        write(records, RECORD.to_owned(), &settings).map(|()| settings)
-    })
-    .await
+    let stored = change_indexed(meta, |records, before| store(records, before, settings.clone())).await?;
+    access::settle(meta, meta.time().await?.latest_ms).await.map(|()| stored)
+}
+
+fn store(records: &mut Records, before: &Identities, settings: SignOn) -> Result<SignOn, IdentityError> {
+    let settings = settings.complete(before)?;
+    if settings.oidc.as_ref().and_then(Oidc::credential_lifetime_ms).is_none() {
+        // Turning the lapse on again gives everybody the full time.
+        records.remove(status::LAPSE_START);
+    }
+    let warnings = settings.warnings(&before.sign_on);
+    if !warnings.is_empty() {
+        add_detail("warning", warnings.join("; "));
+    }
+    let old = &before.sign_on.mappings;
+    if settings.mappings != *old {
+        Pending::add(records, |pending| {
+            pending.mappings.get_or_insert_default().extend(old.iter().cloned())
+        })?;
+    }
+    write(records, RECORD.to_owned(), &settings).map(|()| settings)
 }

@@ -90,9 +90,18 @@ impl Attempt {
             [settings.username_claim.as_str(), settings.groups_claim.as_str(), settings.identifying_claim()]
                 .iter()
                 .all(|name| claim(&claims, name).is_some())
-                && (settings.allowed_domains.is_empty() || claims.get("email_verified").is_some());
-        if let Some(url) = endpoints.userinfo_endpoint.as_ref().filter(|_| !is_complete) {
-            more = send(url, client(true)?.get(url).bearer_auth(&tokens.access_token)).await?;
+                && (settings.allowed_domains.is_empty()
+                    || claims.get("email_verified").or(claims.get("xms_edov")).is_some());
+        if let Some(url) =
+            endpoints.userinfo_endpoint.as_ref().filter(|_| !is_complete || claims.get("email").is_none())
+        {
+            let sent = send(url, client(true)?.get(url).bearer_auth(&tokens.access_token)).await;
+            // A sign-in does not fail for an address alone.
+            more = if is_complete {
+                sent.unwrap_or_else(|_| serde_json::json!({ "sub": subject }))
+            } else {
+                sent?
+            };
             if more["sub"] != subject {
                 return Err(ProviderError::Rejected(
                     "the provider's user info does not match the ID token's subject".to_owned(),
@@ -173,7 +182,10 @@ fn profile(settings: &Oidc, sub: &str, claims: &Value, more: &Value) -> Result<P
         }
         None => Some(Vec::new()),
     };
-    let is_verified = find("email_verified").map(|value| *value == true || *value == "true");
+    // Entra ID says `xms_edov` in place of `email_verified`.
+    let is_verified = find("email_verified").or_else(|| find("xms_edov")).map(|value| {
+        *value == true || value.as_str().is_some_and(|text| text == "1" || text.eq_ignore_ascii_case("true"))
+    });
     let domain = match settings.is_google() {
         // A private Google account can have a verified address in any domain.
         true => text("hd"),
@@ -189,6 +201,8 @@ fn profile(settings: &Oidc, sub: &str, claims: &Value, more: &Value) -> Result<P
         name: name.or_else(|| text("email")).unwrap_or_else(|| sub.to_owned()),
         domain,
         display_name: text("name"),
+        // By default Entra ID says neither, and only a tenant's administrators set addresses.
+        address: text("email").filter(|_| is_verified.unwrap_or(settings.is_entra())),
         groups,
     })
 }
@@ -241,6 +255,8 @@ mod tests {
             (google, json!({"hd": "example.org"}), Some("example.org")),
             (google, json!({"email": "a@example.org", "email_verified": true}), None),
             (other, json!({"email": "a@example.org", "email_verified": true}), Some("example.org")),
+            (other, json!({"email": "a@example.org", "xms_edov": true}), Some("example.org")),
+            (other, json!({"email": "a@example.org", "xms_edov": false}), None),
             (other, json!({"email": "a@example.org"}), None),
         ] {
             assert_eq!(read(issuer, &claims).domain.as_deref(), domain, "{claims}");

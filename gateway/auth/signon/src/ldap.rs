@@ -15,8 +15,9 @@ const SIZE_LIMIT_EXCEEDED: u32 = 4;
 const INVALID_CREDENTIALS: u32 = 49;
 
 /// What is read of a user's entry, besides its ID.
-const ATTRIBUTES: [&str; 10] = [
+const ATTRIBUTES: [&str; 11] = [
     "displayName",
+    "mail",
     "cn",
     "uid",
     "memberOf",
@@ -63,16 +64,23 @@ pub struct Candidate {
     entry: SearchEntry,
 }
 
+/// The entry with this name, or else that of the user who is `known` by it as an address.
+///
 /// # Errors
-/// `Rejected` unless exactly one entry has this name.
+/// `Rejected` unless there is exactly one.
 #[boxed]
-pub async fn find(settings: &Ldap, name: &str) -> Result<Candidate, ProviderError> {
+pub async fn find(settings: &Ldap, name: &str, known: Option<&External>) -> Result<Candidate, ProviderError> {
     if name.is_empty() {
         return Err(wrong());
     }
     in_time(async {
         let mut connection = Connection::open(settings).await?;
-        let found = connection.users(settings, &user_filter(settings, &ldap_escape(name))).await?;
+        let mut found = connection.users(settings, &user_filter(settings, &ldap_escape(name))).await?;
+        if let Some(id) =
+            known.filter(|_| found.is_empty()).and_then(|known| hex::decode(&known.subject).ok())
+        {
+            found = connection.users(settings, &id_filter(settings, &id)).await?;
+        }
         let Ok([entry]) = <[SearchEntry; 1]>::try_from(found) else { return Err(wrong()) };
         Ok(Candidate { connection, entry })
     })
@@ -122,6 +130,7 @@ impl Candidate {
             login: None,
             domain: None,
             display_name: ["displayName", "cn"].iter().find_map(|attribute| values(&entry, attribute).pop()),
+            address: values(&entry, "mail").into_iter().next(),
             groups: Some(groups),
         })
     }
@@ -150,8 +159,7 @@ pub async fn look_up(
     let mut findings = Vec::new();
     for (name, subject) in users {
         let id = hex::decode(&subject).map_err(|error| failed(&format!("the stored ID of {name}"), error))?;
-        let filter =
-            format!("(&({}={}){})", settings.id_attribute, escape_bytes(&id), user_filter(settings, "*"));
+        let filter = id_filter(settings, &id);
         let finding = match in_time(connection.users(settings, &filter)).await?.pop() {
             None => Finding::Gone,
             Some(entry) if is_disabled(&entry, now_ms) => Finding::Disabled,
@@ -160,6 +168,10 @@ pub async fn look_up(
         findings.push((name, finding));
     }
     Ok(findings)
+}
+
+fn id_filter(settings: &Ldap, id: &[u8]) -> String {
+    format!("(&({}={}){})", settings.id_attribute, escape_bytes(id), user_filter(settings, "*"))
 }
 
 async fn open_checked(settings: &Ldap) -> Result<Connection, ProviderError> {

@@ -10,7 +10,7 @@ use holdfast_gateway_common::clock::rfc3339;
 use holdfast_gateway_identity::{
     IdentityError, Records, current,
     sign_on::{
-        Oidc,
+        Oidc, access,
         scim::{self as store, MEMBERS_AT_ONCE, ScimGroup, ScimUser, UserFields},
     },
 };
@@ -166,7 +166,9 @@ fn user_fields(mut attributes: Map<String, Value>, was_active: bool) -> Result<U
             "a user's attributes must not exceed 16 KiB: map fewer attributes",
         ));
     }
-    let formatted = get(&attributes, "name").and_then(|name| name["formatted"].as_str()).map(str::to_owned);
+    let part = |part: &str| get(get(&attributes, "name")?.as_object()?, part)?.as_str();
+    let joined = ["givenName", "familyName"].into_iter().filter_map(part).collect::<Vec<_>>().join(" ");
+    let formatted = part("formatted").map(str::to_owned).or((!joined.is_empty()).then_some(joined));
     Ok(UserFields {
         user_name: required_text(&attributes, "userName")?,
         external_id: optional_text(&attributes, "externalId")?,
@@ -213,22 +215,19 @@ impl View<'_> {
         resource
     }
 
-    fn users(&self, query: &Query) -> Value {
-        let show = |id: &str| store::user(self.records, id).map(|user| self.user(&user));
+    fn users(&self, query: &Query) -> Result<Value, IdentityError> {
+        let show = |id: &str| self.records.load(id).ok().flatten().map(|user| self.user(&user));
         let Some(filter) = &query.filter else {
-            return query.page(&store::user_ids(self.records), |id| show(id));
+            return Ok(query.page(&store::user_ids(self.records), |id| show(id)));
         };
+        let ids_of = |users: Vec<ScimUser>| users.into_iter().map(|user| user.id).collect();
         let mut ids: Vec<String> = match (filter.required("userName"), filter.required("externalId")) {
-            (Some(name), _) => {
-                store::user_by_name(self.records, name).into_iter().map(|user| user.id).collect()
-            }
-            (None, Some(id)) => {
-                store::user_by_external_id(self.records, id).into_iter().map(|user| user.id).collect()
-            }
+            (Some(name), _) => ids_of(Vec::from_iter(store::user_by_name(self.records, name)?)),
+            (None, Some(id)) => ids_of(store::users_by_external_id(self.records, id)?),
             (None, None) => store::user_ids(self.records),
         };
         ids.retain(|id| show(id).is_some_and(|user| filter.matches(&user)));
-        query.page(&ids, |id| show(id))
+        Ok(query.page(&ids, |id| show(id)))
     }
 
     fn groups(&self, query: &Query) -> Value {
@@ -273,12 +272,10 @@ impl Service<'_> {
         let base_url = identities.sign_on.oidc.as_ref().map(Oidc::scim_url).unwrap_or_default();
         let (records, now_ms) = (&identities.records, self.now_ms().await?);
         let view = View { records, base_url: &base_url };
-        let group = || store::group(records, id).ok_or_else(Problem::not_found);
+        let group = || records.require::<ScimGroup>(id);
         match (method, kind, id.is_empty()) {
-            ("GET", "Users", true) => Ok((200, view.users(&query))),
-            ("GET", "Users", false) => {
-                Ok((200, view.user(&store::user(records, id).ok_or_else(Problem::not_found)?)))
-            }
+            ("GET", "Users", true) => Ok((200, view.users(&query)?)),
+            ("GET", "Users", false) => Ok((200, view.user(&records.require(id)?))),
             ("POST", "Users", true) => {
                 let fields = user_fields(object(body)?, true)?;
                 let action = self.action("scim.user.create").with("user_name", &fields.user_name);
@@ -324,6 +321,7 @@ impl Service<'_> {
                 self.replace_members(records, &old, &BTreeSet::new()).await?;
                 let action = self.action("scim.group.delete").with("group", &old.display_name);
                 self.audited(action, store::delete_group(self.meta, id)).await?;
+                access::settle(self.meta, now_ms).await?;
                 Ok((204, Value::Null))
             }
             (_, "Users" | "Groups", _) => Err(Problem::new(405, "this resource does not take this method")),
@@ -376,6 +374,7 @@ impl Service<'_> {
         if let Some(members) = &members {
             self.replace_members(view.records, &group, members).await?;
         }
+        access::settle(self.meta, now_ms).await?;
         let identities = current(self.meta).await?;
         Ok(View { records: &identities.records, base_url: view.base_url }.group(&group, true))
     }

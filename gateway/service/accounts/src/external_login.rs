@@ -7,7 +7,7 @@ use holdfast_gateway_bucket::{ErrorKind, GatewayError, Result};
 use holdfast_gateway_common::Peer;
 use holdfast_gateway_identity::{
     User,
-    sign_on::{self, Barred, Ldap, Oidc, Profile, scim_tokens},
+    sign_on::{self, Barred, External, Ldap, Oidc, Profile, scim_tokens},
 };
 use holdfast_gateway_signon::{ProviderError, code_flow::Attempt, ldap, scim, tokens::explanation};
 use holdfast_meta_raft_machine::records::AuditClass;
@@ -131,7 +131,9 @@ impl Accounts {
         };
         let user = match self.provision(&profile, peer).await.map_err(|_| SsoError::Unavailable)? {
             Ok(user) => user,
-            Err(Barred::Disabled | Barred::Deprovisioned) => return Err(SsoError::Disabled),
+            Err(Barred::Disabled | Barred::Deprovisioned | Barred::NameTaken) => {
+                return Err(SsoError::Disabled);
+            }
             Err(Barred::Unmapped) => return Err(SsoError::Unmapped),
             Err(Barred::WrongDomain) => return Err(SsoError::Denied),
             Err(Barred::GroupsUnknown | Barred::NoDomainSet) => return Err(SsoError::Unavailable),
@@ -143,11 +145,12 @@ impl Accounts {
         &self,
         settings: &Ldap,
         name: &str,
+        known: Option<&External>,
         password: &str,
         peer: Peer,
     ) -> Result<User, LoginError> {
         let refuse = |kind, text: &str| Err(GatewayError::new(kind, text).into());
-        let checked = match ldap::find(settings, name).await {
+        let checked = match ldap::find(settings, name, known).await {
             Ok(candidate) => {
                 // Many spellings lead to one entry. Names are counted without their spaces, so none equals this key.
                 let limits =
@@ -176,7 +179,7 @@ impl Accounts {
         };
         match self.provision(&profile, peer).await? {
             Ok(user) => Ok(user),
-            Err(Barred::Disabled | Barred::Deprovisioned) => {
+            Err(Barred::Disabled | Barred::Deprovisioned | Barred::NameTaken) => {
                 refuse(ErrorKind::Denied, "your account is disabled here: ask your administrator")
             }
             Err(Barred::Unmapped | Barred::GroupsUnknown | Barred::WrongDomain | Barred::NoDomainSet) => {

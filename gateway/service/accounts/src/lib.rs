@@ -5,12 +5,14 @@ mod external_login;
 mod login;
 mod login_flow;
 mod login_limits;
+mod pairing;
 mod two_step;
 
 pub use account::{AccessKeyInfo, Credential, CredentialKind, credentials_of};
 pub use external_login::{Callback, SsoError};
 pub use login::{LoginError, SESSION_SECONDS, SignIn};
 pub use login_flow::{AppLogin, LoginFlow, LoginFlowTokens};
+pub use pairing::{PairedDevice, PairingProof};
 pub use two_step::TwoStep;
 
 use futures::future::BoxFuture;

@@ -8,7 +8,7 @@ pub use holdfast_gateway_identity::logins::SESSION_SECONDS;
 use holdfast_gateway_identity::{
     User, devices,
     logins::{self, LoginKind},
-    sign_on::status,
+    sign_on::{LDAP, status},
     totp,
 };
 use holdfast_gateway_pipeline::EngineError;
@@ -59,9 +59,9 @@ pub(crate) enum SecondFactor {
 }
 
 pub(crate) struct Checked {
-    user: User,
+    pub user: User,
     /// The user needs a one-time code, and has given none.
-    lacks_code: bool,
+    pub lacks_code: bool,
     recovery_codes: Option<Vec<String>>,
 }
 
@@ -118,10 +118,11 @@ impl Accounts {
     /// `Unauthenticated` if it is not an app password of `user`, or the user is disabled.
     pub async fn authenticate_app_password(&self, user: &str, password: &str, peer: Peer) -> Result<Caller> {
         let caller = self.find_login(LoginKind::AppPassword, password.trim(), peer).await?;
+        let identities = self.gateway().identities.directory.now();
+        let user: &str = &identities.resolve_sign_in(user);
         if let Some(caller) = caller.filter(|caller| caller.user == user) {
             return Ok(caller);
         }
-        let identities = self.gateway().identities.directory.now();
         // Only the holder of a real app password learns why it no longer works.
         let login = identities.login(&logins::id_of(password.trim()));
         if login.is_some_and(|login| login.user == user && login.has(password.trim()))
@@ -178,6 +179,7 @@ impl Accounts {
                 Err(LoginError::TooManyAttempts(_)) => "too many attempts",
                 Ok(_) | Err(LoginError::Other(_)) => return result,
             };
+            let name = files.gateway().identities.directory.now().resolve_sign_in(&name);
             files.audit_failure(&name, peer, action, error).await;
             result
         });
@@ -193,25 +195,38 @@ impl Accounts {
     ) -> Result<Checked, LoginError> {
         self.gateway().refresh_identities().await?;
         let identities = self.gateway().identities.directory.now();
+        let meant = identities.resolve_sign_in(name);
+        let external = identities.user(&meant).map(|known| known.user.external.clone());
+        let is_local = matches!(external, Some(None));
         // Local users never wait for the directory.
-        let is_local = identities.user(name).is_some_and(|known| known.user.external.is_none());
-        let directory = identities.sign_on.ldap.as_ref().filter(|_| !is_local);
+        let directory = identities.sign_on.ldap.as_ref();
+        let permits =
+            if directory.is_some() && !is_local { &self.0.directory_logins } else { self.password_hashes() };
         // The permit is held until a failure is counted, so that parallel attempts see each other's.
-        let permits = if directory.is_some() { &self.0.directory_logins } else { self.password_hashes() };
-        let _permit = permits.acquire().await;
+        let mut permit = permits.acquire().await;
         // Directories ignore case and repeated spaces.
-        let counted = name.to_lowercase().split_whitespace().collect::<String>();
+        let counted = meant.to_lowercase().split_whitespace().collect::<String>();
         let limits = self.login_limits(&counted, address_of(peer.address));
         if let Some(wait) = limits.wait().await? {
             return Err(LoginError::TooManyAttempts(wait));
         }
-        let result = match directory {
-            Some(directory) => {
-                let user = self.check_with_directory(directory, name, &password, peer).await;
-                user.map(|user| Checked { user, lacks_code: false, recovery_codes: None })
+        let mut result = Err(LoginError::Wrong);
+        if is_local || directory.is_none() {
+            result = self.check_locally(&meant, password.clone(), factor, peer).await;
+        }
+        // Another spelling of a local user's name can be somebody's name in the directory.
+        if let Some(directory) =
+            directory.filter(|_| matches!(result, Err(LoginError::Wrong)) && !(is_local && meant == name))
+        {
+            if is_local {
+                drop(permit);
+                permit = self.0.directory_logins.acquire().await;
             }
-            None => self.check_locally(name, password, factor, peer).await,
-        };
+            let known = external.flatten().filter(|external| external.issuer == LDAP && name.contains('@'));
+            let user = self.check_with_directory(directory, name, known.as_ref(), &password, peer).await;
+            result = user.map(|user| Checked { user, lacks_code: false, recovery_codes: None });
+        }
+        let _permit = permit;
         if matches!(result, Err(LoginError::Wrong | LoginError::WrongCode)) {
             limits.count_failure().await?;
         }
@@ -230,6 +245,9 @@ impl Accounts {
         let user = identities.user(name).map(|known| known.user.clone());
         let check = move || devices::verify(user.as_ref(), &password).then_some(user).flatten();
         let user = tokio::task::spawn_blocking(check).await.ok().flatten().ok_or(LoginError::Wrong)?;
+        if let Some(reason) = status::suspension(&identities, name, unix_ms()) {
+            return Err(GatewayError::new(ErrorKind::Denied, reason).into());
+        }
         let mut checked = Checked { user, lacks_code: false, recovery_codes: None };
         match factor {
             SecondFactor::Code(Some(code)) if identities.has_totp(name) => {

@@ -82,6 +82,8 @@ pub(crate) struct Budgets {
     documents: Budget<Party>,
     document_processes: Budget<Party>,
     memory: Budget<Party>,
+    /// Responses that were built in memory and are not sent yet.
+    responses: Budget<Party>,
 }
 
 impl Budgets {
@@ -90,6 +92,7 @@ impl Budgets {
         let cores = count(std::thread::available_parallelism().map_or(2, usize::from).max(2));
         let memory = count(config.upload_budget_mib.saturating_mul(1024));
         let download = count(config.download_budget_mib);
+        let responses = count(config.download_budget_mib.saturating_mul(1024));
         let upload = count(config.upload_budget_mib);
         let thumbnail_processes = (upload / MIB_PER_THUMBNAIL_PROCESS).clamp(1, cores);
         let document_processes = (upload / MIB_PER_DOCUMENT_PROCESS).clamp(1, cores / 2);
@@ -108,6 +111,7 @@ impl Budgets {
             documents: Budget::new(document_processes / 2 + 1, None),
             document_processes: Budget::new(document_processes / 2, Some(document_processes)),
             memory: Budget::new(memory / 2, Some(memory)),
+            responses: Budget::new(responses / 4, Some(responses)),
         }
     }
 
@@ -170,12 +174,21 @@ impl Gateway {
         Ok(())
     }
 
+    /// Room for a response of so many bytes. It is in memory already, so it cannot wait.
+    pub fn reserve_response(&self, party: &Party, bytes: u64) -> Option<Reservation> {
+        let reservation = self.budgets.responses.try_reserve(party, bytes / UNIT);
+        if reservation.is_none() {
+            self.engine.metrics().throttled.with_label_values(&["responses"]).inc();
+        }
+        reservation
+    }
+
     /// A slow transfer keeps its connection for long, so one beyond the party's share is refused instead of queued.
     fn count_transfer(&self, party: &Party) -> Result<(), Throttled> {
         let (meter, name) = (Meter::current(), "transfers");
         if meter.is_first(name) {
             let message = "too many of your transfers are running at once: try again in a moment";
-            let place = self.budgets.transfers.try_reserve(party);
+            let place = self.budgets.transfers.try_reserve(party, 1);
             meter.hold(place.ok_or_else(|| self.throttled(name, message.to_owned()))?);
         }
         Ok(())

@@ -13,7 +13,7 @@ pub use policy_request::RequestAttributes;
 use crate::{BucketView, author::Author, encryption, settings::Ownership};
 use decision::{allowed, own_policies, says};
 use holdfast_gateway_common::{Peer, clock::unix_ms};
-use holdfast_gateway_identity::Who;
+use holdfast_gateway_identity::{Who, teams::TeamRole};
 use holdfast_gateway_policy::{Caller, Effect};
 use holdfast_meta_raft_machine::records::Extra;
 use policy_request::{FileAttributes, PolicyRequest};
@@ -110,10 +110,23 @@ impl AuthContext {
         self.bucket.as_ref().is_some_and(|bucket| self.who.canonical() != Some(&bucket.config.owner))
     }
 
-    /// Whether the bucket belongs to a group that the caller is in.
+    /// The caller's role, if the bucket is a team space.
+    pub fn team_role(&self) -> Option<TeamRole> {
+        let (Who::User(principal), Some(bucket)) = (&self.who, &self.bucket) else { return None };
+        principal.team_role(bucket.bucket.id, &bucket.config.owner)
+    }
+
     pub fn is_team_member(&self) -> bool {
-        let (Who::User(principal), Some(bucket)) = (&self.who, &self.bucket) else { return false };
-        principal.groups.contains(&bucket.config.owner)
+        self.team_role().is_some()
+    }
+
+    pub fn is_team_manager(&self) -> bool {
+        self.team_role() == Some(TeamRole::Manager)
+    }
+
+    /// Whether the caller was invited from outside, and so has only what is shared.
+    pub fn is_guest(&self) -> bool {
+        matches!(&self.who, Who::User(principal) if principal.is_guest)
     }
 
     /// Whether the caller may perform `action` on the bucket, or on `key` in it. `grant` is the permission by which an
@@ -156,6 +169,7 @@ impl AuthContext {
     /// Whether the caller may perform `action` on a resource that is no existing bucket, such as a key or a new bucket.
     pub fn is_allowed_on(&self, action: Action, resource: &str) -> bool {
         match own_policies(&PolicyRequest::new(self, action, resource, None)) {
+            _ if action == Action::CreateBucket && self.is_guest() => false,
             Some(Effect::Deny) => false,
             Some(Effect::Allow) => true,
             None => !self.is_restricted(),
@@ -203,7 +217,10 @@ impl AuthContext {
     ) -> bool {
         let Some(bucket) = &self.bucket else { return false };
         let resource = bucket.resource(key);
-        let shared = shared || (self.is_team_member() && action.is_for_team_members());
+        let shared = shared || action.least_team_role().is_some_and(|least| self.team_role() >= Some(least));
+        if self.is_guest() && !shared {
+            return false;
+        }
         allowed(&PolicyRequest::new(self, action, &resource, object), bucket, grant, object, shared)
     }
 }

@@ -1,7 +1,8 @@
 //! When shares and public links are in force. Gateways and the admin API use the same rules.
 
 use crate::BucketView;
-use holdfast_gateway_identity::{Identities, link_policy::LinkPolicy};
+use holdfast_core::ids::BucketId;
+use holdfast_gateway_identity::{Identities, link_policy::LinkPolicy, teams::TeamRole};
 use holdfast_meta_raft_machine::records::Link;
 
 /// The bucket's document with the link policy that administrators set.
@@ -10,13 +11,13 @@ pub const ADMIN_LINK_POLICY: &str = "link-policy";
 /// The bucket's document with the link policy that its owner sets. It is separate, so that it can only add restrictions.
 pub const OWNER_LINK_POLICY: &str = "owner-link-policy";
 
-/// Whether `issuer` can give access to the buckets of `owner` now: it is that owner or a member of that team, and is
+/// Whether `issuer` can give access to a bucket of `owner` now: it is that owner or a manager of that team space, and is
 /// enabled. The shares and links of any other issuer are suspended.
-pub fn may_issue(identities: &Identities, owner: &str, issuer: &str) -> bool {
+pub fn may_issue(identities: &Identities, bucket: BucketId, owner: &str, issuer: &str) -> bool {
     let acts_for_owner = || {
-        identities
-            .principal(issuer)
-            .is_some_and(|user| user.canonical == owner || user.groups.contains(owner))
+        identities.principal(issuer).is_some_and(|user| {
+            user.canonical == owner || user.team_role(bucket, owner) == Some(TeamRole::Manager)
+        })
     };
     identities.is_enabled(owner) && (issuer == owner || acts_for_owner())
 }
@@ -36,7 +37,7 @@ pub fn link_policy(identities: &Identities, bucket: &BucketView) -> LinkPolicy {
 /// Whether a link is in force at `at_ms`. Each file is still authorized as the link's creator.
 pub fn link_is_active(identities: &Identities, bucket: &BucketView, link: &Link, at_ms: u64) -> bool {
     let policy = link_policy(identities, bucket);
-    may_issue(identities, &bucket.config.owner, &link.creator)
+    may_issue(identities, bucket.bucket.id, &bucket.config.owner, &link.creator)
         && !holdfast_meta_raft_machine::trash::is_suspended(&link.path)
         && policy.allows(link)
         && policy.expiry_ms(link).is_none_or(|until| at_ms < until)

@@ -122,6 +122,11 @@ impl Gateway {
     /// # Errors
     /// If a request limit is still reached then.
     pub async fn charge_within(&self, payer: Payer<'_>, patience: Duration) -> Result<(), Throttled> {
+        match payer {
+            Payer::User(user) => Meter::current().set_caller(Some(user)),
+            Payer::Visitors(_) => Meter::current().set_caller(None),
+            Payer::IamUser { .. } | Payer::Bucket(_) | Payer::PublicBucket(_) => {}
+        }
         if !matches!(payer, Payer::Bucket(_)) {
             self.callers.enter(payer).await;
         }

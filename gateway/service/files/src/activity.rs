@@ -4,6 +4,7 @@ pub(crate) mod action;
 pub(crate) mod activity_rows;
 pub(crate) mod file_events;
 pub(crate) mod file_log;
+pub(crate) mod new_files;
 
 use crate::{Author, Operation, Space, activity::activity_rows::rows};
 use holdfast_core::ids::NodeId;

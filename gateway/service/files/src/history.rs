@@ -37,7 +37,9 @@ impl Shared {
 impl Space {
     /// Whether directories are shared with the caller, and not the whole bucket.
     pub(crate) fn is_guest(&self) -> bool {
-        !self.shares.is_empty() && self.shares.iter().all(|share| !share.path.is_empty())
+        !self.shares.is_empty()
+            && !self.auth.is_team_member()
+            && self.shares.iter().all(|share| !share.path.is_empty())
     }
 
     /// The outermost directory that is shared with the caller and has a path in it; empty where none has.

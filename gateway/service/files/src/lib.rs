@@ -20,6 +20,7 @@ mod tree;
 mod uploads;
 
 pub use activity::file_events::PendingEvents;
+pub use activity::new_files::{HistoryPoint, UPLOAD_LINK_DEVICE};
 pub use activity::{Activity, ActivityPage, EventKind};
 pub use content::archive::{ARCHIVE_ENTRIES_MAX, ArchiveItem};
 pub use content::no_such_file;
@@ -31,8 +32,8 @@ pub use history::restore::RestoreReport;
 pub use history::rewind::{Failure, Foreseen, Rewinder, Timeline};
 pub use history::versions::VersionInfo;
 pub use holdfast_gateway_accounts::{
-    AccessKeyInfo, Accounts, Callback, Caller, Credential, CredentialKind, LoginError, SESSION_SECONDS,
-    SignIn, SsoError, TwoStep, credentials_of,
+    AccessKeyInfo, Accounts, Callback, Caller, Credential, CredentialKind, LoginError, PairedDevice,
+    PairingProof, SESSION_SECONDS, SignIn, SsoError, TwoStep, credentials_of,
 };
 pub use holdfast_gateway_bucket::{
     ErrorKind, GatewayError, LinkLimit, Result, author::Author, checksum::Checksum, properties::Properties,
@@ -53,6 +54,7 @@ pub use operation::Operation;
 pub use search::search_roots::SearchRoot;
 pub use search::{Candidate, SearchResults};
 pub use share::collaboration::{COMMENT_PREFIX, COMMENTS_MAX, ReceivedShare, StoredComment, VisibleShare};
+pub use share::invitation::Invitation;
 pub use share::sharing_counts::SharingCounts;
 pub use share::{Role, ShareInfo, parse_pinned};
 pub use space::Space;

@@ -13,14 +13,14 @@ use base64::{Engine as _, prelude::BASE64_URL_SAFE_NO_PAD};
 use holdfast_core::{ids::BucketId, limits::KEY_BYTES_MAX};
 use holdfast_gateway_bucket::{
     ErrorKind, Result,
-    grants::{link_is_active, link_policy},
+    grants::{link_is_active, link_policy, may_issue},
 };
 use holdfast_gateway_common::{LINK_PREFIX, clock::unix_ms};
 use holdfast_gateway_pipeline::EngineError;
 use holdfast_meta_raft_machine::{
     ask::{LinksOf, UploadLinksOf},
-    cluster_version::{LINK_SETTINGS, UPLOAD_LINKS},
-    command::{Command, Rejection},
+    cluster_version::{LINK_SETTINGS, TEAMS, UPLOAD_LINKS},
+    command::{Command, Rejection, ShareChange},
     records::Link,
 };
 use holdfast_meta_raft_server::{Meta, MetaError, audit_log::add_detail};
@@ -93,6 +93,8 @@ pub struct LinkInfo {
     pub creator: String,
     /// False if the link policy has ended the link, or its creator can no longer share the space.
     pub active: bool,
+    /// Only its creator's leaving has stopped the link.
+    pub adoptable: bool,
     /// Its folder is in the trash. The link is inactive until the folder is restored, and its path has a label.
     pub in_trash: bool,
 }
@@ -234,6 +236,9 @@ impl Space {
         let info = |kind: LinkKind, id: [u8; 32], link: Link| LinkInfo {
             name: name_of(&id),
             active: link_is_active(&identities, &self.bucket, &link, unix_ms()),
+            adoptable: policy.allows(&link)
+                && !holdfast_meta_raft_machine::trash::is_suspended(&link.path)
+                && !may_issue(&identities, self.bucket.bucket.id, &self.bucket.config.owner, &link.creator),
             until_ms: policy.expiry_ms(&link),
             in_trash: holdfast_meta_raft_machine::trash::is_suspended(&link.path),
             path: self.to_path(holdfast_meta_raft_machine::trash::labelled_path(&link.path)),
@@ -262,6 +267,41 @@ impl Space {
             return fail(ErrorKind::NotFound, "this space has no link with that ID");
         };
         self.end_link(id).await
+    }
+
+    /// Makes the caller the creator of a link whose creator can no longer share the space. Its URL stays the same.
+    ///
+    /// # Errors
+    /// If the caller is not the owner, or the link is not suspended for that reason.
+    #[holdfast_boxed::boxed]
+    pub async fn adopt_link(&self, name: &str) -> Result<()> {
+        let work = async {
+            let Some((id, link, info)) =
+                self.listed_links().await?.into_iter().find(|(_, _, info)| info.name == name)
+            else {
+                return fail(ErrorKind::NotFound, "this space has no link with that ID");
+            };
+            if link.creator == self.caller.user {
+                return Ok(());
+            }
+            if !info.adoptable {
+                return fail(
+                    ErrorKind::Invalid,
+                    "only a link whose creator has left can be adopted: create a link of your own",
+                );
+            }
+            self.require(
+                if info.kind == LinkKind::Upload { Operation::Write } else { Operation::Read },
+                Some(&link.path),
+            )?;
+            self.files.require_cluster_version(TEAMS).await?;
+            add_detail("from", &link.creator);
+            let change = ShareChange::AdoptLink { id, creator: self.caller.user.clone() };
+            self.change_link(Command::ChangeShares { bucket: self.bucket.bucket.id, change }).await
+        };
+        // Anything else may be a URL, which is a secret.
+        let details = (name.len() == NAME_DIGITS).then(|| ("link", name.to_owned()));
+        self.audited("link.adopt", details.into_iter().collect(), work).await
     }
 
     pub(crate) async fn change_link(&self, command: Command) -> Result<()> {

@@ -2,6 +2,7 @@
 
 pub(crate) mod collaboration;
 pub(crate) mod file_share;
+pub(crate) mod invitation;
 pub(crate) mod issuer;
 pub(crate) mod share_listing;
 pub(crate) mod share_notice;
@@ -9,7 +10,7 @@ pub(crate) mod sharing_counts;
 
 use crate::{
     Files, Space, fail,
-    share::issuer::is_active,
+    share::{invitation::Invitation, issuer::is_active},
     tree::paths::{Node, not_found},
 };
 use holdfast_boxed::boxed;
@@ -18,7 +19,7 @@ use holdfast_core::{
     limits::KEY_BYTES_MAX,
 };
 use holdfast_gateway_bucket::{ErrorKind, GatewayError, Result, settings::Ownership};
-use holdfast_gateway_identity::{groups, shown};
+use holdfast_gateway_identity::shown;
 use holdfast_gateway_pipeline::EngineError;
 use holdfast_meta_raft_machine::{
     cluster_version::{FILE_SHARES, SHARE_ISSUERS},
@@ -102,30 +103,64 @@ impl Space {
     /// # Errors
     /// If the caller is not the owner, the user or the directory does not exist, or there are too many shares.
     pub async fn share(&self, path: &[u8], user: &str, role: Role) -> Result<()> {
-        let user: &str = &self.gateway().identities.directory.now().resolve_subject(user);
-        let path: &[u8] = &self.resolve(path).await?;
-        let mut details = audit_details(path, user);
-        details.push(("role", role.name().to_owned()));
-        self.audited("share.set", details, self.grant(path, user, role)).await
+        self.give(path, false, user, role, Invitation::default()).await
     }
 
     /// [`share`](Self::share) for the directory or the file at `path`, which has no slash at its end.
     ///
     /// # Errors
     /// As [`share`](Self::share).
-    #[boxed]
     pub async fn share_entry(&self, path: &[u8], user: &str, role: Role) -> Result<()> {
+        self.invite(path, user, role, Invitation::default()).await
+    }
+
+    /// [`share_entry`](Self::share_entry) with a message or an end date for a guest.
+    ///
+    /// # Errors
+    /// As [`share`](Self::share), and if the guest policy forbids the address.
+    pub async fn invite(&self, path: &[u8], user: &str, role: Role, invitation: Invitation) -> Result<()> {
+        self.give(path, true, user, role, invitation).await
+    }
+
+    #[boxed]
+    async fn give(
+        &self,
+        path: &[u8],
+        may_be_file: bool,
+        user: &str,
+        role: Role,
+        invitation: Invitation,
+    ) -> Result<()> {
         let user: &str = &self.gateway().identities.directory.now().resolve_subject(user);
         let path: &[u8] = &self.resolve(path).await?;
         let mut details = audit_details(path, user);
         details.push(("role", role.name().to_owned()));
         let work = async {
             self.check_grant(user, role)?;
-            match self.node_at(path).await? {
-                Some(Node::File(_)) => self.grant_file(path, user, role).await,
-                None if !path.is_empty() => Err(not_found(path)),
-                Some(Node::Folder(_)) | None => self.grant(path, user, role).await,
+            let recipient = self.recipient(path, user, invitation).await?;
+            let (user, writes) = (recipient.subject.as_str(), role == Role::Editor);
+            let node = if may_be_file { self.node_at(path).await? } else { None };
+            let is_file = matches!(node, Some(Node::File(_)));
+            if may_be_file && node.is_none() && !path.is_empty() {
+                return Err(not_found(path));
             }
+            let key = if is_file { self.checked_key(path)? } else { self.share_key(path, user)? };
+            if !writes {
+                self.check_no_editor_above(&key, user).await?;
+            }
+            let target = self.target_to_announce(path, &key, &recipient).await?;
+            if is_file {
+                self.files.require_cluster_version(FILE_SHARES).await?;
+                self.set_file_share(key, user, Some(writes)).await?;
+            } else {
+                self.set_share(key, user, Some(writes)).await?;
+            }
+            match (target, recipient.guest) {
+                (Some(target), Some(guest)) => self.mail_guest(user, guest, target).await?,
+                (Some(target), None) => self.notify_of_share(target, user, role).await,
+                (None, _) => {}
+            }
+            Ok(())
         };
         self.audited("share.set", details, work).await
     }
@@ -134,11 +169,6 @@ impl Space {
         self.require_owner()?;
         if role == Role::Owner {
             return fail(ErrorKind::Invalid, "the role must be viewer or editor");
-        }
-        if !self.gateway().identities.directory.now().is_subject(user) {
-            let missing = groups::name_of(user)
-                .map_or_else(|| format!("user {user}"), |group| format!("group {group}"));
-            return fail(ErrorKind::NotFound, format!("there is no {missing}"));
         }
         if self.auth.is_team_member() && user == self.caller.user {
             return fail(
@@ -155,18 +185,6 @@ impl Space {
                  bucket's object ownership to BucketOwnerEnforced with an S3 client";
             return fail(ErrorKind::Invalid, text);
         }
-        Ok(())
-    }
-
-    async fn grant_file(&self, path: &[u8], user: &str, role: Role) -> Result<()> {
-        self.files.require_cluster_version(FILE_SHARES).await?;
-        let key = self.checked_key(path)?;
-        if role == Role::Viewer {
-            self.check_no_editor_above(&key, user).await?;
-        }
-        let target = self.new_share_target(path, &key, user).await?;
-        self.set_file_share(key, user, Some(role == Role::Editor)).await?;
-        self.notify_of_share(target, user, role).await;
         Ok(())
     }
 
@@ -188,7 +206,7 @@ impl Space {
     /// Makes the caller the issuer of a share, which ends its suspension.
     ///
     /// # Errors
-    /// If the caller is neither the owner nor a member of the owning team, or there is no such share.
+    /// If the caller is neither the owner nor a manager, or there is no such share.
     pub async fn adopt_share(&self, path: &[u8], user: &str) -> Result<()> {
         let work = async {
             self.check_grant(user, Role::Viewer)?;
@@ -259,18 +277,6 @@ impl Space {
         }
     }
 
-    async fn grant(&self, path: &[u8], user: &str, role: Role) -> Result<()> {
-        self.check_grant(user, role)?;
-        let key = self.share_key(path, user)?;
-        if role == Role::Viewer {
-            self.check_no_editor_above(&key, user).await?;
-        }
-        let target = self.new_share_target(path, &key, user).await?;
-        self.set_share(key, user, Some(role == Role::Editor)).await?;
-        self.notify_of_share(target, user, role).await;
-        Ok(())
-    }
-
     /// Stops sharing a directory or a file with a user. Guests who name themselves decline their share.
     ///
     /// # Errors
@@ -316,7 +322,8 @@ impl Space {
             (self.gateway().identities.directory.now(), self.bucket.config.owner.as_str());
         let info = |(user, share): (String, Share)| ShareInfo {
             issuer: shown(share.issuer.as_deref().unwrap_or(owner)).to_owned(),
-            suspended: is_suspended(&share.path) || !is_active(&identities, owner, share.issuer.as_deref()),
+            suspended: is_suspended(&share.path)
+                || !is_active(&identities, self.bucket.bucket.id, owner, share.issuer.as_deref()),
             in_trash: is_suspended(&share.path),
             path: self.to_path(labelled_path(&share.path)),
             user,
@@ -344,7 +351,12 @@ impl Space {
             share.writes
                 && share.path != key
                 && key.starts_with(&share.path)
-                && is_active(&identities, &self.bucket.config.owner, share.issuer.as_deref())
+                && is_active(
+                    &identities,
+                    self.bucket.bucket.id,
+                    &self.bucket.config.owner,
+                    share.issuer.as_deref(),
+                )
         };
         let Some(above) = given.into_iter().flat_map(|(_, _, Shares(shares))| shares).find(is_above) else {
             return Ok(());
@@ -391,7 +403,10 @@ impl Files {
     }
 
     /// Refuses a feature until a rolling upgrade has reached its cluster version.
-    pub(crate) async fn require_cluster_version(&self, version: u32) -> Result<()> {
+    ///
+    /// # Errors
+    /// `Busy` until then.
+    pub async fn require_cluster_version(&self, version: u32) -> Result<()> {
         if self.gateway().is_before(version).await? {
             return fail(
                 ErrorKind::Busy,

@@ -18,6 +18,7 @@ use holdfast_gateway_bucket::{
     Action, AuthContext, BucketView, ErrorKind, Gateway, GatewayError, Result, recheck::Recheck,
 };
 use holdfast_gateway_common::clock::unix_ms;
+use holdfast_gateway_identity::teams::{self, TeamRole};
 use holdfast_gateway_pipeline::Engine;
 use holdfast_meta_raft_machine::{
     ask::{KeyOfNode, NamesAfter},
@@ -169,7 +170,9 @@ impl Files {
         if let Some((_, number)) = file {
             return Ok(self.file_share((id, bucket), number, &caller.user).await?.map(|_| id));
         }
-        let mut belongs = subjects.contains(&view.config.owner);
+        let members = teams::members(&self.gateway().identities.directory.now(), id, &view.config.owner);
+        let mut belongs = subjects.contains(&view.config.owner)
+            || members.iter().any(|(member, _)| subjects.contains(member));
         for subject in subjects {
             let shares = self.shares_for(id, subject).await?.0;
             belongs |= directory.is_empty() && shares.iter().any(|share| share.path.is_empty())
@@ -397,9 +400,16 @@ impl Space {
         self.issuers.contexts().chain([&self.auth]).any(|auth| auth.varies_under(actions, &prefix))
     }
 
-    /// Fails with `Denied`. Team members have no role to ask for, so they get different advice.
+    /// Fails with `Denied`, and says whom to ask.
     fn deny(&self) -> Result<()> {
-        fail(ErrorKind::Denied, if self.auth.is_team_member() { NOT_ALLOWED_IN_TEAM } else { NOT_ALLOWED })
+        let text = match self.auth.team_role() {
+            Some(TeamRole::Manager) => NOT_ALLOWED_IN_TEAM,
+            Some(TeamRole::Editor | TeamRole::Viewer) => {
+                "your role in this team space does not allow that: ask a manager"
+            }
+            None => NOT_ALLOWED,
+        };
+        fail(ErrorKind::Denied, text)
     }
 
     /// # Errors
@@ -456,11 +466,14 @@ impl Space {
         Some(format!("{}/{}", self.bucket.bucket.name, str::from_utf8(path).ok()?))
     }
 
-    /// Only the owner's account or team can share a space, even if a policy allows another account everything.
+    /// Only the owner's account or a team's managers can share a space, even if a policy allows another account everything.
     pub(crate) fn require_owner(&self) -> Result<()> {
-        let is_team_member = self.auth.is_team_member();
-        if (self.auth.is_cross_account() && !is_team_member)
-            || !self.auth.is_allowed_on_file(Action::PutBucketPolicy, None, None, is_team_member)
+        let is_manager = self.auth.is_team_manager();
+        if self.auth.is_team_member() && !is_manager {
+            return fail(ErrorKind::Denied, "only a manager of this space can do that: ask a manager");
+        }
+        if (self.auth.is_cross_account() && !is_manager)
+            || !self.auth.is_allowed_on_file(Action::PutBucketPolicy, None, None, is_manager)
         {
             return fail(
                 ErrorKind::Denied,

@@ -7,6 +7,7 @@ pub(crate) mod space_label;
 pub(crate) mod space_overview;
 pub(crate) mod space_settings;
 pub(crate) mod space_watch;
+pub(crate) mod team;
 
 use crate::{
     Caller, DISPLAY_NAME, Files, Operation, Role, Space, SpaceKind, SpaceLabel, fail, parse_display_name,
@@ -21,10 +22,10 @@ use holdfast_gateway_bucket::{
     encryption::BY_SYSTEM,
     lifecycle::{KEPT_MAX, SPACING},
 };
-use holdfast_gateway_identity::{Who, shown};
+use holdfast_gateway_identity::{Identities, Who, shown, teams::TeamRole};
 use holdfast_gateway_pipeline::EngineError;
 use holdfast_meta_raft_machine::{
-    ask::{AccountOf, BucketOwners, GrantingBuckets, UsageOf},
+    ask::{AccountOf, BucketById, BucketOwners, GrantingBuckets, UsageOf},
     cluster_version::{BUCKET_INDEXES, PERSONAL_SPACES},
     command::Rejection,
     records::{Bucket, BucketConfig, BucketQuota, ENCRYPTION, PROTECTION, Period, Versioning},
@@ -42,6 +43,8 @@ const SPACING_MAX: u32 = 3600;
 
 /// Numbered bucket names that are tried for a display name, before one with a random suffix.
 const NUMBERED_NAMES_MAX: u32 = 5;
+
+const LOOKUPS_AT_ONCE: usize = 32;
 
 /// A space's ownership controls, as S3 writes them.
 pub const OWNERSHIP: &str = "<OwnershipControls><Rule><ObjectOwnership>BucketOwnerEnforced</ObjectOwnership></Rule>\
@@ -195,12 +198,14 @@ impl Files {
                 continue;
             }
             let usage = meta.ask(UsageOf { bucket: id }).await?.unwrap_or_default();
-            let (role, kind) = if auth.is_team_member() {
+            let (role, kind) = if auth.is_team_manager() {
                 (Role::Owner, SpaceKind::Team)
             } else if auth.is_cross_account() {
+                let writes = auth.team_role() == Some(TeamRole::Editor)
+                    || Operation::Write.is_allowed(&auth, Some(b"*"), None, false);
                 (
-                    Role::of_guest(Operation::Write.is_allowed(&auth, Some(b"*"), None, false)),
-                    SpaceKind::Shared,
+                    Role::of_guest(writes),
+                    if auth.is_team_member() { SpaceKind::Team } else { SpaceKind::Shared },
                 )
             } else if Some(id) == personal {
                 (Role::Owner, SpaceKind::Personal)
@@ -212,6 +217,14 @@ impl Files {
             spaces.push(SpaceInfo { name, id: id.0, owner, role, bytes: usage.bytes, files: usage.objects });
         }
         for shared in self.shared_with(&caller.user).await? {
+            let is_team = labels.get(&shared.name).is_some_and(|label| label.kind == SpaceKind::Team);
+            let same = spaces
+                .iter_mut()
+                .find(|space| is_team && space.name == shared.name && space.role != Role::Owner);
+            if let Some(space) = same {
+                space.role = Role::of_guest([space.role, shared.role].contains(&Role::Editor));
+                continue;
+            }
             if !shared.name.contains('/')
                 && !labels.contains_key(&shared.name)
                 && let (Some(view), _) = self.gateway().lookup(&shared.name, None).await?
@@ -227,7 +240,7 @@ impl Files {
         Ok(SpaceList { spaces, used: used.unwrap_or(stored), quota, bucket_quotas, labels })
     }
 
-    /// The buckets that `who` may be able to list, by name: its account's, its groups', and those that have a policy or an
+    /// The buckets that `who` may be able to list, by name: its account's, its teams', and those that have a policy or an
     /// access control list.
     pub(crate) async fn reachable_buckets(&self, who: &Who) -> Result<Vec<(Bucket, BucketConfig)>> {
         let meta = self.gateway().meta();
@@ -244,6 +257,10 @@ impl Files {
         }
         for owner in principal.groups.iter().chain([&principal.canonical]) {
             buckets.extend(meta.buckets(Some(owner)).await?);
+        }
+        for ids in Vec::from_iter(principal.teams.keys().copied()).chunks(LOOKUPS_AT_ONCE) {
+            let lookups: Vec<_> = ids.iter().map(|&id| meta.ask(BucketById { id })).collect();
+            buckets.extend(futures::future::try_join_all(lookups).await?.into_iter().flatten());
         }
         buckets.sort_by(|(one, _), (other, _)| one.name.cmp(&other.name));
         buckets.dedup_by(|(one, _), (other, _)| one.name == other.name);
@@ -362,6 +379,13 @@ impl Space {
             removed => Ok(removed?),
         }
     }
+}
+
+/// Whether a user owns the bucket or manages it for its team, and so needs no share of it.
+pub(crate) fn manages(identities: &Identities, user: &str, bucket: BucketId, owner: &str) -> bool {
+    user == owner
+        || identities.principal(user).and_then(|user| user.team_role(bucket, owner))
+            == Some(TeamRole::Manager)
 }
 
 /// The lifecycle rules of a space that keeps so many versions of each file, and perhaps for so many days, as S3 writes them.

@@ -77,11 +77,14 @@ impl Space {
     }
 
     pub(crate) fn require_purge(&self, key: &[u8]) -> Result<()> {
-        let is_guest = self.auth.is_cross_account() && !self.auth.is_team_member();
+        let is_guest = self.auth.is_cross_account() && !self.auth.is_team_manager();
         if is_guest && !self.is_allowed(Operation::Purge, Some(key)) {
             return fail(
                 ErrorKind::Denied,
-                "only the owner of the space can delete files permanently: ask the owner",
+                match self.auth.is_team_member() {
+                    true => "only a manager of the space can delete files permanently: ask a manager",
+                    false => "only the owner of the space can delete files permanently: ask the owner",
+                },
             );
         }
         self.require(Operation::Purge, Some(key))?;

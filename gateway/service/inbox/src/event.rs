@@ -92,6 +92,11 @@ pub enum Event {
         files: u64,
         since_ms: u64,
     },
+    /// Others have added files to a folder that the user follows.
+    NewFiles {
+        target: Target,
+        files: u64,
+    },
 }
 
 impl Event {
@@ -99,7 +104,10 @@ impl Event {
     pub fn actor(&self) -> Option<&str> {
         match self {
             Self::Shared { by, .. } | Self::Mentioned { by, .. } | Self::Commented { by, .. } => Some(by),
-            Self::Uploaded { .. } | Self::QuotaNearlyFull { .. } | Self::UnusualChanges { .. } => None,
+            Self::Uploaded { .. }
+            | Self::QuotaNearlyFull { .. }
+            | Self::UnusualChanges { .. }
+            | Self::NewFiles { .. } => None,
         }
     }
 
@@ -109,6 +117,7 @@ impl Event {
             | Self::Mentioned { target, .. }
             | Self::Commented { target, .. }
             | Self::UnusualChanges { target, .. }
+            | Self::NewFiles { target, .. }
             | Self::Uploaded { target, .. } => Some(target),
             Self::QuotaNearlyFull { target, .. } => target.as_ref(),
         }
@@ -122,6 +131,7 @@ impl Event {
             }
             Self::Uploaded { link, .. } => ("link", link.as_str()),
             Self::QuotaNearlyFull { owner, .. } => ("quota", owner.as_str()),
+            Self::NewFiles { target, .. } => ("space", target.bucket.as_str()),
             Self::UnusualChanges { user, .. } => ("changes", user.as_str()),
         }
     }
@@ -129,7 +139,9 @@ impl Event {
     /// Cuts the texts that users wrote to [`TEXT_CHARS_MAX`].
     pub(crate) fn shorten(&mut self) {
         let (target, text) = match self {
-            Self::Shared { target, .. } | Self::UnusualChanges { target, .. } => (Some(target), None),
+            Self::Shared { target, .. }
+            | Self::UnusualChanges { target, .. }
+            | Self::NewFiles { target, .. } => (Some(target), None),
             Self::Mentioned { target, excerpt, .. } | Self::Commented { target, excerpt, .. } => {
                 (Some(target), Some(excerpt))
             }

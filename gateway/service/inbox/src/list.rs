@@ -81,6 +81,12 @@ impl List {
                     entry.read = false;
                     return true;
                 }
+                (Event::NewFiles { target, files }, Event::NewFiles { target: new, files: more })
+                    if target == new && !entry.read && age_ms < MERGE_MS =>
+                {
+                    *files = files.saturating_add(*more);
+                    return true;
+                }
                 (Event::Shared { target, .. }, Event::Shared { target: new, .. })
                     if target.node == new.node && target.bucket == new.bucket && age_ms < DAY_MS =>
                 {

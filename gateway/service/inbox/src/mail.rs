@@ -2,13 +2,15 @@
 
 mod catalogue;
 mod message;
+mod oauth;
 mod outbox;
 mod sender;
 mod server_settings;
 mod smtp;
 
+pub use oauth::{OAuth, SCOPE_DEFAULT};
 pub(crate) use outbox::queue_bundle;
-pub use outbox::{Letter, QueueStatus, queue, status};
+pub use outbox::{Letter, QueueStatus, queue, report_address_change, status};
 pub use sender::{run_sender, send_test};
 pub use server_settings::{
     BUNDLE_SECONDS_DEFAULT, Security, Settings, check_address, set_settings, settings,

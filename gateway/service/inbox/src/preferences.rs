@@ -41,7 +41,7 @@ impl Preferences {
             Event::Shared { .. } => self.shares,
             Event::Mentioned { .. } => self.mentions,
             Event::Commented { .. } => self.comments,
-            Event::Uploaded { .. } => self.uploads,
+            Event::Uploaded { .. } | Event::NewFiles { .. } => self.uploads,
             Event::QuotaNearlyFull { .. } => self.quota,
             // A stolen credential must not be able to turn this off.
             Event::UnusualChanges { .. } => Channels::default(),

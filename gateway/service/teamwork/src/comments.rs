@@ -375,6 +375,7 @@ impl Thread<'_> {
     #[boxed]
     pub async fn suggest(&self, search: &str) -> Result<Vec<Named>> {
         let mut subjects = vec![self.space.bucket().config.owner.clone()];
+        subjects.extend(self.space.members().into_iter().map(|(member, _)| member));
         let shares = self.space.visible_shares().await?;
         subjects.extend(
             shares.into_iter().filter(|share| leads_to(&share.key, &self.key)).map(|share| share.subject),

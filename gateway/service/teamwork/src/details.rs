@@ -3,14 +3,17 @@
 use crate::{
     comments::count_comments,
     home::favourite_ids,
-    readers::{LOOKUPS_AT_ONCE, Named},
+    readers::{LOOKUPS_AT_ONCE, Named, if_reachable},
 };
 use futures::future::try_join_all;
 use holdfast_boxed::boxed;
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_bucket::settings::Ownership;
-use holdfast_gateway_files::{Caller, ErrorKind, Files, GatewayError, Result, Role, Space};
-use holdfast_gateway_identity::groups;
+use holdfast_gateway_files::{
+    Author, Caller, ErrorKind, Files, GatewayError, Result, Role, Space, UPLOAD_LINK_DEVICE, VisibleShare,
+};
+use holdfast_gateway_identity::{Identities, groups, guests::Guest};
+use holdfast_meta_raft_machine::records::AUTHOR;
 use std::collections::BTreeSet;
 
 /// Files whose comments one request counts: more than a screen shows.
@@ -38,6 +41,7 @@ pub struct Grant {
     pub suspended: bool,
     /// The grant is the caller's own, or that of one of the caller's groups.
     pub includes_caller: bool,
+    pub guest: Option<Guest>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -47,6 +51,10 @@ pub struct Access {
     pub has_more: bool,
     /// Active links to the item, and to folders above it. Only owners get them.
     pub links: Option<(u64, u64)>,
+    /// The paths of the folders above it that have such links, if they are in the space.
+    pub linked_folders: BTreeSet<Vec<u8>>,
+    /// Who sent the file's current version through an upload link. It is empty if the visitor gave no name.
+    pub sender: Option<String>,
     /// A bucket policy or an ACL may give or deny further access.
     pub has_other_rules: bool,
 }
@@ -56,6 +64,9 @@ pub struct Marks {
     /// Names of children.
     pub shared: BTreeSet<Vec<u8>>,
     pub linked: BTreeSet<Vec<u8>>,
+    /// The folder or one above it is shared, or has a link. That reaches every child.
+    pub is_all_shared: bool,
+    pub is_all_linked: bool,
     /// All favourites of the caller, in any folder.
     pub favourites: Vec<NodeId>,
     /// The requested names that have comments, with their number.
@@ -65,6 +76,10 @@ pub struct Marks {
 /// Whether a share or link of `shared` gives access to `key`. A folder's key ends with a slash, or is empty.
 pub(crate) fn leads_to(shared: &[u8], key: &[u8]) -> bool {
     shared == key || (shared.is_empty() || shared.ends_with(b"/")) && key.starts_with(shared)
+}
+
+fn is_in_force(identities: &Identities, share: &VisibleShare) -> bool {
+    !share.suspended && identities.is_enabled(&share.subject)
 }
 
 fn folder_path(path: &[u8]) -> Vec<u8> {
@@ -87,6 +102,18 @@ async fn link_keys(files: &Files, caller: &Caller, space: &Space) -> Result<Opti
     Ok(Some(links.into_iter().filter(|link| link.active).map(|link| link.path).collect()))
 }
 
+/// The name that the visitor of an upload link gave, if the file came through one.
+async fn sender_of(space: &Space, path: &[u8]) -> Result<Option<String>> {
+    let extra = if_reachable(space.version(path, None).await)?.map(|(_, extra)| extra);
+    let author = extra.and_then(|extra| Author::parse(extra.documents.get(AUTHOR)?));
+    let rest = author.as_ref().and_then(|author| author.device.strip_prefix(UPLOAD_LINK_DEVICE));
+    Ok(rest
+        .and_then(|rest| {
+            rest.strip_prefix(" (").map_or(rest.is_empty().then_some(""), |name| name.strip_suffix(')'))
+        })
+        .map(str::to_owned))
+}
+
 /// Lists the access to the file or folder at `path`, limited to what the caller may see.
 ///
 /// # Errors
@@ -99,13 +126,20 @@ pub async fn access(files: &Files, caller: &Caller, space: &Space, path: &[u8]) 
     let key = if is_file { space.to_key(&path) } else { space.to_key(&folder_path(&path)) };
     let (identities, bucket) = (files.gateway().identities.directory.now(), space.bucket());
     let (own, root, owner) = (identities.subjects_of(&caller.user), space.to_key(b""), &bucket.config.owner);
-    let mut grants = vec![Grant {
-        who: Named::new(&identities, owner),
-        role: Role::Owner,
+    let mut holders: Vec<_> =
+        space.members().into_iter().map(|(member, role)| (member, role.into())).collect();
+    if holders.is_empty() {
+        holders.push((owner.clone(), Role::Owner));
+    }
+    let holder = |(subject, role): (String, Role)| Grant {
+        who: Named::new(&identities, &subject),
+        role,
         reason: if groups::name_of(owner).is_some() { Reason::Team } else { Reason::Owner },
-        suspended: !identities.is_enabled(owner),
-        includes_caller: own.contains(owner),
-    }];
+        suspended: !identities.is_enabled(&subject),
+        includes_caller: own.contains(&subject),
+        guest: None,
+    };
+    let mut grants: Vec<Grant> = holders.into_iter().map(holder).collect();
     for share in space.visible_shares().await? {
         if leads_to(&share.key, &key) {
             let above = share.key.strip_prefix(root.as_slice()).map(<[u8]>::to_vec);
@@ -113,21 +147,34 @@ pub async fn access(files: &Files, caller: &Caller, space: &Space, path: &[u8]) 
                 who: Named::new(&identities, &share.subject),
                 role: share.role,
                 reason: if share.key == key { Reason::Share } else { Reason::FolderShare(above) },
-                suspended: share.suspended || !identities.is_enabled(&share.subject),
+                suspended: !is_in_force(&identities, &share),
                 includes_caller: own.contains(&share.subject),
+                guest: identities.user(&share.subject).and_then(|known| known.user.guest.clone()),
             });
         }
     }
     grants[1..].sort_by_key(|grant| (!grant.includes_caller, grant.reason != Reason::Share));
     let has_more = grants.len() > GRANTS_MAX;
     grants.truncate(GRANTS_MAX);
-    let links = link_keys(files, caller, space).await?.map(|links| {
+    let links = link_keys(files, caller, space).await?;
+    let above = links.iter().flatten().filter(|link| **link != key && leads_to(link, &key));
+    let linked_folders =
+        above.filter_map(|link| link.strip_prefix(root.as_slice())).map(<[u8]>::to_vec).collect();
+    let sender = if is_file { sender_of(space, &path).await? } else { None };
+    let links = links.map(|links| {
         let direct = links.iter().filter(|link| **link == key).count();
         (direct as u64, (links.iter().filter(|link| leads_to(link, &key)).count() - direct) as u64)
     });
     // Objects can have ACLs of their own unless the bucket's owner owns them all.
     let has_acls = !matches!(bucket.ownership, Ownership::BucketOwnerEnforced);
-    Ok(Access { grants, has_more, links, has_other_rules: bucket.policy.is_some() || has_acls })
+    Ok(Access {
+        grants,
+        has_more,
+        links,
+        linked_folders,
+        sender,
+        has_other_rules: bucket.policy.is_some() || has_acls,
+    })
 }
 
 /// The marks of the folder at `path`. Comments are counted for the files with these `names` that the caller may read.
@@ -149,7 +196,9 @@ pub async fn marks(
     holdfast_gateway_files::check_path(path)?;
     let path = folder_path(&space.resolve(path).await?);
     let folder = space.to_key(&path);
-    let shares = space.visible_shares().await?;
+    let (mut shares, identities) =
+        (space.visible_shares().await?, files.gateway().identities.directory.now());
+    shares.retain(|share| is_in_force(&identities, share));
     let links = link_keys(files, caller, space).await?.unwrap_or_default();
     let favourites = favourite_ids(files, caller).await?.into_iter().map(|(node, _)| node).collect();
     let mut comments = Vec::new();
@@ -162,6 +211,8 @@ pub async fn marks(
         comments.extend(some.iter().cloned().zip(counts).filter(|(_, count)| *count > 0));
     }
     Ok(Marks {
+        is_all_shared: shares.iter().any(|share| leads_to(&share.key, &folder)),
+        is_all_linked: links.iter().any(|key| leads_to(key, &folder)),
         shared: shares.iter().filter_map(|share| child_name(&folder, &share.key)).collect(),
         linked: links.iter().filter_map(|key| child_name(&folder, key)).collect(),
         favourites,

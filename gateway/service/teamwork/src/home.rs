@@ -5,7 +5,9 @@ use futures::future::try_join_all;
 use holdfast_boxed::boxed;
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_common::clock::unix_ms;
-use holdfast_gateway_files::{Caller, Entry, ErrorKind, EventKind, Files, GatewayError, Located, Result};
+use holdfast_gateway_files::{
+    Caller, Entry, ErrorKind, EventKind, Files, GatewayError, Located, Result, UPLOAD_LINK_DEVICE,
+};
 use holdfast_gateway_identity::attached::Attached;
 use serde::{Deserialize, Serialize};
 use std::{
@@ -15,9 +17,6 @@ use std::{
 
 const FAVOURITE_PREFIX: &str = "favourite/";
 const RECENT: &str = "recent";
-
-/// A visitor's upload is saved in the name of the link's creator, with a device name that starts with this.
-const UPLOAD_LINK_DEVICE: &str = "Upload link";
 
 /// Favourites of a user. They are listed in one response, and each costs a lookup.
 const FAVOURITES_MAX: u32 = 500;

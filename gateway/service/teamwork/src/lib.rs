@@ -14,6 +14,7 @@ pub use home::{
 };
 pub use readers::Named;
 
+pub mod follow;
 pub mod password_reset;
 pub mod profile;
 pub mod suggestions;

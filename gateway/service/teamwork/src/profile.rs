@@ -50,6 +50,10 @@ pub async fn change_address(
     let address = address.map(mail::check_address).transpose().map_err(GatewayError::from)?;
     attached::require_available(files.gateway().meta()).await.map_err(GatewayError::from)?;
     let (_, user) = files.accounts().account(caller).await?;
+    if user.guest.is_some() {
+        let message = "a guest's address cannot be changed: ask for an invitation to the new one";
+        return Err(GatewayError::new(ErrorKind::Denied, message).into());
+    }
     if address == user.email {
         return Ok(cancel_address(files, caller).await?);
     }
@@ -91,14 +95,8 @@ async fn remove(files: &Files, caller: &Caller, old: Option<String>) -> Result<(
 
 /// Tells the earlier address, and removes the user's links. The change is already durable, so a failure is only logged.
 async fn finish_change(files: &Files, user: &str, old: Option<String>, new: &str) {
-    let (meta, has_mail) =
-        (files.gateway().meta(), mail::settings(&files.gateway().identities.directory.now()).is_some());
-    if let Some(old) = old.filter(|_| has_mail) {
-        let letter = Letter::AddressChanged { user: user.to_owned(), new_address: new.to_owned() };
-        if let Err(error) = mail::queue(meta, &old, None, letter).await {
-            tracing::warn!(%error, user, "the notice of a changed address could not be queued");
-        }
-    }
+    let meta = files.gateway().meta();
+    mail::report_address_change(meta, user, old, new).await;
     if let Err(error) = mailed_links::end_links(meta, user).await {
         tracing::warn!(%error, user, "the ended links of a user could not be removed");
     }

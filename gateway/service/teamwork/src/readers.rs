@@ -18,7 +18,7 @@ pub struct Named {
 }
 
 impl Named {
-    pub(crate) fn new(identities: &Identities, subject: &str) -> Self {
+    pub fn new(identities: &Identities, subject: &str) -> Self {
         let subject = shown(subject);
         Self { subject: subject.to_owned(), display_name: identities.display_name(subject) }
     }
@@ -27,6 +27,7 @@ impl Named {
 /// Whether the discovery setting lets `user` find `other`. `by_login` says that `user` has typed the complete login.
 pub(crate) fn may_find(identities: &Identities, user: &str, other: &str, by_login: bool) -> bool {
     match Discovery::of_cluster(&identities.records) {
+        _ if identities.is_guest(user) => false,
         Discovery::Everyone => true,
         Discovery::Groups => {
             identities.groups_of(user).any(|own| identities.groups_of(other).any(|group| group == own))

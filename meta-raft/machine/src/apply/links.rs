@@ -103,6 +103,16 @@ impl<V: View + ?Sized> Tx<'_, V> {
         Ok(Outcome::Done)
     }
 
+    pub(super) fn adopt_link(&mut self, bucket: BucketId, id: &[u8; 32], creator: String) -> Step<Outcome> {
+        for key in [keys::link(bucket, id), keys::upload_link(bucket, id)] {
+            if let Some(link) = self.read::<Link>(&key)? {
+                self.write(key, &Link { creator, ..link });
+                return Ok(Outcome::Done);
+            }
+        }
+        Err(Rejection::NoSuchKey.into())
+    }
+
     /// Takes one from the downloads that are left.
     pub(super) fn count_download(&mut self, bucket: BucketId, id: &[u8; 32]) -> Step<Outcome> {
         let key = keys::link(bucket, id);

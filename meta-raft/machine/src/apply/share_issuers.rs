@@ -23,6 +23,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
                 (path, guest, Some(writes), Some(issuer))
             }
             ShareChange::Remove { path, guest } => (path, guest, None, None),
+            ShareChange::AdoptLink { id, creator } => return self.adopt_link(bucket, &id, creator),
             ShareChange::HandOver { owner, issuer } => return self.hand_shares_over(bucket, &owner, &issuer),
         };
         if path.is_empty() || path.ends_with(b"/") {

@@ -27,4 +27,9 @@ pub enum ShareChange {
         owner: String,
         issuer: String,
     },
+    /// Changes the creator of a link that exists.
+    AdoptLink {
+        id: [u8; 32],
+        creator: String,
+    },
 }

@@ -325,8 +325,11 @@ impl Planner<'_> {
             return;
         }
         let (state, identities) = (self.state, self.identities.clone());
-        // No file can list the users who come from a provider.
-        let local = identities.users_after(None).filter(|user| user.external.is_none()).map(|user| user.name);
+        // No file can list guests, or the users who come from a provider.
+        let local = identities
+            .users_after(None)
+            .filter(|user| user.external.is_none() && user.guest.is_none())
+            .map(|user| user.name);
         let (deleted, kept): (BTreeSet<_>, BTreeSet<_>) =
             local.partition(|name| self.prune.contains(&Prune::Users) && !state.users.contains_key(name));
         if !deleted.is_empty() && state.users.is_empty() {

@@ -27,6 +27,7 @@ const PUBLIC_FIELDS: &[&str] = &[
     "dir",
     "display_name",
     "domain",
+    "domains",
     "duration",
     "duty",
     "email",

@@ -8,6 +8,7 @@ use super::{
 };
 use crate::app::App;
 use holdfast_gateway_bucket::admission::Work;
+use holdfast_gateway_identity::guests::Guest;
 use holdfast_gateway_teamwork::{self as teamwork, Reason};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -30,7 +31,7 @@ enum AccessReason {
 #[derive(Serialize, ToSchema)]
 struct AccessGrant {
     who: Collaborator,
-    /// `owner`, `editor` or `viewer`.
+    /// `owner`, `editor` or `viewer`. A manager of a team space has `owner`.
     role: String,
     reason: AccessReason,
     /// The path of the shared folder above, if it is in the space. It is empty for the root.
@@ -40,6 +41,9 @@ struct AccessGrant {
     suspended: bool,
     /// The grant is yours, or that of one of your groups.
     includes_you: bool,
+    /// Present if it is that of a guest from outside.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    guest: Option<Guest>,
 }
 
 impl From<teamwork::Grant> for AccessGrant {
@@ -51,7 +55,15 @@ impl From<teamwork::Grant> for AccessGrant {
             Reason::FolderShare(path) => (AccessReason::FolderShare, path.map(path_text)),
         };
         let (who, role) = (grant.who.into(), grant.role.name().to_owned());
-        Self { who, role, reason, folder, suspended: grant.suspended, includes_you: grant.includes_caller }
+        Self {
+            who,
+            role,
+            reason,
+            folder,
+            suspended: grant.suspended,
+            includes_you: grant.includes_caller,
+            guest: grant.guest,
+        }
     }
 }
 
@@ -67,6 +79,11 @@ struct ItemAccess {
     /// Active links to folders above it.
     #[serde(skip_serializing_if = "Option::is_none")]
     links_above: Option<u64>,
+    /// The paths of those folders, if they are in the space. The root's is empty.
+    linked_folders: Vec<String>,
+    /// The unverified name of the visitor who sent the file through an upload link. It is empty if the visitor gave none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    sender: Option<String>,
     /// A bucket policy or an ACL may give or deny further access.
     has_other_rules: bool,
 }
@@ -80,7 +97,9 @@ async fn get_access(user: User, Query(at): Query<AtPath>) -> ApiResult<Json<Item
     let (links, links_above) = access.links.unzip();
     let grants = access.grants.into_iter().map(AccessGrant::from).collect();
     let (has_more, has_other_rules) = (access.has_more, access.has_other_rules);
-    Ok(Json(ItemAccess { grants, has_more, links, links_above, has_other_rules }))
+    let (linked_folders, sender) =
+        (access.linked_folders.into_iter().map(path_text).collect(), access.sender);
+    Ok(Json(ItemAccess { grants, has_more, links, links_above, linked_folders, sender, has_other_rules }))
 }
 
 #[derive(Deserialize, ToSchema)]
@@ -104,6 +123,10 @@ struct FolderMarks {
     shared: Vec<String>,
     /// The names of the children that have an active link. Empty for guests.
     linked: Vec<String>,
+    /// The folder or one above it is shared, which reaches every child.
+    all_shared: bool,
+    /// The same for an active link.
+    all_linked: bool,
     /// The ids of all your favourites, in any folder.
     favourites: Vec<String>,
     /// Files without comments are left out.
@@ -113,10 +136,12 @@ struct FolderMarks {
 /// Get the marks of a folder's children
 #[utoipa::path(post, path = "/files/marks", request_body = MarksRequest, responses((status = 200, body = FolderMarks)))]
 async fn get_marks(user: User, Json(request): Json<MarksRequest>) -> ApiResult<Json<FolderMarks>> {
-    let _turn = user.reserve(Work::Listing).await?;
+    user.admit(Work::Listing).await?;
     let (space, names) = (user.open(&request.space).await?, request.names.unwrap_or_default());
     let marks = teamwork::marks(&user.files, &user.caller, &space, request.path.as_bytes(), &names).await?;
     Ok(Json(FolderMarks {
+        all_shared: marks.is_all_shared,
+        all_linked: marks.is_all_linked,
         shared: marks.shared.into_iter().map(text).collect(),
         linked: marks.linked.into_iter().map(text).collect(),
         favourites: marks.favourites.iter().map(ToString::to_string).collect(),

@@ -14,7 +14,10 @@ use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 pub(super) fn routes() -> OpenApiRouter<App> {
-    OpenApiRouter::new().routes(routes!(list_links, create_link)).routes(routes!(edit_link, remove_link))
+    OpenApiRouter::new()
+        .routes(routes!(list_links, create_link))
+        .routes(routes!(edit_link, remove_link))
+        .routes(routes!(adopt_link))
 }
 
 #[derive(Clone, Copy, Serialize, Deserialize, ToSchema)]
@@ -46,6 +49,8 @@ struct Link {
     creator: String,
     /// False if the link policy has ended the link, or its creator can no longer share the space.
     active: bool,
+    /// Its creator has left, and adopting the link makes it work again.
+    adoptable: bool,
     /// Its folder is in the trash, and `path` begins with `[in trash] `. The link is inactive until the folder is restored.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     in_trash: bool,
@@ -71,8 +76,18 @@ struct Link {
 
 impl Link {
     fn new(base: &BasePath, LinkDetails { info, created_ms, settings, usage, address }: LinkDetails) -> Self {
-        let LinkInfo { name, path, kind, until_ms, downloads, has_password, creator, active, in_trash } =
-            info;
+        let LinkInfo {
+            name,
+            path,
+            kind,
+            until_ms,
+            downloads,
+            has_password,
+            creator,
+            active,
+            adoptable,
+            in_trash,
+        } = info;
         let hidden = match address {
             LinkAddress::Url(_) => None,
             LinkAddress::NotStored => Some(LinkHidden::NotStored),
@@ -93,6 +108,7 @@ impl Link {
             has_password,
             creator,
             active,
+            adoptable,
             in_trash,
             created_ms,
             label: settings.label,
@@ -234,6 +250,22 @@ async fn edit_link(
         max_total_bytes,
     };
     user.open(&space).await?.edit_link(&id, change).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+#[derive(Deserialize, ToSchema)]
+struct AdoptLink {
+    space: String,
+}
+
+/// Become the creator of a link whose creator has left. It keeps its address
+#[utoipa::path(post, path = "/links/{id}/adopt", params(("id" = String, Path)), request_body = AdoptLink, responses((status = 204)))]
+async fn adopt_link(
+    user: User,
+    Path(id): Path<String>,
+    Json(link): Json<AdoptLink>,
+) -> ApiResult<StatusCode> {
+    user.open(&link.space).await?.adopt_link(&id).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

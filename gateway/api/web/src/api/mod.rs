@@ -11,11 +11,13 @@ pub(crate) mod error;
 mod events;
 mod extract;
 mod files;
+mod follow;
 mod history;
 mod home;
 mod links;
 mod listing;
 mod locks;
+mod members;
 mod model;
 mod notifications;
 mod openapi;
@@ -60,9 +62,11 @@ fn protected_routes() -> OpenApiRouter<App> {
         .merge(home::routes())
         .merge(events::routes())
         .merge(files::routes())
+        .merge(follow::routes())
         .merge(history::routes())
         .merge(listing::routes())
         .merge(locks::routes())
+        .merge(members::routes())
         .merge(notifications::routes())
         .merge(people::routes())
         .merge(rewind::routes())

@@ -44,6 +44,7 @@ enum NotificationKind {
     Uploaded,
     Quota,
     UnusualChanges,
+    NewFiles,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -85,7 +86,7 @@ struct Notification {
     /// The name that a visitor gave. It is not verified.
     #[serde(skip_serializing_if = "Option::is_none")]
     sender: Option<String>,
-    /// The number of uploaded files, or of those affected so far by unusual changes.
+    /// The number of uploaded or new files, or of those affected so far by unusual changes.
     #[serde(skip_serializing_if = "Option::is_none")]
     files: Option<u64>,
     /// The group that the quota belongs to.
@@ -146,6 +147,9 @@ impl Notification {
             },
             Event::Uploaded { sender, files, .. } => {
                 Self { kind: NotificationKind::Uploaded, sender, files: Some(files), ..base }
+            }
+            Event::NewFiles { files, .. } => {
+                Self { kind: NotificationKind::NewFiles, files: Some(files), ..base }
             }
             Event::UnusualChanges { user, device, files, since_ms, .. } => Self {
                 kind: NotificationKind::UnusualChanges,

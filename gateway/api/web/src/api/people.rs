@@ -47,6 +47,8 @@ struct Suggestions {
     /// Best match first.
     matches: Vec<Suggestion>,
     discovery: Discovery,
+    /// The text is an outside address. Sharing with it sends an invitation.
+    can_invite: bool,
 }
 
 /// Suggest up to 10 people and groups
@@ -61,7 +63,11 @@ async fn suggest_people(user: User, Query(search): Query<PeopleSearch>) -> ApiRe
     let matches =
         suggestions::suggest(&user.files, &user.caller, &search.q).await?.into_iter().map(convert).collect();
     let discovery = Discovery::of_cluster(&user.files.gateway().identities.directory.now().records);
-    Ok(Json(Suggestions { matches, discovery }))
+    Ok(Json(Suggestions {
+        matches,
+        discovery,
+        can_invite: user.files.can_invite(&user.caller, search.q.trim()),
+    }))
 }
 
 #[derive(Deserialize, ToSchema)]

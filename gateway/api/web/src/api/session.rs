@@ -15,6 +15,7 @@ use axum::{
 };
 use holdfast_gateway_common::{BasePath, Peer};
 use holdfast_gateway_files::{AdminRole, Files, NewPerson, Person, SignIn};
+use holdfast_gateway_identity::guests::Guest;
 use holdfast_gateway_teamwork::password_reset;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -71,11 +72,14 @@ struct Profile {
     role: Option<AdminRole>,
     /// The user signs in through a provider, and has no password here.
     external: bool,
+    /// Present for a guest from outside, who has only what is shared.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    guest: Option<Guest>,
 }
 
 impl From<Person> for Profile {
-    fn from(Person { name, display_name, role, is_external }: Person) -> Self {
-        Self { name, display_name, role, external: is_external }
+    fn from(Person { name, display_name, role, is_external, guest }: Person) -> Self {
+        Self { name, display_name, role, external: is_external, guest }
     }
 }
 

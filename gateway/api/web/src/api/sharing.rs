@@ -89,9 +89,14 @@ struct NewShare {
     space: String,
     /// A folder or a file; empty for the whole space.
     path: String,
+    /// A login, an address or `group:NAME`. An outside address gets an invitation, if guests are allowed.
     user: String,
     /// `viewer` or `editor`.
     role: Role,
+    /// For the mail to a guest.
+    message: Option<String>,
+    /// When all of a guest's access ends. Only the user who first invited the guest can change it.
+    until_ms: Option<u64>,
 }
 
 /// Share a folder or a file with a user, or change the user's role
@@ -99,7 +104,8 @@ struct NewShare {
 async fn share(user: User, Json(new): Json<NewShare>) -> ApiResult<StatusCode> {
     let space = user.open(&new.space).await?;
     space.require_unambiguous(new.path.as_bytes()).await?;
-    space.share_entry(new.path.as_bytes(), &new.user, new.role.into()).await?;
+    let invitation = files::Invitation { message: new.message, until_ms: new.until_ms };
+    space.invite(new.path.as_bytes(), &new.user, new.role.into(), invitation).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

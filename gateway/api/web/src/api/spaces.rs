@@ -51,6 +51,7 @@ struct Space {
     visible_to_others: bool,
     /// A user, or `group:NAME`.
     owner: String,
+    /// A manager of a team space has `owner`.
     role: Role,
     /// The root of a shared file's space holds only that file.
     kind: EntryKind,
@@ -74,7 +75,7 @@ impl Space {
             space_kind: label.kind.into(),
             visible_to_others,
             owner,
-            shared: role != files::Role::Owner,
+            shared: label.kind == files::SpaceKind::Shared,
             role: role.into(),
             kind: if is_file { EntryKind::File } else { EntryKind::Folder },
             bytes,

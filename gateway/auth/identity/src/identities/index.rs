@@ -4,13 +4,16 @@ use super::Identities;
 use crate::{
     Key, OWNER_ACCOUNT, Records, SYNC_RECORD, User,
     devices::{Code, Device},
+    groups,
+    guests::GuestPolicy,
     iam,
     logins::Login,
     paged::PagedMap,
     read_policy,
+    record::Record,
     records::Map,
     root_key, search,
-    sign_on::{self, status},
+    sign_on::{self, SignOn, status},
 };
 use serde::{Deserialize, de::DeserializeOwned};
 use std::{
@@ -66,10 +69,11 @@ impl Identities {
             by_credential,
             search,
             members,
+            team_members,
             suspended,
             ..
         } = self;
-        [users, by_account, by_email, by_policy, by_credential, search, members, suspended]
+        [users, by_account, by_email, by_policy, by_credential, search, members, team_members, suspended]
             .into_iter()
             .chain(records.maps())
     }
@@ -90,6 +94,13 @@ impl Identities {
             "member" => {
                 self.members.set(&format!("{id}/{user}"), self.records.contains_key(name).then_some(""));
                 outdated_users.insert(user.to_owned());
+            }
+            "team" => {
+                self.team_members.set(&format!("{id}/{user}"), self.records.contains_key(name).then_some(""));
+                match groups::name_of(user) {
+                    Some(_) => self.policy_revision = self.new_revision(),
+                    None => drop(outdated_users.insert(user.to_owned())),
+                }
             }
             "policy" => {
                 set(&mut self.shared_policies, rest, self.records.get(name).as_deref().map(read_policy));
@@ -121,8 +132,18 @@ impl Identities {
                 (self.sync_epoch, self.lives) = (epoch, lives);
             }
             _ if name == root_key::RECORD => self.root_keys = root_key::parse(&self.records),
-            _ if name == sign_on::RECORD => self.sign_on = Arc::new(self.parsed(name).unwrap_or_default()),
-            _ if name == status::LAPSE_START => self.lapse_start_ms = self.parsed(name),
+            _ if name == sign_on::RECORD => {
+                let settings: Option<SignOn> = self.parsed(name);
+                self.is_sign_on_damaged = settings.is_none() && self.records.contains_key(name);
+                let strictest = || SignOn { require_totp: self.is_sign_on_damaged, ..SignOn::default() };
+                self.sign_on = Arc::new(settings.unwrap_or_else(strictest));
+            }
+            _ if name == status::LAPSE_START => {
+                self.lapse_start_ms = self.parsed(name).or(self.records.contains_key(name).then_some(0));
+            }
+            _ if name == GuestPolicy::PREFIX => {
+                self.guest_policy = Arc::new(self.parsed(name).unwrap_or_default())
+            }
             _ => outdated_users.extend(name.strip_prefix(status::PREFIX).map(str::to_owned)),
         }
     }
@@ -142,7 +163,11 @@ impl Identities {
             for policy in &user.attached {
                 self.by_policy.set(&format!("{policy}/{name}"), exists.then_some(""));
             }
-            let line = (exists && !user.disabled).then(|| search::line(user, self.stored_groups(name)));
+            if name.contains(char::is_uppercase) {
+                self.by_credential.set(&format!("name/{}/{name}", name.to_lowercase()), exists.then_some(""));
+            }
+            let line = (exists && !user.disabled && user.guest.is_none())
+                .then(|| search::line(user, self.stored_groups(name)));
             self.search.set(name, line.as_deref());
             self.suspended.set(name, (exists && self.status_of(user).delete_at_ms.is_some()).then_some(""));
         }

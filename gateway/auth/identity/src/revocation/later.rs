@@ -5,10 +5,13 @@
 
 use crate::{
     change::{ID_LETTERS, Pair, random_text},
+    guests::GuestPolicy,
     iam,
     link_policy::{self, LinkPolicy},
+    record::Record,
     root_key::{self, RootKey},
     sign_on,
+    teams::TeamRole,
 };
 use holdfast_gateway_common::clock::unix_ms;
 use serde_json::{Value, json};
@@ -123,6 +126,19 @@ impl Change<'_> {
                     self.set(Some(rules), "the link rules were tightened");
                 }
             }
+            ["team", subject, owner, _] => {
+                let role = |record: &Value| serde_json::from_value::<TeamRole>(record.clone()).ok();
+                let implied = (subject == owner).then_some(TeamRole::Manager);
+                if role(&self.new).or(implied) < role(&self.own()).or(implied) {
+                    self.set(
+                        later,
+                        &format!("the role of {subject} in a space of {owner} was lowered or removed"),
+                    );
+                }
+            }
+            [GuestPolicy::PREFIX] if self.own()["enabled"] != true => {}
+            [GuestPolicy::PREFIX] if self.new["enabled"] != true => self.set(later, "guests were turned off"),
+            [GuestPolicy::PREFIX] => self.review("the domains of guests were changed".to_owned()),
             _ if self.name == root_key::RECORD => self.root_keys(),
             _ if self.name == sign_on::RECORD => self.review("the sign-on settings were changed".to_owned()),
             _ if self.before.is_none() || !self.restored.contains_key(self.name) => {}
@@ -246,6 +262,14 @@ impl Change<'_> {
         }
         if self.is_disabled() {
             self.set_field("disabled", json!(true), &format!("user {user} was disabled"));
+        }
+        let end = |user: &Value| user["guest"]["until_ms"].as_u64().unwrap_or(u64::MAX);
+        if end(&self.new) < end(&self.own()) {
+            self.set_field(
+                "guest",
+                self.new["guest"].clone(),
+                &format!("guest {user} got an earlier end date"),
+            );
         }
         // Either the old or the new value may be a thief's. An address can reset the password.
         for (field, what) in [("password", "password"), ("email", "email address")] {

@@ -2,6 +2,7 @@
 
 use super::{
     LDAP, RECORD,
+    access::{self, Facts, changes_anything},
     status::{self, Removal, Status},
 };
 use crate::{Identities, IdentityError, Records, User, change::change_indexed, revocation::require_version};
@@ -42,7 +43,8 @@ pub fn users(identities: &Identities) -> Vec<(String, String)> {
     let listed = |user: User| {
         let external = user.external.filter(|external| external.issuer == LDAP)?;
         let status = Status::of(&identities.records, &user.name);
-        (status.removed.is_none() || status.delete_at_ms.is_some()).then_some((user.name, external.subject))
+        (!status.is_damaged && (status.removed.is_none() || status.delete_at_ms.is_some()))
+            .then_some((user.name, external.subject))
     };
     identities.users_after(None).filter_map(listed).collect()
 }
@@ -86,29 +88,25 @@ pub(super) fn follow(
     finding: &Finding,
     now_ms: u64,
 ) -> Result<bool, IdentityError> {
-    let reason = match finding {
-        Finding::Gone => Removal::Gone,
-        Finding::Disabled => Removal::Disabled,
-        Finding::Groups(groups) => {
-            let matched = status::matching(&before.sign_on, LDAP, groups.iter().cloned());
-            if !matched.is_empty() || !before.sign_on.require_mapping {
-                status::assign(records, before, user, &matched);
-                let mut stored = Status::of(records, user);
-                if stored.removed.is_some() || changes_anything(records, before) {
-                    stored.lift(records, user, now_ms)?;
-                    stored.groups = Some(status::names_of(matched));
-                    stored.store(records, user)?;
-                }
-                return Ok(false);
-            }
-            Removal::Unmapped
-        }
+    let (groups, removed) = match finding {
+        Finding::Gone => (Vec::new(), Some(Removal::Gone)),
+        Finding::Disabled => (Vec::new(), Some(Removal::Disabled)),
+        Finding::Groups(groups) => (groups.clone(), None),
     };
-    status::remove(records, before, user, reason, now_ms).map(|()| true)
-}
-
-fn changes_anything(records: &Records, before: &Identities) -> bool {
-    records.clone().take_touched().iter().any(|name| records.get(name) != before.records.get(name))
+    let facts = Facts { issuer: LDAP, groups, are_groups_complete: true, removed };
+    let matched = match access::decide(&before.sign_on, facts) {
+        Ok(matched) => matched,
+        Err(reason) => return status::remove(records, before, user, reason, now_ms).map(|()| true),
+    };
+    access::assign(records, &before.sign_on, user, &matched);
+    let (mut stored, groups) = (Status::of(records, user), status::names_of(matched));
+    let has_other_groups = stored.groups.as_ref().is_some_and(|known| *known != groups);
+    if stored.removed.is_some() || has_other_groups || changes_anything(records, before) {
+        stored.lift(records, user, now_ms)?;
+        stored.groups = Some(groups);
+        stored.store(records, user)?;
+    }
+    Ok(false)
 }
 
 /// A check that has read the directory.

@@ -79,7 +79,7 @@ pub(super) fn display_name(name: Option<&str>) -> Option<String> {
 }
 
 /// A valid user name that is close to the wanted one, and that nobody has or had.
-pub(super) fn free_name(records: &Records, wanted: &str) -> String {
+pub(crate) fn free_name(records: &Records, wanted: &str) -> String {
     let mut stem = String::new();
     for letter in wanted.trim().to_lowercase().chars().take(STEM_MAX) {
         match TRANSLITERATIONS.iter().find(|(letters, _)| letters.contains(letter)) {

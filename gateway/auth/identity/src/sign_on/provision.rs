@@ -1,11 +1,13 @@
 //! Turns a sign-in at a provider into a user.
 
 use super::{
-    LDAP, Profile, names, scim,
+    LDAP, Profile,
+    access::{self, Facts},
+    names, scim,
     status::{self, Removal, Status},
 };
 use crate::{
-    Identities, IdentityError, Records, User,
+    Identities, IdentityError, Records, User, address,
     change::{NewUser, change_indexed, insert_user, write},
 };
 use holdfast_meta_raft_machine::cluster_version::CREDENTIAL_REVOCATION;
@@ -24,6 +26,8 @@ pub enum Barred {
     NoDomainSet,
     /// The provider has left out the groups, and mappings need them.
     GroupsUnknown,
+    /// SCIM knows another person by this name, and sends no subject.
+    NameTaken,
 }
 
 impl Barred {
@@ -35,6 +39,10 @@ impl Barred {
             Self::Deprovisioned => "the provider has deactivated the user through SCIM",
             Self::WrongDomain => "the account has no verified domain that is in allowed_domains",
             Self::NoDomainSet => "new Google accounts are refused until allowed_domains is set",
+            Self::NameTaken => {
+                "SCIM has this user name for an account with another subject: deactivate that at the provider first, or send \
+                 the subject as externalId"
+            }
             Self::GroupsUnknown => {
                 "the provider left out the groups because there are too many (group overage): have it send only the groups \
                  that are assigned to the application, or provision groups through SCIM"
@@ -75,8 +83,13 @@ pub(super) fn sign_in(
     let subjects = std::iter::once(&profile.external.subject).chain(&profile.former_subject);
     let bindings: Vec<String> = subjects.map(|subject| binding(issuer, subject)).collect();
     let bound = bindings.iter().find_map(|binding| records.get(binding));
-    let provisioned = oidc.and_then(|_| scim::find_for_sign_in(before, bound.as_deref(), profile));
-    let name = bound.clone().or_else(|| provisioned.as_ref().and_then(|found| found.unused_user(before)));
+    let provisioned =
+        match oidc.map(|_| scim::find_for_sign_in(records, bound.as_deref(), profile)).transpose()? {
+            Some(Err(barred)) => return Ok(Err(barred)),
+            Some(Ok(found)) => found,
+            None => None,
+        };
+    let name = bound.clone().or_else(|| provisioned.as_ref().and_then(|found| found.unused_user(records)));
     let known = match name.map(|name| before.user(&name)) {
         Some(Some(known)) if !known.user.disabled => Some(known.user.clone()),
         Some(_) => return Ok(Err(Barred::Disabled)),
@@ -97,24 +110,27 @@ pub(super) fn sign_in(
     }
     let claimed: Vec<String> =
         profile.groups.clone().unwrap_or_else(|| old.groups.iter().flatten().cloned().collect());
-    let pushed = provisioned.as_ref().map(|found| scim::group_names(records, &found.id)).unwrap_or_default();
-    let matched = status::matching(settings, issuer, claimed.iter().cloned().chain(pushed));
-    let is_unmapped = settings.require_mapping && matched.is_empty();
-    let refusal = if oidc.is_some_and(|oidc| !oidc.allows_domain(profile.domain.as_deref())) {
-        Some((Barred::WrongDomain, Removal::WrongDomain))
-    } else if is_unmapped && profile.groups.is_none() {
-        return Ok(Err(Barred::GroupsUnknown));
-    } else {
-        is_unmapped.then_some((Barred::Unmapped, Removal::Unmapped))
+    let pushed = provisioned.as_ref().map(|found| scim::group_names(records, &found.id)).transpose()?;
+    let facts = Facts {
+        issuer,
+        groups: [claimed.clone(), pushed.unwrap_or_default()].concat(),
+        are_groups_complete: true,
+        removed: oidc
+            .filter(|oidc| !oidc.allows_domain(profile.domain.as_deref()))
+            .map(|_| Removal::WrongDomain),
     };
-    if let Some((barred, reason)) = refusal {
-        match &bound {
-            Some(user) if is_upgraded => status::remove(records, before, user, reason, now_ms)?,
-            Some(user) => status::end_sessions(records, before, user, now_ms),
-            None => {}
+    let matched = match access::decide(settings, facts) {
+        Ok(matched) => matched,
+        Err(Removal::Unmapped) if profile.groups.is_none() => return Ok(Err(Barred::GroupsUnknown)),
+        Err(reason) => {
+            match &bound {
+                Some(user) if is_upgraded => status::remove(records, before, user, reason, now_ms)?,
+                Some(user) => status::end_sessions(records, before, user, now_ms),
+                None => {}
+            }
+            return Ok(Err(if reason == Removal::Unmapped { Barred::Unmapped } else { Barred::WrongDomain }));
         }
-        return Ok(Err(barred));
-    }
+    };
     let mut user = match known {
         Some(user) => user,
         None => {
@@ -126,14 +142,21 @@ pub(super) fn sign_in(
     if let Some(name) = names::display_name(profile.display_name.as_deref()) {
         user.display_name = name;
     }
-    write(records, format!("user/{}", user.name), &user)?;
+    records.store(&user.name, &user)?;
     for binding in bindings {
         records.insert(binding, user.name.clone());
     }
-    status::assign(records, before, &user.name, &matched);
-    if let Some(found) = provisioned {
-        scim::confirm(records, before, found, &user.name, now_ms)?;
+    access::assign(records, settings, &user.name, &matched);
+    let provided = provisioned.as_ref().and_then(|found| found.fields.address()).map(str::to_owned);
+    if oidc.is_some() {
+        scim::confirm(records, before, provisioned, (&user.name, issuer), now_ms)?;
     }
+    address::take_from_provider(
+        records,
+        before,
+        &user.name,
+        provided.as_deref().or(profile.address.as_deref()),
+    )?;
     if is_upgraded {
         old.lift(records, &user.name, now_ms)?;
         scim::index_login(records, &user.name, old.login.as_deref(), profile.login.as_deref());
@@ -144,5 +167,5 @@ pub(super) fn sign_in(
             write(records, status::LAPSE_START.to_owned(), &now_ms)?;
         }
     }
-    Ok(Ok((user, bound.is_none())))
+    Ok(Ok((records.require(&user.name)?, bound.is_none())))
 }

@@ -7,17 +7,23 @@
 //! |---|---|
 //! | `scim/user/ID`, `scim/group/ID` | The resource |
 //! | `scim/name/HASH`, `scim/external/HASH`, `scim/of/USER` | The ID of a SCIM user, by `userName`, `externalId` and user |
+//! | `scim/external/HASH/ID` | The ID of a further SCIM user with the same `externalId` |
+//! | `scim/deleted/HASH` | The user of a SCIM user that was deleted before its first sign-in |
 //! | `scim/member/GROUP_ID/USER_ID`, `scim/in/USER_ID/GROUP_ID` | Empty |
 //! | `signon/login/HASH` | The user who last signed in with this user name claim |
 
+mod link;
+
+pub(super) use link::{confirm, find_for_sign_in, index_login, issuer_of};
+
 use super::{
-    External, Profile, names,
-    provision::binding,
+    access::{self, Pending},
     status::{self, Removal, Status},
 };
 use crate::{
     Identities, IdentityError, Records,
-    change::{NewUser, change_indexed, insert_user, invalid, read, write},
+    change::{change_indexed, invalid},
+    record::Record,
 };
 use holdfast_meta_raft_server::{Meta, audit_log::add_detail};
 use serde::{Deserialize, Serialize};
@@ -58,6 +64,35 @@ pub struct ScimGroup {
     pub modified_ms: u64,
 }
 
+impl Record for ScimUser {
+    const PREFIX: &'static str = "scim/user/";
+    const WHAT: &'static str = "SCIM user";
+}
+
+impl Record for ScimGroup {
+    const PREFIX: &'static str = "scim/group/";
+    const WHAT: &'static str = "SCIM group";
+}
+
+impl UserFields {
+    /// The primary address, or else the one for work, or else the first.
+    pub(super) fn address(&self) -> Option<&str> {
+        fn field<'a>(object: &'a Map<String, Value>, name: &str) -> Option<&'a Value> {
+            object.iter().find(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| value)
+        }
+        let is = |email: &Map<String, Value>, name: &str, text: &str| {
+            field(email, name)
+                .is_some_and(|value| value.to_string().trim_matches('"').eq_ignore_ascii_case(text))
+        };
+        let emails = field(&self.attributes, "emails")?.as_array()?.iter().filter_map(Value::as_object);
+        field(
+            emails.min_by_key(|email| (!is(email, "primary", "true"), !is(email, "type", "work")))?,
+            "value",
+        )?
+        .as_str()
+    }
+}
+
 fn name_key(user_name: &str) -> String {
     format!("scim/name/{}", blake3::hash(user_name.to_lowercase().as_bytes()))
 }
@@ -66,37 +101,33 @@ fn external_key(external_id: &str) -> String {
     format!("scim/external/{}", blake3::hash(external_id.as_bytes()))
 }
 
-fn login_key(login: &str) -> String {
-    format!("signon/login/{}", blake3::hash(login.to_lowercase().as_bytes()))
-}
-
 pub fn new_id() -> String {
     hex::encode(rand::random::<[u8; 16]>())
 }
 
-pub fn user(records: &Records, id: &str) -> Option<ScimUser> {
-    records.parse(&format!("scim/user/{id}"))
+fn indexed_user(records: &Records, key: &str) -> Result<Option<ScimUser>, IdentityError> {
+    records.get(key).map_or(Ok(None), |id| records.load(&id))
 }
 
-pub fn user_by_name(records: &Records, user_name: &str) -> Option<ScimUser> {
-    user(records, &records.get(&name_key(user_name))?)
+/// # Errors
+/// If the record is damaged.
+pub fn user_by_name(records: &Records, user_name: &str) -> Result<Option<ScimUser>, IdentityError> {
+    indexed_user(records, &name_key(user_name))
 }
 
-pub fn user_by_external_id(records: &Records, external_id: &str) -> Option<ScimUser> {
-    user(records, &records.get(&external_key(external_id))?)
+/// # Errors
+/// If a record is damaged.
+pub fn users_by_external_id(records: &Records, external_id: &str) -> Result<Vec<ScimUser>, IdentityError> {
+    records.below(&external_key(external_id)).filter_map(|(_, id)| records.load(&id).transpose()).collect()
 }
 
 /// The SCIM user that manages a user of this name.
-pub fn manager_of(records: &Records, name: &str) -> Option<ScimUser> {
-    user(records, &records.get(&format!("scim/of/{name}"))?)
+pub(super) fn manager_of(records: &Records, name: &str) -> Result<Option<ScimUser>, IdentityError> {
+    indexed_user(records, &format!("scim/of/{name}"))
 }
 
 pub fn user_ids(records: &Records) -> Vec<String> {
     records.below("scim/user/").map(|(id, _)| id).collect()
-}
-
-pub fn group(records: &Records, id: &str) -> Option<ScimGroup> {
-    records.parse(&format!("scim/group/{id}"))
 }
 
 pub fn groups(records: &Records) -> Vec<ScimGroup> {
@@ -112,51 +143,43 @@ fn group_ids(records: &Records, user_id: &str) -> Vec<String> {
     records.below(&format!("scim/in/{user_id}/")).map(|(id, _)| id).collect()
 }
 
+pub(super) fn is_member(records: &Records, group_id: &str, user_id: &str) -> bool {
+    records.contains_key(&format!("scim/in/{user_id}/{group_id}"))
+}
+
 /// The names by which mappings can match a SCIM user's groups.
-pub(super) fn group_names(records: &Records, user_id: &str) -> Vec<String> {
-    group_ids(records, user_id)
-        .iter()
-        .filter_map(|id| group(records, id))
-        .flat_map(ScimGroup::names)
-        .collect()
+pub(super) fn group_names(records: &Records, user_id: &str) -> Result<Vec<String>, IdentityError> {
+    let mut names = Vec::new();
+    for id in group_ids(records, user_id) {
+        names.extend(records.load::<ScimGroup>(&id)?.iter().flat_map(ScimGroup::names));
+    }
+    Ok(names)
 }
 
 impl ScimGroup {
-    fn names(self) -> Vec<String> {
-        std::iter::once(self.display_name).chain(self.external_id).collect()
+    fn names(&self) -> Vec<String> {
+        std::iter::once(&self.display_name).chain(&self.external_id).cloned().collect()
     }
 }
 
 impl ScimUser {
-    /// The subject of a user that SCIM has created, until its first sign-in.
-    fn placeholder_subject(&self) -> String {
-        format!("scim:{}", self.id)
+    fn unique_keys(&self) -> [String; 2] {
+        [name_key(&self.fields.user_name), format!("scim/of/{}", self.user)]
     }
 
-    /// The user, if SCIM has created it and nobody has signed in as it.
-    pub(super) fn unused_user(&self, identities: &Identities) -> Option<String> {
-        let is_unused = match identities.user(&self.user) {
-            Some(known) => known
-                .user
-                .external
-                .as_ref()
-                .is_some_and(|external| external.subject == self.placeholder_subject()),
-            // An administrator has deleted it, and the sign-in must not create another.
-            None => true,
-        };
-        is_unused.then(|| self.user.clone())
-    }
-
-    fn index_keys(&self) -> Vec<String> {
-        let keys = [name_key(&self.fields.user_name), format!("scim/of/{}", self.user)];
-        keys.into_iter().chain(self.fields.external_id.as_deref().map(external_key)).collect()
+    /// The keys for the first user with an `externalId`, and for any other.
+    fn external_keys(&self) -> Vec<String> {
+        let first = self.fields.external_id.as_deref().map(external_key);
+        first.into_iter().flat_map(|first| [first.clone(), format!("{first}/{}", self.id)]).collect()
     }
 
     fn erase(&self, records: &mut Records) {
-        for key in self.index_keys() {
-            records.remove(&key);
+        for key in self.unique_keys().into_iter().chain(self.external_keys()) {
+            if records.get(&key).is_some_and(|id| id == self.id) {
+                records.remove(&key);
+            }
         }
-        records.remove(&format!("scim/user/{}", self.id));
+        records.delete::<Self>(&self.id);
     }
 
     fn erase_with_memberships(&self, records: &mut Records) {
@@ -168,113 +191,15 @@ impl ScimUser {
     }
 
     fn store(&self, records: &mut Records) -> Result<(), IdentityError> {
-        for key in self.index_keys() {
+        let external = self.external_keys().into_iter().find(|key| !records.contains_key(key));
+        for key in self.unique_keys().into_iter().chain(external) {
             if records.get(&key).is_some_and(|id| id != self.id) {
-                return Err(IdentityError::Exists("userName or externalId"));
+                return Err(IdentityError::Exists("userName"));
             }
             records.insert(key, self.id.clone());
         }
-        write(records, format!("scim/user/{}", self.id), self)
+        records.store(&self.id, self)
     }
-}
-
-fn issuer_of(identities: &Identities, name: &str) -> Option<String> {
-    Some(identities.user(name)?.user.external.as_ref()?.issuer.clone())
-}
-
-/// The SCIM user of a person who signs in, and who is `bound` to a user if this is not the first time.
-pub(super) fn find_for_sign_in(
-    identities: &Identities,
-    bound: Option<&str>,
-    profile: &Profile,
-) -> Option<ScimUser> {
-    let records = &identities.records;
-    let is_open = |found: &ScimUser| {
-        !found.confirmed
-            || issuer_of(identities, &found.user)
-                .as_deref()
-                .is_some_and(|issuer| issuer != profile.external.issuer)
-    };
-    let subjects = std::iter::once(&profile.external.subject).chain(&profile.former_subject);
-    let by_subject = subjects.filter_map(|subject| user_by_external_id(records, subject));
-    let by_name = profile.login.as_deref().and_then(|login| user_by_name(records, login));
-    bound.and_then(|name| manager_of(records, name)).or_else(|| by_subject.chain(by_name).find(is_open))
-}
-
-/// Links a SCIM user for good to the user who has signed in.
-pub(super) fn confirm(
-    records: &mut Records,
-    before: &Identities,
-    mut found: ScimUser,
-    name: &str,
-    now_ms: u64,
-) -> Result<(), IdentityError> {
-    if found.user != name && found.unused_user(before).is_some() && before.has_user(&found.user) {
-        status::remove(records, before, &found.user, Removal::Deprovisioned, now_ms)?;
-    }
-    found.erase(records);
-    (found.user, found.confirmed) = (name.to_owned(), true);
-    found.store(records)
-}
-
-/// Lets SCIM find a user who has signed in before being provisioned.
-pub(super) fn index_login(records: &mut Records, name: &str, old: Option<&str>, new: Option<&str>) {
-    if let Some(key) = old.map(login_key).filter(|key| records.get(key).is_some_and(|holder| holder == name))
-    {
-        records.remove(&key);
-    }
-    if let Some(login) = new {
-        records.insert(login_key(login), name.to_owned());
-    }
-}
-
-/// The provider's user whom a new SCIM user describes, if that person has signed in already.
-fn existing_user(before: &Identities, issuer: &str, fields: &UserFields) -> Option<String> {
-    let records = &before.records;
-    let by_subject = fields.external_id.as_ref().and_then(|id| records.get(&binding(issuer, id)));
-    let by_login = records.get(&login_key(&fields.user_name));
-    // Sign-ins of older versions did not record the claim.
-    let by_name =
-        Some(fields.user_name.to_lowercase()).filter(|name| Status::of(records, name).login.is_none());
-    // The name of a deleted person may have been given to another.
-    let named = by_login
-        .into_iter()
-        .chain(by_name)
-        .filter(|name| status::removal(before, name) != Some(Removal::Deprovisioned));
-    by_subject.into_iter().chain(named).find(|name| {
-        issuer_of(before, name).as_deref() == Some(issuer) && manager_of(records, name).is_none()
-    })
-}
-
-/// Gives the user what the SCIM user's state and groups say. `left` is a group that it has just left.
-pub(super) fn follow(
-    records: &mut Records,
-    before: &Identities,
-    scim: &ScimUser,
-    left: Option<&ScimGroup>,
-    now_ms: u64,
-) -> Result<(), IdentityError> {
-    let name = scim.user.as_str();
-    let Some(issuer) = issuer_of(before, name) else { return Ok(()) };
-    if !scim.fields.active {
-        return status::remove(records, before, name, Removal::Deprovisioned, now_ms);
-    }
-    let mut status = Status::of(records, name);
-    let claimed =
-        status.groups_without(before, name, &left.cloned().map(ScimGroup::names).unwrap_or_default());
-    let groups = claimed.iter().cloned().chain(group_names(records, &scim.id));
-    let matched = status::matching(&before.sign_on, &issuer, groups);
-    let is_barred = matches!(status.removed, Some(Removal::Deprovisioned | Removal::Unmapped));
-    if before.sign_on.require_mapping && matched.is_empty() && (left.is_some() || is_barred) {
-        return status::remove(records, before, name, Removal::Unmapped, now_ms);
-    }
-    status::assign(records, before, name, &matched);
-    if is_barred {
-        status.lift(records, name, now_ms)?;
-    }
-    // A guess is not stored.
-    status.groups = status.groups.is_some().then_some(claimed);
-    status.store(records, name)
 }
 
 /// Lets a user whom SCIM has deactivated or deleted sign in again. The SCIM user and its memberships are forgotten.
@@ -291,14 +216,15 @@ pub(super) fn forget_deactivation(
     name: &str,
     now_ms: u64,
 ) -> Result<(), IdentityError> {
-    if status::removal(before, name) != Some(Removal::Deprovisioned) {
+    let mut status = Status::of(records, name);
+    if !status.is_damaged && status::removal(before, name) != Some(Removal::Deprovisioned) {
         return invalid("only a user whom SCIM has deactivated or deleted can be readmitted");
     }
-    if let Some(scim) = manager_of(records, name) {
+    if let Some(scim) = manager_of(records, name)?.filter(|scim| !scim.fields.active) {
         scim.erase_with_memberships(records);
     }
     add_detail("readmitted", name);
-    let mut status = Status::of(records, name);
+    status.is_damaged = false;
     status.lift(records, name, now_ms)?;
     status.store(records, name)
 }
@@ -318,35 +244,25 @@ pub(super) fn insert(
     let Some(oidc) = &before.sign_on.oidc else {
         return invalid("SCIM provisions the users of the OpenID Connect provider: set that up first");
     };
-    let existing = existing_user(before, &oidc.issuer, fields);
-    let scim = ScimUser {
+    let mut scim = ScimUser {
         id: new_id(),
         fields: fields.clone(),
         created_ms: now_ms,
         modified_ms: now_ms,
-        user: existing.clone().unwrap_or_else(|| names::free_name(records, &fields.user_name)),
+        user: String::new(),
         confirmed: false,
     };
-    scim.store(records)?;
+    scim.attach(records, before, &oidc.issuer, now_ms)?;
     add_detail("user", &scim.user);
-    if existing.is_some() {
-        follow(records, before, &scim, None, now_ms)?;
-        return Ok(scim);
-    }
-    let display_name = names::display_name(fields.display_name.as_deref());
-    let new = NewUser { name: scim.user.clone(), display_name, created_ms: now_ms, ..NewUser::default() };
-    let mut user = insert_user(records, before, &new)?;
-    user.external = Some(External { issuer: oidc.issuer.clone(), subject: scim.placeholder_subject() });
-    write(records, format!("user/{}", user.name), &user)?;
-    let removed = (!fields.active).then_some(Removal::Deprovisioned);
-    Status { groups: Some(Default::default()), removed, ..Status::default() }.store(records, &user.name)?;
-    Ok(scim)
+    scim.store(records)?;
+    access::follow(records, before, &scim.user, &[], now_ms)?;
+    scim.describe_user(records, before).map(|()| scim)
 }
 
 /// Replaces a SCIM user's fields with what `edit` makes of them. Deactivating it ends the user's credentials.
 ///
 /// # Errors
-/// If there is no such user, the new `userName` or `externalId` is taken, or `edit` fails.
+/// If there is no such user, the new `userName` is taken, or `edit` fails.
 pub async fn update_user<E: From<IdentityError>>(
     meta: &Meta,
     id: &str,
@@ -354,27 +270,28 @@ pub async fn update_user<E: From<IdentityError>>(
     edit: impl Fn(&UserFields) -> Result<UserFields, E>,
 ) -> Result<ScimUser, E> {
     change_indexed(meta, |records, before| -> Result<ScimUser, E> {
-        let old: ScimUser = read(records, &format!("scim/user/{id}"), "user")?;
-        let new = ScimUser { fields: edit(&old.fields)?, modified_ms: now_ms, ..old.clone() };
-        add_detail("user", &new.user);
-        add_detail("active", new.fields.active);
-        old.erase(records);
-        new.store(records)?;
-        if let Some(known) = before.user(&new.user)
-            && let Some(display_name) = names::display_name(new.fields.display_name.as_deref())
-        {
-            write(
-                records,
-                format!("user/{}", new.user),
-                &crate::User { display_name, ..known.user.clone() },
-            )?;
-        }
-        if !new.fields.active || !old.fields.active {
-            follow(records, before, &new, None, now_ms)?;
-        }
-        Ok(new)
+        let fields = edit(&records.require::<ScimUser>(id)?.fields)?;
+        Ok(replace(records, before, id, fields, now_ms)?)
     })
     .await
+}
+
+pub(super) fn replace(
+    records: &mut Records,
+    before: &Identities,
+    id: &str,
+    fields: UserFields,
+    now_ms: u64,
+) -> Result<ScimUser, IdentityError> {
+    let old: ScimUser = records.require(id)?;
+    let mut new = ScimUser { fields, modified_ms: now_ms, ..old.clone() };
+    old.erase(records);
+    new.recheck_link(records, before, &old, now_ms)?;
+    add_detail("user", &new.user);
+    add_detail("active", new.fields.active);
+    new.store(records)?;
+    access::follow(records, before, &new.user, &[], now_ms)?;
+    new.describe_user(records, before).map(|()| new)
 }
 
 /// Deletes a SCIM user, and ends the credentials of its user. The user and its files stay.
@@ -382,50 +299,80 @@ pub async fn update_user<E: From<IdentityError>>(
 /// # Errors
 /// If there is no such user.
 pub async fn delete_user(meta: &Meta, id: &str, now_ms: u64) -> Result<(), IdentityError> {
-    change_indexed(meta, |records, before| {
-        let mut scim: ScimUser = read(records, &format!("scim/user/{id}"), "user")?;
-        add_detail("user", &scim.user);
-        scim.erase_with_memberships(records);
-        scim.fields.active = false;
-        follow(records, before, &scim, None, now_ms)
-    })
-    .await
+    change_indexed(meta, |records, before| delete(records, before, id, now_ms)).await
 }
 
-/// Creates a group if it `is_new`, and otherwise replaces its names.
+pub(super) fn delete(
+    records: &mut Records,
+    before: &Identities,
+    id: &str,
+    now_ms: u64,
+) -> Result<(), IdentityError> {
+    let scim: ScimUser = records.require(id)?;
+    add_detail("user", &scim.user);
+    scim.erase_with_memberships(records);
+    scim.remember_deletion(records);
+    match before.has_user(&scim.user) {
+        true => status::remove(records, before, &scim.user, Removal::Deprovisioned, now_ms),
+        false => Ok(()),
+    }
+}
+
+/// Creates a group if it `is_new`, and otherwise replaces its names. Call [`access::settle`] afterwards.
 ///
 /// # Errors
 /// If another group has its `displayName`, or it was deleted meanwhile.
 pub async fn put_group(meta: &Meta, group: &ScimGroup, is_new: bool) -> Result<(), IdentityError> {
-    change_indexed(meta, |records, _| {
-        let key = format!("scim/group/{}", group.id);
-        if !is_new && !records.contains_key(&key) {
-            return Err(IdentityError::Unknown("group"));
-        }
-        let name = group.display_name.to_lowercase();
-        if groups(records)
-            .iter()
-            .any(|other| other.id != group.id && other.display_name.to_lowercase() == name)
-        {
-            return Err(IdentityError::Exists("displayName"));
-        }
-        write(records, key, group)
-    })
-    .await
+    change_indexed(meta, |records, before| store_group(records, before, group, is_new)).await
 }
 
-/// Deletes a group after its members were removed.
+pub(super) fn store_group(
+    records: &mut Records,
+    before: &Identities,
+    group: &ScimGroup,
+    is_new: bool,
+) -> Result<(), IdentityError> {
+    let name = group.display_name.to_lowercase();
+    if groups(records).iter().any(|other| other.id != group.id && other.display_name.to_lowercase() == name) {
+        return Err(IdentityError::Exists("displayName"));
+    }
+    if !is_new {
+        note_renaming(records, before, &group.id, &group.names())?;
+    }
+    records.store(&group.id, group)
+}
+
+/// Has users recomputed if the group gains or loses a name that is mapped.
+fn note_renaming(
+    records: &mut Records,
+    before: &Identities,
+    id: &str,
+    new: &[String],
+) -> Result<(), IdentityError> {
+    let mut old = records.require::<ScimGroup>(id)?.names();
+    let mut mapped = before.sign_on.mappings.iter().map(|mapping| &mapping.external);
+    if !mapped.any(|name| old.contains(name) != new.contains(name)) {
+        return Ok(());
+    }
+    old.retain(|name| !new.contains(name));
+    Pending::add(records, |pending| pending.groups.push((id.to_owned(), old)))
+}
+
+/// Deletes a group after its members were removed. Call [`access::settle`] afterwards.
 ///
 /// # Errors
 /// If there is no such group, or it has gained a member meanwhile.
 pub async fn delete_group(meta: &Meta, id: &str) -> Result<(), IdentityError> {
-    change_indexed(meta, |records, _| {
-        if !members(records, id).is_empty() {
-            return Err(IdentityError::Busy("the group has gained a member: try again"));
-        }
-        records.remove(&format!("scim/group/{id}")).map(drop).ok_or(IdentityError::Unknown("group"))
-    })
-    .await
+    change_indexed(meta, |records, before| erase_group(records, before, id)).await
+}
+
+pub(super) fn erase_group(records: &mut Records, before: &Identities, id: &str) -> Result<(), IdentityError> {
+    if !members(records, id).is_empty() {
+        return Err(IdentityError::Busy("the group has gained a member: try again"));
+    }
+    note_renaming(records, before, id, &[])?;
+    records.delete::<ScimGroup>(id);
+    Ok(())
 }
 
 /// Adds up to [`MEMBERS_AT_ONCE`] SCIM users to a group, or removes them. Unknown IDs are skipped.
@@ -440,21 +387,33 @@ pub async fn set_members(
     now_ms: u64,
 ) -> Result<(), IdentityError> {
     change_indexed(meta, |records, before| {
-        let group: ScimGroup = read(records, &format!("scim/group/{group_id}"), "group")?;
-        let users: Vec<ScimUser> = user_ids.iter().filter_map(|id| user(records, id)).collect();
-        add_detail("users", users.iter().map(|scim| scim.user.as_str()).collect::<Vec<_>>().join(","));
-        for scim in &users {
-            for key in
-                [format!("scim/member/{group_id}/{}", scim.id), format!("scim/in/{}/{group_id}", scim.id)]
-            {
-                match are_members {
-                    true => records.insert(key, String::new()),
-                    false => drop(records.remove(&key)),
-                }
-            }
-            follow(records, before, scim, (!are_members).then_some(&group), now_ms)?;
-        }
-        Ok(())
+        store_members(records, before, group_id, user_ids, are_members, now_ms)
     })
     .await
+}
+
+pub(super) fn store_members(
+    records: &mut Records,
+    before: &Identities,
+    group_id: &str,
+    user_ids: &[String],
+    are_members: bool,
+    now_ms: u64,
+) -> Result<(), IdentityError> {
+    let mut left = records.require::<ScimGroup>(group_id)?.names();
+    left.retain(|_| !are_members);
+    let users: Vec<ScimUser> =
+        user_ids.iter().filter_map(|id| records.load(id).transpose()).collect::<Result<_, _>>()?;
+    add_detail("users", users.iter().map(|scim| scim.user.as_str()).collect::<Vec<_>>().join(","));
+    for scim in &users {
+        for key in [format!("scim/member/{group_id}/{}", scim.id), format!("scim/in/{}/{group_id}", scim.id)]
+        {
+            match are_members {
+                true => records.insert(key, String::new()),
+                false => drop(records.remove(&key)),
+            }
+        }
+        access::follow(records, before, &scim.user, &left, now_ms)?;
+    }
+    Ok(())
 }

@@ -3,13 +3,13 @@
 //! If Holdfast only infers that a person has left, it suspends the user until the provider admits them again. Credentials are
 //! deleted when the provider says so explicitly, or after [`SUSPENSION_MS`]. A lapse lasts until the next sign-in.
 
-use super::{LDAP, Mapping, SignOn, names::canonical_dn};
+use super::{LDAP, Mapping, SignOn, access, names::canonical_dn};
 use crate::{
-    Identities, IdentityError, Known, Records, administrators,
+    Identities, IdentityError, Known, Records,
     change::{change, change_indexed, write},
-    current,
-    groups::{self, GROUPS_PER_USER, MAPPED},
+    current, groups, guests,
     logins::{self, LoginKind},
+    record::Record,
     revocation,
 };
 use holdfast_gateway_common::clock::unix_ms;
@@ -33,6 +33,9 @@ pub const SUSPENSION_MS: u64 = 7 * 24 * 60 * 60 * 1000;
 
 const LAPSED: &str = "your devices, keys and app passwords have lapsed because you have not signed in for a long time: \
                       sign in to the web app to restore them";
+const DAMAGED: &str = "the user's sign-on record is damaged: check the person at the provider, and run \"holdfast user readmit\"";
+const UNREADABLE: &str =
+    "the server cannot read a record that your access depends on: tell your administrator";
 const REMOVED: &str =
     "your identity provider no longer gives you access to this server: ask your administrator";
 
@@ -102,15 +105,28 @@ pub(crate) struct Status {
     pub removed: Option<Removal>,
     /// When a `removed` user's credentials are to be deleted. `None` after that has happened.
     pub delete_at_ms: Option<u64>,
+    /// The record cannot be read. It may have said that the user is removed.
+    #[serde(skip)]
+    pub is_damaged: bool,
+}
+
+impl Record for Status {
+    const PREFIX: &'static str = PREFIX;
+    const WHAT: &'static str = "sign-on status";
 }
 
 impl Status {
     pub(crate) fn of(records: &Records, user: &str) -> Self {
-        records.parse(&format!("{PREFIX}{user}")).unwrap_or_default()
+        records
+            .load(user)
+            .map_or_else(|_| Self { is_damaged: true, ..Self::default() }, Option::unwrap_or_default)
     }
 
     pub(super) fn store(&self, records: &mut Records, user: &str) -> Result<(), IdentityError> {
-        write(records, format!("{PREFIX}{user}"), self)
+        if self.is_damaged && !self.removed.is_some_and(Removal::is_explicit) {
+            return Err(IdentityError::Invalid(format!("{user}: {DAMAGED}")));
+        }
+        records.store(user, self)
     }
 
     fn is_deletion_due(&self, now_ms: u64) -> bool {
@@ -198,19 +214,31 @@ fn lapse_of(identities: &Identities, known: &Known) -> Option<u64> {
     Some(since_ms.saturating_add(lifetime_ms))
 }
 
-/// Why a user's credentials do not count now, as a message for that user. `None` for local users.
+/// Why a user's credentials do not count now, as a message for that user. A disabled user gets none.
 pub fn suspension(identities: &Identities, user: &str, now_ms: u64) -> Option<&'static str> {
-    if removal(identities, user).is_some() {
-        return Some(REMOVED);
+    suspension_of(identities, &*identities.user(user)?, || now_ms)
+}
+
+fn suspension_of(identities: &Identities, known: &Known, now_ms: impl Fn() -> u64) -> Option<&'static str> {
+    if known.user.external.is_none() {
+        return known.user.guest.as_ref().and_then(|_| guests::refusal(identities, &known.user, now_ms()));
     }
-    lapses_at(identities, user).filter(|lapse_ms| *lapse_ms <= now_ms).map(|_| LAPSED)
+    if known.status.is_damaged || identities.is_sign_on_damaged {
+        return Some(UNREADABLE);
+    }
+    let has_lapsed = || lapse_of(identities, known).is_some_and(|lapse_ms| lapse_ms <= now_ms());
+    known.status.removed.map(|_| REMOVED).or_else(|| has_lapsed().then_some(LAPSED))
 }
 
 /// Why a user's credentials do not count now, for administrators. `None` if they count, and for local users.
 pub fn provider_status(identities: &Identities, user: &str, now_ms: u64) -> Option<ProviderStatus> {
     suspension(identities, user, now_ms)?;
-    let status = &identities.user(user)?.status;
+    let status = &identities.user(user).filter(|known| known.user.external.is_some())?.status;
     let (state, reason) = match (status.removed, status.delete_at_ms) {
+        _ if status.is_damaged => (ProviderState::Suspended, DAMAGED),
+        _ if identities.is_sign_on_damaged => {
+            (ProviderState::Suspended, "the sign-on settings are damaged: save them again")
+        }
         (Some(reason), Some(_)) => (ProviderState::Suspended, reason.describe()),
         (Some(reason), None) => (ProviderState::Removed, reason.describe()),
         (None, _) => (ProviderState::Lapsed, "no sign-in within credential_days"),
@@ -218,10 +246,9 @@ pub fn provider_status(identities: &Identities, user: &str, now_ms: u64) -> Opti
     Some(ProviderStatus { state, reason: reason.to_owned(), removal_ms: status.delete_at_ms })
 }
 
-/// Whether a user is suspended or removed, or the user's credentials have lapsed.
+/// Whether a user is suspended or removed, the user's credentials have lapsed, or a guest's access has ended.
 pub(crate) fn is_suspended(identities: &Identities, known: &Known) -> bool {
-    known.status.removed.is_some()
-        || lapse_of(identities, known).is_some_and(|lapse_ms| lapse_ms <= unix_ms())
+    suspension_of(identities, known, unix_ms).is_some()
 }
 
 /// Deletes the credentials of the users who have been suspended for [`SUSPENSION_MS`].
@@ -296,29 +323,10 @@ pub(super) fn names_of<'a>(mappings: impl IntoIterator<Item = &'a Mapping>) -> B
     mappings.into_iter().map(|mapping| mapping.external.clone()).collect()
 }
 
-/// Replaces a user's mapped memberships and role.
-pub(super) fn assign(records: &mut Records, before: &Identities, user: &str, matched: &[&Mapping]) {
-    for group in before.groups_of(user).filter(|group| groups::is_mapped(&before.records, group, user)) {
-        records.remove(&groups::membership(&group, user));
-    }
-    for group in matched.iter().filter_map(|mapping| mapping.group.as_deref()).take(GROUPS_PER_USER) {
-        let membership = groups::membership(group, user);
-        if groups::exists(records, group) && !records.contains_key(&membership) {
-            records.insert(membership, MAPPED.to_owned());
-        }
-    }
-    // Without any mapping to a role, administrators assign roles by hand.
-    if before.sign_on.mappings.iter().any(|mapping| mapping.role.is_some()) {
-        let role = matched.iter().filter_map(|mapping| mapping.role).max();
-        role.iter().for_each(|role| add_detail("role", format_args!("{role:?}")));
-        administrators::mark(records, user, role);
-    }
-}
-
 /// Takes away a user's mapped memberships and role, and ends what disabling a user ends: browser and STS sessions, the pairing
 /// code, and what the user issued.
 pub(super) fn end_sessions(records: &mut Records, before: &Identities, user: &str, now_ms: u64) {
-    assign(records, before, user, &[]);
+    access::assign(records, &before.sign_on, user, &[]);
     logins::remove_where(records, user, |login| login.kind == LoginKind::Browser);
     if let Some(known) = before.user(user) {
         revocation::end_temporary(records, user, &known.user.account, now_ms);

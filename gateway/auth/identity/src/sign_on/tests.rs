@@ -10,14 +10,14 @@ use super::{
 use crate::{Identities, Records};
 use serde_json::{Value, json};
 
-const ISSUER: &str = "https://id.example.org";
+pub(super) const ISSUER: &str = "https://id.example.org";
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 
-fn put(identities: &mut Identities, name: &str, record: &Value) {
+pub(super) fn put(identities: &mut Identities, name: &str, record: &Value) {
     identities.apply(vec![(name.to_owned(), Some(record.to_string()))]);
 }
 
-fn configured(settings: &Value) -> Identities {
+pub(super) fn configured(settings: &Value) -> Identities {
     let mut identities = Identities::default();
     put(&mut identities, RECORD, settings);
     identities
@@ -29,7 +29,7 @@ fn staff_only() -> Identities {
     )
 }
 
-fn commit<T>(identities: &mut Identities, edit: impl FnOnce(&mut Records, &Identities) -> T) -> T {
+pub(super) fn commit<T>(identities: &mut Identities, edit: impl FnOnce(&mut Records, &Identities) -> T) -> T {
     let mut records = identities.records.clone();
     let result = edit(&mut records, identities);
     identities.records = records;
@@ -37,7 +37,7 @@ fn commit<T>(identities: &mut Identities, edit: impl FnOnce(&mut Records, &Ident
     result
 }
 
-fn person(issuer: &str, subject: &str, name: &str) -> Profile {
+pub(super) fn person(issuer: &str, subject: &str, name: &str) -> Profile {
     Profile {
         external: External { issuer: issuer.to_owned(), subject: subject.to_owned() },
         former_subject: None,
@@ -45,16 +45,17 @@ fn person(issuer: &str, subject: &str, name: &str) -> Profile {
         login: Some(name.to_owned()),
         domain: None,
         display_name: None,
+        address: None,
         groups: Some(vec!["staff".to_owned()]),
     }
 }
 
-fn enter(identities: &mut Identities, profile: &Profile, now_ms: u64) -> Result<String, Barred> {
+pub(super) fn enter(identities: &mut Identities, profile: &Profile, now_ms: u64) -> Result<String, Barred> {
     let result = commit(identities, |records, before| sign_in(records, before, profile, now_ms, true));
     result.expect("no failure").map(|(user, _)| user.name)
 }
 
-fn give_key(identities: &mut Identities, user: &str) {
+pub(super) fn give_key(identities: &mut Identities, user: &str) {
     put(identities, &format!("key/{user}"), &json!({"user": user, "secret": "s", "created_ms": 0}));
 }
 
@@ -145,11 +146,16 @@ fn scim_users_are_matched_with_sign_ins_and_never_with_another_person() {
         let created = commit(&mut identities, |records, before| scim::insert(records, before, &fields, 2))
             .expect("a user");
         assert_eq!(enter(&mut identities, &person(ISSUER, subject, login), 3).as_deref(), Ok(expected));
-        assert_eq!(scim::manager_of(&identities.records, expected).map(|user| user.id), Some(created.id));
+        assert_eq!(
+            scim::manager_of(&identities.records, expected).expect("intact").map(|user| user.id),
+            Some(created.id)
+        );
     }
     assert_eq!(enter(&mut identities, &person(ISSUER, "impostor", "bob"), 4).as_deref(), Ok("bob-2"));
     assert!(
-        ["root", "bob-2", "reused"].iter().all(|name| scim::manager_of(&identities.records, name).is_none())
+        ["root", "bob-2", "reused"]
+            .iter()
+            .all(|name| matches!(scim::manager_of(&identities.records, name), Ok(None)))
     );
 }
 
@@ -180,7 +186,8 @@ fn state(identities: &Identities, now_ms: u64) -> (Option<ProviderState>, usize)
 }
 
 fn provision_ann(identities: &mut Identities, active: bool) -> ScimUser {
-    let fields = UserFields { user_name: "ann".to_owned(), active, ..UserFields::default() };
+    let (user_name, external_id) = ("ann".to_owned(), Some("1".to_owned()));
+    let fields = UserFields { user_name, external_id, active, ..UserFields::default() };
     commit(identities, |records, before| scim::insert(records, before, &fields, 2)).expect("a user")
 }
 
@@ -193,9 +200,8 @@ fn set_member(identities: &mut Identities, user: &ScimUser, name: &str, is_membe
         modified_ms: 0,
     };
     put(identities, &format!("scim/group/{name}"), &json!(group));
-    identities.apply(vec![(format!("scim/in/{}/{name}", user.id), is_member.then(String::new))]);
     commit(identities, |records, before| {
-        scim::follow(records, before, user, (!is_member).then_some(&group), 3)
+        scim::store_members(records, before, name, std::slice::from_ref(&user.id), is_member, 3)
     })
     .expect("no failure");
 }

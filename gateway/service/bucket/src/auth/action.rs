@@ -1,5 +1,7 @@
 //! The actions that policies allow or deny.
 
+use holdfast_gateway_identity::teams::TeamRole;
+
 /// What a grant of an access control list must allow instead.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Grant {
@@ -122,20 +124,23 @@ impl Action {
         matches!(self, Self::PutObject | Self::DeleteObject)
     }
 
-    /// Whether members of the group that owns a bucket may perform the action. They cannot change the bucket's settings,
-    /// so they cannot give themselves access that outlasts the membership.
-    pub fn is_for_team_members(self) -> bool {
-        let more = [
+    /// The lowest role in a team space that allows the action. No role can change the bucket's settings, so members cannot give
+    /// themselves access that outlasts the membership.
+    pub fn least_team_role(self) -> Option<TeamRole> {
+        let reads = [Self::GetBucketLocation, Self::GetObjectTagging, Self::ListBucketVersions];
+        let writes = [
             Self::AbortMultipartUpload,
             Self::DeleteObjectTagging,
-            Self::DeleteObjectVersion,
-            Self::GetBucketLocation,
-            Self::GetObjectTagging,
             Self::ListBucketMultipartUploads,
-            Self::ListBucketVersions,
             Self::ListMultipartUploadParts,
             Self::PutObjectTagging,
         ];
-        self.reads_files() || self.writes_files() || more.contains(&self)
+        if self.reads_files() || reads.contains(&self) {
+            Some(TeamRole::Viewer)
+        } else if self.writes_files() || writes.contains(&self) {
+            Some(TeamRole::Editor)
+        } else {
+            (self == Self::DeleteObjectVersion).then_some(TeamRole::Manager)
+        }
     }
 }

@@ -182,7 +182,7 @@ impl Rewinder {
         let Space { auth, file, link, .. } = &self.space;
         file.is_none()
             && link.is_none()
-            && (self.is_administrator || !auth.is_cross_account() || auth.is_team_member())
+            && (self.is_administrator || !auth.is_cross_account() || auth.is_team_manager())
     }
 
     fn require_history(&self) -> Result<()> {

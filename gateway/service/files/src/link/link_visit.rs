@@ -1,5 +1,6 @@
 //! What the holder of a public link can do. A link has the permissions of the user who created it.
 
+use crate::UPLOAD_LINK_DEVICE;
 use crate::{
     ArchiveItem, Caller, Files, LinkKind, LinkUse, OpenFile, Operation, Space,
     activity::file_events::Recorder, content::read::Reauthorize, fail, link::link_id,
@@ -160,8 +161,10 @@ impl LinkVisit {
         let creator =
             Caller { user: self.link.creator.clone(), device: None, peer: self.peer, via: crate::Via::Link };
         let space = self.files.open(&creator, &self.bucket.bucket.name).await?;
-        let device =
-            self.sender.as_ref().map_or("Upload link".to_owned(), |name| format!("Upload link ({name})"));
+        let device = self
+            .sender
+            .as_ref()
+            .map_or(UPLOAD_LINK_DEVICE.to_owned(), |name| format!("{UPLOAD_LINK_DEVICE} ({name})"));
         let (directory, password) = (self.link.path.clone(), self.link.password.clone());
         let link = LinkAccess { id: self.id, directory, device, password, at_ms: self.at_ms };
         link.check(&space).await?;

@@ -88,7 +88,7 @@ impl Files {
         let (mut folders, mut files) = (Vec::new(), Vec::new());
         for (issuer, share) in shares {
             let Some((_, owner)) = names.get(&share.0) else { continue };
-            if is_active(&identities, owner, issuer.as_deref()) && !is_suspended(&share.1) {
+            if is_active(&identities, share.0, owner, issuer.as_deref()) && !is_suspended(&share.1) {
                 let list = if share.2.is_some() { &mut files } else { &mut folders };
                 list.push((issuer.unwrap_or_else(|| owner.clone()), share));
             }

@@ -67,7 +67,7 @@ pub struct ReceivedShare {
 }
 
 impl Space {
-    /// Whether the caller owns the space, alone or in a team.
+    /// Whether the caller owns the space, or manages it for a team.
     pub fn is_owned_by_caller(&self) -> bool {
         self.require_owner().is_ok()
     }
@@ -204,7 +204,8 @@ impl Space {
         }
     }
 
-    /// All shares of the bucket for an owner. A guest gets the active shares at and below the guest's own.
+    /// All shares of the bucket for an owner, and the active ones for a team's members. Others get the active shares at and
+    /// below their own, and a guest from outside only the guest's own.
     ///
     /// # Errors
     /// If the metadata service does not answer.
@@ -223,10 +224,13 @@ impl Space {
         let (identities, is_owner) = (self.gateway().identities.directory.now(), self.is_owned_by_caller());
         let mut visible = Vec::new();
         for (key, subject, writes, issuer) in all {
-            let suspended = !is_active(&identities, &self.bucket.config.owner, issuer.as_deref());
+            let suspended =
+                !is_active(&identities, self.bucket.bucket.id, &self.bucket.config.owner, issuer.as_deref());
             let is_reached = self.file.as_ref().is_some_and(|own| own.path == key)
-                || self.shares.iter().any(|own| key.starts_with(&own.path));
-            if !is_suspended(&key) && (is_owner || is_reached && !suspended) {
+                || self.shares.iter().any(|own| key.starts_with(&own.path))
+                || self.auth.is_team_member();
+            let is_hidden = self.auth.is_guest() && subject != self.caller.user;
+            if !is_suspended(&key) && (is_owner || is_reached && !suspended && !is_hidden) {
                 visible.push(VisibleShare { key, subject, role: Role::of_guest(writes), suspended });
             }
         }
@@ -297,8 +301,11 @@ impl Files {
         let (mut received, mut taken) = (Vec::new(), [0, 0]);
         for (is_file, order, bucket, key, issuer) in all {
             let Some((name, owner)) = buckets.get(&bucket) else { continue };
-            let is_open = !is_suspended(&key) && is_active(&identities, owner, issuer.as_deref());
-            if !is_open || subjects.contains(owner) || taken[usize::from(is_file)] == max {
+            let is_open = !is_suspended(&key) && is_active(&identities, bucket, owner, issuer.as_deref());
+            if !is_open
+                || crate::spaces::manages(&identities, &caller.user, bucket, owner)
+                || taken[usize::from(is_file)] == max
+            {
                 continue;
             }
             taken[usize::from(is_file)] += 1;

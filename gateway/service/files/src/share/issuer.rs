@@ -13,8 +13,13 @@ use holdfast_meta_raft_machine::{
 use std::{collections::BTreeMap, sync::Arc};
 
 /// Whether a share is in force in a bucket of `owner`. A share that records no issuer is the owner's.
-pub(crate) fn is_active(identities: &Identities, owner: &str, issuer: Option<&str>) -> bool {
-    may_issue(identities, owner, issuer.unwrap_or(owner))
+pub(crate) fn is_active(
+    identities: &Identities,
+    bucket: BucketId,
+    owner: &str,
+    issuer: Option<&str>,
+) -> bool {
+    may_issue(identities, bucket, owner, issuer.unwrap_or(owner))
 }
 
 /// The permissions of those who gave a guest's shares, by the issuer that the share records.
@@ -35,7 +40,7 @@ impl Issuers {
         issuer: &Option<String>,
     ) -> bool {
         let owner = bucket.config.owner.as_str();
-        if !is_active(identities, owner, issuer.as_deref()) {
+        if !is_active(identities, bucket.bucket.id, owner, issuer.as_deref()) {
             self.suspended.extend(issuer.clone());
             return false;
         }

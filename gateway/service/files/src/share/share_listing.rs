@@ -35,11 +35,11 @@ impl Files {
         let mut active = Vec::new();
         for (bucket, subject, Shares(shares)) in found {
             let Some((name, owner)) = names.get(&bucket) else { continue };
-            if subject != user && subjects.contains(owner) {
+            if subject != user && crate::spaces::manages(&identities, user, bucket, owner) {
                 continue;
             }
             for share in shares {
-                if is_active(&identities, owner, share.issuer.as_deref()) {
+                if is_active(&identities, bucket, owner, share.issuer.as_deref()) {
                     let issuer = share.issuer.clone().unwrap_or_else(|| owner.clone());
                     active.push((issuer, (bucket, name, owner, share)));
                 }

@@ -26,6 +26,7 @@ pub struct Person {
     pub role: Option<AdminRole>,
     /// The user signs in through a provider, and has no password here.
     pub is_external: bool,
+    pub guest: Option<holdfast_gateway_identity::guests::Guest>,
 }
 
 impl Person {
@@ -36,6 +37,7 @@ impl Person {
             display_name: user.display_name.clone(),
             role: identities.role_of(name),
             is_external: user.external.is_some(),
+            guest: user.guest.clone(),
         })
     }
 }

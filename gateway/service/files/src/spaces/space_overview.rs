@@ -67,9 +67,9 @@ impl Files {
         }
         let buckets = self.bucket_owners(shares.iter().map(|(bucket, ..)| *bucket).collect()).await?;
         let (identities, mut active) = (self.gateway().identities.directory.now(), Vec::new());
-        for (bucket, number, share) in shares {
-            let Some((bucket, owner)) = buckets.get(&bucket) else { continue };
-            if is_active(&identities, owner, share.issuer.as_deref()) && *owner != caller.user {
+        for (id, number, share) in shares {
+            let Some((bucket, owner)) = buckets.get(&id) else { continue };
+            if is_active(&identities, id, owner, share.issuer.as_deref()) && *owner != caller.user {
                 let issuer = share.issuer.clone().unwrap_or_else(|| owner.clone());
                 active.push((issuer, (bucket, owner, number, share)));
             }

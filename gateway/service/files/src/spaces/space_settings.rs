@@ -22,7 +22,7 @@ impl Space {
     /// Runs a command that configures the space's bucket, and audits it as `action`.
     ///
     /// # Errors
-    /// If the caller is neither the owner nor a member of the team.
+    /// If the caller is neither the owner nor a manager.
     #[boxed]
     pub async fn configure(
         &self,
@@ -33,7 +33,7 @@ impl Space {
         if !self.may_configure() {
             return fail(
                 ErrorKind::Denied,
-                "only the owner of a space, or a member of its team, can change its settings",
+                "only the owner of a space, or a manager of a team space, can change its settings",
             );
         }
         self.audited(action, details, self.run_configuration(command)).await

@@ -70,6 +70,12 @@ fn headline(identities: &Identities, language: Language, event: &Event) -> Strin
                 "{visitor} hat {files} in „{name}“ hochgeladen"
             )
         }
+        Event::NewFiles { files: 1, .. } => {
+            say!(language, "1 new file in “{name}”", "1 neue Datei in „{name}“")
+        }
+        Event::NewFiles { files, .. } => {
+            say!(language, "{files} new files in “{name}”", "{files} neue Dateien in „{name}“")
+        }
         Event::UnusualChanges { user, device, files, .. } => {
             let user = identities.display_name(user);
             say!(
@@ -144,7 +150,7 @@ pub(super) fn bundle(identities: &Identities, language: Language, events: &[Even
                 let [space, user, device] = [&target.bucket, user, device].map(|text| encoded(text));
                 path = format!("/rewind?space={space}&at={since_ms}&user={user}&device={device}");
             }
-            Event::Shared { .. } | Event::Uploaded { .. } => {}
+            Event::Shared { .. } | Event::Uploaded { .. } | Event::NewFiles { .. } => {}
         }
         blocks.push(Block::Link(open, path));
     }
@@ -159,6 +165,35 @@ pub(super) fn bundle(identities: &Identities, language: Language, events: &[Even
     }
     blocks.push(preferences_link(language));
     Some(Draft { language, subject, blocks })
+}
+
+fn utc(time_ms: u64) -> String {
+    rfc3339_s(time_ms).replace('T', " ").replace('Z', " UTC")
+}
+
+/// How a guest gets in: with a `token` that sets the first password, or by signing in.
+fn guest_link(language: Language, target: &Target, token: Option<&str>) -> [Block; 2] {
+    match token {
+        Some(token) => [
+            Block::Text(say!(
+                language,
+                "Choose a password to open it. Later, sign in with this email address.",
+                "Legen Sie ein Passwort fest, um die Freigabe zu öffnen. Später melden Sie sich mit dieser E-Mail-Adresse an."
+            )),
+            Block::Link(
+                pick(language, "Choose your password", "Passwort festlegen"),
+                format!("/invitation#{token}"),
+            ),
+        ],
+        None => [
+            Block::Text(say!(
+                language,
+                "Sign in with this email address. If you have no password yet, ask for one on the sign-in page.",
+                "Melden Sie sich mit dieser E-Mail-Adresse an. Falls Sie noch kein Passwort haben, fordern Sie es auf der Anmeldeseite an."
+            )),
+            Block::Link(pick(language, "Open in Holdfast", "In Holdfast öffnen"), path_of(target)),
+        ],
+    }
 }
 
 pub(super) fn letter(identities: &Identities, language: Language, letter: &Letter) -> Draft {
@@ -183,6 +218,23 @@ pub(super) fn letter(identities: &Identities, language: Language, letter: &Lette
                 say!(language, "{by} invited you to Holdfast", "{by} hat Sie zu Holdfast eingeladen"),
                 vec![Block::Text(text), link],
             )
+        }
+        Letter::GuestInvitation { by, target, message, link, end_ms, .. } => {
+            let shared = Event::Shared { by: by.clone(), target: target.clone(), can_edit: false };
+            let subject = headline(identities, language, &shared);
+            let mut blocks = vec![Block::Text(format!("{subject}."))];
+            blocks.extend(
+                message
+                    .iter()
+                    .flat_map(|text| text.lines())
+                    .filter(|line| !line.trim().is_empty())
+                    .map(|line| Block::Quote(line.to_owned())),
+            );
+            blocks.extend(end_ms.map(utc).map(|end| {
+                Block::Text(say!(language, "Your access ends on {end}.", "Ihr Zugang endet am {end}."))
+            }));
+            blocks.extend(guest_link(language, target, link.as_ref().map(|(token, _)| token.as_str())));
+            (subject, blocks)
         }
         Letter::PasswordReset { token, .. } => {
             let text = say!(
@@ -260,7 +312,7 @@ pub(super) fn letter(identities: &Identities, language: Language, letter: &Lette
         }
     };
     if let Some(until_ms) = letter.until_ms() {
-        let until = rfc3339_s(until_ms).replace('T', " ").replace('Z', " UTC");
+        let until = utc(until_ms);
         blocks.push(Block::Text(say!(
             language,
             "The link works once, until {until}.",

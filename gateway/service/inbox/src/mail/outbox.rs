@@ -4,7 +4,7 @@
 //! due again.
 
 use super::{check_address, settings};
-use crate::{Language, invalid, preferences};
+use crate::{Language, Target, invalid, preferences};
 use holdfast_boxed::boxed;
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_identity::{
@@ -31,11 +31,40 @@ const REASON_CHARS_MAX: usize = 500;
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Letter {
-    Invitation { user: String, by: String, token: String, until_ms: u64 },
-    PasswordReset { user: String, token: String, until_ms: u64 },
-    ConfirmAddress { user: String, token: String, until_ms: u64 },
-    AddressChanged { user: String, new_address: String },
-    Health { user: String, status: String, reasons: Vec<String> },
+    Invitation {
+        user: String,
+        by: String,
+        token: String,
+        until_ms: u64,
+    },
+    PasswordReset {
+        user: String,
+        token: String,
+        until_ms: u64,
+    },
+    ConfirmAddress {
+        user: String,
+        token: String,
+        until_ms: u64,
+    },
+    AddressChanged {
+        user: String,
+        new_address: String,
+    },
+    Health {
+        user: String,
+        status: String,
+        reasons: Vec<String>,
+    },
+    /// `link` is the token that sets the first password, with its expiry. `end_ms` is the end of the guest's access.
+    GuestInvitation {
+        user: String,
+        by: String,
+        target: Target,
+        message: Option<String>,
+        link: Option<(String, u64)>,
+        end_ms: Option<u64>,
+    },
 }
 
 impl Letter {
@@ -45,6 +74,7 @@ impl Letter {
             | Self::PasswordReset { user, .. }
             | Self::ConfirmAddress { user, .. }
             | Self::AddressChanged { user, .. }
+            | Self::GuestInvitation { user, .. }
             | Self::Health { user, .. } => user,
         }
     }
@@ -55,6 +85,7 @@ impl Letter {
             Self::Invitation { until_ms, .. }
             | Self::PasswordReset { until_ms, .. }
             | Self::ConfirmAddress { until_ms, .. } => Some(*until_ms),
+            Self::GuestInvitation { link, .. } => link.as_ref().map(|(_, until_ms)| *until_ms),
             Self::AddressChanged { .. } | Self::Health { .. } => None,
         }
     }
@@ -197,6 +228,17 @@ pub async fn queue(
     }
     let language = language.or(wanted.language).unwrap_or_default();
     push(meta, Content::Letter { to, language, letter }, unix_ms()).await
+}
+
+/// Tells a user's `old` address of its change. The change is already durable, so a failure is only logged.
+pub async fn report_address_change(meta: &Meta, user: &str, old: Option<String>, new: &str) {
+    let has_mail = current(meta).await.is_ok_and(|identities| settings(&identities).is_some());
+    if let Some(old) = old.filter(|old| has_mail && old != new) {
+        let letter = Letter::AddressChanged { user: user.to_owned(), new_address: new.to_owned() };
+        if let Err(error) = queue(meta, &old, None, letter).await {
+            tracing::warn!(%error, user, "the notice of a changed address could not be queued");
+        }
+    }
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,14 +1,16 @@
 //! The settings of the mail server. They are an identity record.
 
-use super::outbox::wake_sender;
+use super::{OAuth, outbox::wake_sender};
 use crate::invalid;
 use holdfast_boxed::boxed;
 use holdfast_gateway_common::outbound::tls_config;
 use holdfast_gateway_identity::{
-    Identities, IdentityError,
+    Identities, IdentityError, address,
     attached::{require_available, to_text},
     change::change,
+    sign_on::is_private_channel,
 };
+use holdfast_meta_raft_machine::cluster_version::TEAMS;
 use holdfast_meta_raft_server::Meta;
 use lettre::{Address, message::Mailbox};
 use serde::{Deserialize, Serialize};
@@ -21,9 +23,6 @@ pub const BUNDLE_SECONDS_DEFAULT: u64 = 60;
 
 /// One day. A larger number is a mistake in the unit.
 const BUNDLE_SECONDS_MAX: u64 = 24 * 3600;
-
-/// The limit of RFC 5321.
-const ADDRESS_BYTES_MAX: usize = 254;
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -42,7 +41,10 @@ pub struct Settings {
     pub port: u16,
     pub security: Security,
     pub username: Option<String>,
+    /// With `oauth`, the client secret.
     pub password: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub oauth: Option<OAuth>,
     /// The only certificates to trust. With `None`, the host's CAs are trusted.
     pub ca_pem: Option<String>,
     /// `ADDRESS` or `NAME <ADDRESS>`.
@@ -93,6 +95,16 @@ impl Settings {
                 "a password is never sent without TLS: choose starttls or tls, or remove the credentials",
             );
         }
+        if let Some(oauth) = &self.oauth {
+            if self.username.is_none() || oauth.client_id.is_empty() {
+                return invalid(
+                    "OAuth needs the mailbox as the user name, a client ID, and the client secret as the password",
+                );
+            }
+            if !is_private_channel(&oauth.token_url) {
+                return invalid("the OAuth token URL must begin with https://");
+            }
+        }
         if !(1..=BUNDLE_SECONDS_MAX).contains(&self.bundle_seconds) {
             return invalid(format!(
                 "the time for bundling notifications must be from 1 to {BUNDLE_SECONDS_MAX} seconds"
@@ -132,6 +144,12 @@ pub async fn set_settings(meta: &Meta, settings: Option<Settings>) -> Result<(),
         return invalid("the mail server's CA certificate must be in PEM format");
     }
     require_available(meta).await?;
+    // An older gateway would send the client secret to the mail server.
+    if settings.as_ref().is_some_and(|settings| settings.oauth.is_some()) && !meta.has_version(TEAMS).await? {
+        return Err(IdentityError::Busy(
+            "the cluster is being upgraded: try again after all hosts are upgraded",
+        ));
+    }
     let text = settings.as_ref().map(to_text).transpose()?;
     change(meta, |records| {
         match &text {
@@ -151,8 +169,7 @@ pub async fn set_settings(meta: &Meta, settings: Option<Settings>) -> Result<(),
 /// If it is anything else. Quoted and non-ASCII addresses are refused, because many servers do not deliver them.
 pub fn check_address(address: &str) -> Result<String, IdentityError> {
     let address = address.trim();
-    let is_plain = address.bytes().all(|byte| byte.is_ascii_graphic() && !b"\"<>[](),;:\\".contains(&byte));
-    if !is_plain || address.len() > ADDRESS_BYTES_MAX || address.parse::<Address>().is_err() {
+    if !address::is_plain(address) || address.parse::<Address>().is_err() {
         return invalid(
             "the email address is not valid: give one address in ASCII, such as name@example.org",
         );
@@ -171,6 +188,7 @@ pub(super) mod tests {
             security: Security::StartTls,
             username: Some("files".to_owned()),
             password: Some("hunter2".to_owned()),
+            oauth: None,
             ca_pem: None,
             from: "Holdfast <files@example.org>".to_owned(),
             web_url: "https://example.org/app".to_owned(),

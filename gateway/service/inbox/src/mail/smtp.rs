@@ -131,9 +131,14 @@ impl Connection {
         if let (Some(user), Some(password), true) =
             (&settings.username, &settings.password, connection.is_encrypted())
         {
-            let credentials = Credentials::new(user.clone(), password.clone());
+            let (mechanisms, secret): (&[Mechanism], _) = match &settings.oauth {
+                Some(oauth) => {
+                    (&[Mechanism::Xoauth2], oauth.access_token(password).await.map_err(Failure::Server)?)
+                }
+                None => (&[Mechanism::Plain, Mechanism::Login], password.clone()),
+            };
             connection
-                .auth(&[Mechanism::Plain, Mechanism::Login], &credentials)
+                .auth(mechanisms, &Credentials::new(user.clone(), secret))
                 .await
                 .map_err(Failure::of_server)?;
         }

@@ -1,0 +1,75 @@
+//! The routes for the members of team spaces, and for guests.
+
+use super::{Answer, Problem};
+use crate::{
+    Admin,
+    guests::{GuestEnd, GuestShown},
+    teams::TeamMember,
+    users::Search,
+};
+use axum::{
+    Json,
+    extract::{Path, Query, State},
+};
+use holdfast_gateway_identity::guests::GuestPolicy;
+use utoipa_axum::{router::OpenApiRouter, routes};
+
+pub fn routes() -> OpenApiRouter<Admin> {
+    OpenApiRouter::new()
+        .routes(routes!(team_members))
+        .routes(routes!(set_team_member))
+        .routes(routes!(guests))
+        .routes(routes!(set_guest_end))
+        .routes(routes!(guest_policy, set_guest_policy))
+}
+
+/// The users and groups of a team space, with their roles. Any other bucket has none.
+#[utoipa::path(get, path = "/v1/buckets/{bucket}/members", params(("bucket" = String, Path)),
+    responses((status = 200, body = Vec<TeamMember>), (status = 404, body = Problem)))]
+async fn team_members(State(admin): State<Admin>, Path(bucket): Path<String>) -> Answer<Vec<TeamMember>> {
+    admin.team_members(&bucket).await.map(Json)
+}
+
+/// Gives a user or a group a role in a team space, or removes it. Returns all members.
+#[utoipa::path(post, path = "/v1/buckets/{bucket}/set-member", params(("bucket" = String, Path)), request_body = TeamMember,
+    responses((status = 200, body = Vec<TeamMember>), (status = 400, body = Problem), (status = 404, body = Problem)))]
+async fn set_team_member(
+    State(admin): State<Admin>,
+    Path(bucket): Path<String>,
+    Json(member): Json<TeamMember>,
+) -> Answer<Vec<TeamMember>> {
+    admin.set_team_member(&bucket, member).await.map(Json)
+}
+
+/// The people whom users have invited from outside, by name. They are users too, and are disabled and deleted as such.
+#[utoipa::path(get, path = "/v1/guests", params(Search), responses((status = 200, body = Vec<GuestShown>)))]
+async fn guests(State(admin): State<Admin>, Query(page): Query<Search>) -> Answer<Vec<GuestShown>> {
+    admin.guests(page).await.map(Json)
+}
+
+/// Sets or removes a guest's end date.
+#[utoipa::path(patch, path = "/v1/guests/{user}", params(("user" = String, Path)), request_body = GuestEnd,
+    responses((status = 200, body = GuestShown), (status = 404, body = Problem)))]
+async fn set_guest_end(
+    State(admin): State<Admin>,
+    Path(name): Path<String>,
+    Json(end): Json<GuestEnd>,
+) -> Answer<GuestShown> {
+    admin.set_guest_end(&name, end).await.map(Json)
+}
+
+/// Whether users can invite guests, and from which domains.
+#[utoipa::path(get, path = "/v1/guest-policy", responses((status = 200, body = GuestPolicy)))]
+async fn guest_policy(State(admin): State<Admin>) -> Answer<GuestPolicy> {
+    admin.guest_policy().await.map(Json)
+}
+
+/// Replaces the guest policy. Existing guests have no access while it forbids them.
+#[utoipa::path(put, path = "/v1/guest-policy", request_body = GuestPolicy,
+    responses((status = 200, body = GuestPolicy), (status = 400, body = Problem)))]
+async fn set_guest_policy(
+    State(admin): State<Admin>,
+    Json(policy): Json<GuestPolicy>,
+) -> Answer<GuestPolicy> {
+    admin.set_guest_policy(policy).await.map(Json)
+}
