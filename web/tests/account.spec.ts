@@ -93,7 +93,7 @@ test('an administrator disables a user and resets their password @desktop', asyn
   await expect(admin.getByText('This user is disabled')).toBeHidden();
   await button(admin, 'Password reset link').click();
   await page.goto(await field(admin, 'Link').inputValue());
-  await choosePassword(page, user.name, NEW_PASSWORD);
+  await choosePassword(page, NEW_PASSWORD);
   await expect(page.getByRole('link', { name: user.space })).toBeVisible();
   await expect(page.getByRole('link', { name: /console/i })).toBeHidden();
 });

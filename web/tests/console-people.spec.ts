@@ -29,8 +29,8 @@ test('a user is invited, managed, and leaves @desktop @long', async ({ user, oth
       await button(carol, 'Set password').click();
     }
     await accept();
-    await button(carol, 'Go to sign-in').click();
-    await expect(button(carol, 'Sign in')).toBeVisible();
+    await expect(carol.getByRole('button', { name: /^Account menu/ })).toBeVisible();
+    await carol.context().clearCookies();
     await accept();
     await expect(carol.getByRole('alert')).toContainText('has been used');
     await checkScreen(carol, 'invitation');

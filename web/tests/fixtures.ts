@@ -10,6 +10,7 @@ import {
 } from '@playwright/test';
 import { Api } from './support/api.ts';
 import { PASSWORD, startServer, type Server } from './support/server.ts';
+import { startSmtp, type Smtp } from './support/smtp.ts';
 
 export { Api, expect, PASSWORD, startServer };
 
@@ -103,6 +104,16 @@ export const freshTest = test.extend<{ webPath: string; fresh: Server }>({
   baseURL: ({ fresh }, use) => use(fresh.url),
 });
 
+/** Also starts a real SMTP server. */
+export const mailTest = freshTest.extend<{ smtp: Smtp }>({
+  // eslint-disable-next-line no-empty-pattern -- Playwright reads a fixture's dependencies from this pattern
+  smtp: async ({}, use) => {
+    const smtp = await startSmtp();
+    await use(smtp);
+    await smtp.stop();
+  },
+});
+
 export function isPhone(page: Page): boolean {
   return (page.viewportSize()?.width ?? 0) <= 760;
 }
@@ -159,20 +170,17 @@ export async function upload(
 
 /** Fills in the sign-in page. */
 export async function signIn(page: Page, user: string, password = PASSWORD) {
-  await field(page, 'User name').fill(user);
+  await field(page, 'User name or email address').fill(user);
   await field(page, 'Password').fill(password);
   await button(page, 'Sign in').click();
 }
 
-/** Sets a password on the page of an invitation or reset link, and signs in with it. */
-export async function choosePassword(page: Page, user: string, password = PASSWORD) {
+/** Sets a password on the page of an invitation or reset link, which also signs in. */
+export async function choosePassword(page: Page, password = PASSWORD) {
   await field(page, 'New password').fill(password);
   await field(page, 'Repeat the new password').fill(password);
   await button(page, 'Set password').click();
-  await button(page, 'Go to sign-in').click();
-  // The invitation page also has a field "User name".
-  await expect(button(page, 'Sign in')).toBeVisible();
-  await signIn(page, user, password);
+  await expect(page.getByRole('button', { name: /^Account menu/ })).toBeVisible();
 }
 
 /** The content of the file viewer, without its toolbars. */

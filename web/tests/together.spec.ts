@@ -12,7 +12,7 @@ import {
   expectLoaded,
   field,
   folderUrl,
-  freshTest,
+  mailTest as test,
   isPhone,
   notification,
   openRow,
@@ -22,16 +22,6 @@ import {
   viewer,
 } from './fixtures.ts';
 import { image } from './support/samples.ts';
-import { startSmtp, type Smtp } from './support/smtp.ts';
-
-const test = freshTest.extend<{ smtp: Smtp }>({
-  // eslint-disable-next-line no-empty-pattern -- Playwright reads a fixture's dependencies from this pattern
-  smtp: async ({}, use) => {
-    const smtp = await startSmtp();
-    await use(smtp);
-    await smtp.stop();
-  },
-});
 
 const ALICE = { display_name: 'Alice Owner', email: 'alice@example.org' };
 const BOB = { display_name: 'Bob Colleague', email: 'bob@example.org' };
@@ -83,7 +73,7 @@ test('two people and a visitor work together', async ({ page, fresh, smtp, other
     await checkScreen(page, 'invitation-mailed');
 
     await bob.goto((await smtp.receive(BOB.email, '/invitation#')).link);
-    await choosePassword(bob, 'bob');
+    await choosePassword(bob);
     await expect(bob.getByText('This folder is empty')).toBeVisible();
   });
 
@@ -265,8 +255,7 @@ test('a user confirms an address by mail, and resets a forgotten password with i
     await expect(stranger.getByRole('heading', { name: 'Check your email' })).toBeVisible();
     await checkScreen(stranger, 'forgot-password-sent');
     await stranger.goto((await smtp.receive(ALICE.email, '/invitation#')).link);
-    await choosePassword(stranger, 'alice', 'another long password');
-    await expect(stranger.getByRole('button', { name: /^Account menu/ })).toBeVisible();
+    await choosePassword(stranger, 'another long password');
     await expect(api.call('GET', '/account')).rejects.toThrow('401');
   });
 });

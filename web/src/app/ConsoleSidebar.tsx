@@ -17,6 +17,7 @@ import {
   Share2,
   SlidersHorizontal,
   UserRound,
+  UserRoundPlus,
   UsersRound,
 } from 'lucide-react';
 import { Fragment } from 'react';
@@ -50,6 +51,7 @@ const SECTIONS = [
     links: [
       [t('Users'), routes.users, UserRound],
       [t('Groups'), routes.groups, UsersRound],
+      [t('Guests'), routes.guests, UserRoundPlus],
       [t('IAM'), routes.iam, Bot],
       [t('S3 keys'), routes.keys, KeyRound],
       [t('Sign-on'), routes.signOn, LogIn],

@@ -1,8 +1,8 @@
 import { useQuery } from '@tanstack/react-query';
-import { Compass, HardDrive, Plus } from 'lucide-react';
+import { Compass, FolderInput, HardDrive, Plus } from 'lucide-react';
 import { useState, type ComponentType, type ReactNode } from 'react';
 import { Redirect, Route, Switch } from 'wouter';
-import { spacesQuery, type Space } from '../api';
+import { spacesQuery, useUser, type Space } from '../api';
 import { isUnknownId, useAddress } from '../features/files/address';
 import { FilesPage } from '../features/files/FilesPage';
 import { useSpaceEvents } from '../features/files/live';
@@ -47,9 +47,17 @@ function NotFound({ title, children }: { title: string; children: string }) {
 
 function FirstSpace({ spaces }: { spaces: Space[] }) {
   const [creating, setCreating] = useState(false);
+  const isGuest = useUser()?.guest !== undefined;
   const first = spaces.find((space) => !space.shared) ?? spaces[0];
   usePageTitle(t('Files'));
   if (first) return <Redirect to={routes.files(first)} replace />;
+  if (isGuest) {
+    return (
+      <EmptyState icon={FolderInput} title={t('Nothing is shared with you')}>
+        {t('Files and folders that other people share with you appear here.')}
+      </EmptyState>
+    );
+  }
   const create = (
     <Button variant="primary" icon={Plus} onPress={() => setCreating(true)}>
       {t('Create a space')}

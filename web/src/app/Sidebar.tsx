@@ -114,11 +114,16 @@ export function Sidebar({
         <NavLink href={routes.homePage} icon={House}>
           {t('Home')}
         </NavLink>
-        <div className="nav-heading">
-          {t('Spaces')}
-          <IconButton label={t('New space')} icon={Plus} onPress={() => setCreating(true)} />
-        </div>
-        {spaces.isPending ? <Skeleton rows={2} /> : <ul aria-label={t('Spaces')}>{own}</ul>}
+        {!user.guest && (
+          <>
+            {' '}
+            <div className="nav-heading">
+              {t('Spaces')}
+              <IconButton label={t('New space')} icon={Plus} onPress={() => setCreating(true)} />
+            </div>
+            {spaces.isPending ? <Skeleton rows={2} /> : <ul aria-label={t('Spaces')}>{own}</ul>}
+          </>
+        )}
         {team.length > 0 && (
           <>
             <div className="nav-heading">{t('Team spaces')}</div>
@@ -138,7 +143,7 @@ export function Sidebar({
             {t('Admin console')}
           </NavLink>
         )}
-        <Quota />
+        {!user.guest && <Quota />}
       </div>
       {creating && <NewSpaceDialog onClose={() => setCreating(false)} />}
     </nav>

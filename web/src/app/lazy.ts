@@ -38,6 +38,9 @@ export const PreviewDialog = lazy(async () => ({
   default: (await import('../features/preview')).PreviewDialog,
 }));
 export const ShareDialog = lazy(async () => ({ default: (await import('../features/sharing')).ShareDialog }));
+export const MembersDialog = lazy(async () => ({
+  default: (await import('../features/sharing')).MembersDialog,
+}));
 export const SharedByMePage = lazy(async () => ({
   default: (await import('../features/sharing')).SharedByMePage,
 }));

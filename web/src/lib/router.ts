@@ -56,6 +56,7 @@ export const routes = {
     `${BASE}/console/buckets${queryString({ name, ...view })}`,
   users: withBase('/console/users'),
   groups: withBase('/console/groups'),
+  guests: withBase('/console/guests'),
   links: withBase('/console/links'),
   iam: withBase('/console/iam'),
   keys: withBase('/console/keys'),

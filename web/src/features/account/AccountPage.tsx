@@ -1,7 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import { accountQuery, api, unwrap, useUser, type Profile, type Schemas } from '../../api';
-import { formatBytes, formatDate } from '../../lib/format';
+import { formatBytes, formatDate, formatDateTime } from '../../lib/format';
 import { t } from '../../lib/i18n';
 import { navigate, routes, useLocation } from '../../lib/router';
 import {
@@ -49,7 +49,7 @@ export function AccountPage() {
   const tabs = [
     { id: 'general', label: t('General'), content: <General user={user} account={account} /> },
     { id: 'notifications', label: t('Notifications'), content: <NotificationSettings user={user} /> },
-    { id: 'apps', label: t('Apps'), content: <Clients user={user.name} account={account} /> },
+    { id: 'apps', label: t('Apps'), content: <Clients user={user} account={account} /> },
   ];
   return (
     <Page title={t('Account')} description={t('Signed in as {name}.', { name: who })}>
@@ -69,7 +69,7 @@ function General({ user, account }: { user: Profile; account: Schemas['Account']
     <>
       <ProfileSections user={user} account={account} />
       <LanguageChoice />
-      <Storage account={account} />
+      {user.guest ? <GuestAccess guest={user.guest} /> : <Storage account={account} />}
       {user.external ? (
         <Section
           title={t('Sign-in')}
@@ -97,11 +97,27 @@ function General({ user, account }: { user: Profile; account: Schemas['Account']
       )}
       <Devices user={user.name} account={account} />
       <AppPasswords user={user.name} />
-      <AccessKeys account={account} />
-      <IamUsers />
+      {!user.guest && <AccessKeys account={account} />}
+      {!user.guest && <IamUsers />}
       <SignOutEverywhere />
       {changing && <PasswordDialog onClose={() => setChanging(false)} />}
     </>
+  );
+}
+
+function GuestAccess({ guest: { invited_by: name, until_ms } }: { guest: Schemas['Guest'] }) {
+  return (
+    <Section
+      title={t('Guest')}
+      description={
+        until_ms === undefined
+          ? t('{name} invited you. You see only what is shared with you.', { name })
+          : t('{name} invited you. You see only what is shared with you, until {time}.', {
+              name,
+              time: formatDateTime(until_ms),
+            })
+      }
+    />
   );
 }
 

@@ -1,6 +1,6 @@
 // How to get and connect the clients. The server offers no downloads, so this names the files to ask for.
 import type { ReactNode } from 'react';
-import type { Schemas } from '../../api';
+import type { Profile, Schemas } from '../../api';
 import { rich, t } from '../../lib/i18n';
 import { routes } from '../../lib/router';
 import { CopyField, LinkButton, Notice } from '../../ui';
@@ -10,9 +10,13 @@ import { Section } from './parts';
 
 const code = (text: ReactNode) => <code>{text}</code>;
 
-export function Clients({ user, account }: { user: string; account: Schemas['Account'] }) {
+export function Clients({ user, account }: { user: Profile; account: Schemas['Account'] }) {
   const version = account.server_version;
-  const manage = <LinkButton href={routes.account}>{t('Manage passwords and keys')}</LinkButton>;
+  const manage = (
+    <LinkButton href={routes.account}>
+      {user.guest ? t('Manage app passwords') : t('Manage passwords and keys')}
+    </LinkButton>
+  );
   return (
     <>
       <Section
@@ -60,7 +64,7 @@ export function Clients({ user, account }: { user: string; account: Schemas['Acc
           </Notice>
         )}
       </Section>
-      {account.nextcloud_apps && <ConnectApp user={user} />}
+      {account.nextcloud_apps && <ConnectApp user={user.name} />}
       <Section
         title={t('Phones and tablets')}
         description={t(
@@ -71,13 +75,17 @@ export function Clients({ user, account }: { user: string; account: Schemas['Acc
       </Section>
       <Section
         title={t('Other programs')}
-        description={t(
-          'Finder, Explorer and file apps connect over WebDAV with an app password. Backup tools connect over S3 with a key.',
-        )}
+        description={
+          user.guest
+            ? t('Finder, Explorer and file apps connect over WebDAV with an app password.')
+            : t(
+                'Finder, Explorer and file apps connect over WebDAV with an app password. Backup tools connect over S3 with a key.',
+              )
+        }
         action={manage}
       >
         <CopyField label={t('WebDAV address')} value={`${appAddress()}/dav/`} />
-        <CopyField label={t('S3 endpoint')} value={reachable(account.s3_url)} />
+        {!user.guest && <CopyField label={t('S3 endpoint')} value={reachable(account.s3_url)} />}
       </Section>
     </>
   );

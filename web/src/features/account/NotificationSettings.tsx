@@ -14,7 +14,7 @@ const KINDS = [
   ['shares', t('Shares with me')],
   ['mentions', t('Mentions of me')],
   ['comments', t('Comments on my files and in my discussions')],
-  ['uploads', t('Uploads through my links')],
+  ['uploads', t('Uploads through my links, and new files in folders that I follow')],
   ['quota', t('Storage that is nearly full')],
   ['health', t('Changes in the health of the cluster')],
 ] as const;
@@ -55,7 +55,9 @@ export function NotificationSettings({ user }: { user: Profile }) {
           </tr>
         </thead>
         <tbody>
-          {KINDS.filter(([kind]) => kind !== 'health' || user.role).map(([kind, label]) => (
+          {KINDS.filter(
+            ([kind]) => (kind !== 'health' || user.role) && (kind !== 'quota' || !user.guest),
+          ).map(([kind, label]) => (
             <KindRow key={kind} kind={kind} label={label} stored={data[kind]} />
           ))}
         </tbody>

@@ -30,7 +30,8 @@ export function ProfileSections({ user, account }: { user: Profile; account: Acc
         title={t('Email address')}
         description={account.address ?? t('You have no email address.')}
         action={
-          !user.external && (
+          !user.external &&
+          !user.guest && (
             <Button onPress={() => setAddress(account.address ?? '')}>
               {account.address ? t('Change address') : t('Add address')}
             </Button>

@@ -13,7 +13,7 @@ import { JobsPage } from './jobs/JobsPage';
 import { LimitsPage } from './limits/LimitsPage';
 import { MailPage } from './mail/MailPage';
 import { OverviewPage } from './overview/OverviewPage';
-import { GroupsPage, IamPage, KeysPage, LinksPage, SharesPage, UsersPage } from './people';
+import { GroupsPage, GuestsPage, IamPage, KeysPage, LinksPage, SharesPage, UsersPage } from './people';
 import { SearchPage } from './search/SearchPage';
 import { SignOnPage } from './sign-on';
 import { TopologyPage } from './topology/TopologyPage';
@@ -43,6 +43,7 @@ export function Console() {
         <Route path={routes.links} component={LinksPage} />
         <Route path={routes.users} component={UsersPage} />
         <Route path={routes.groups} component={GroupsPage} />
+        <Route path={routes.guests} component={GuestsPage} />
         <Route path={routes.signOn} component={SignOnPage} />
         <Route path={routes.mail} component={MailPage} />
         <Route path={routes.audit} component={AuditPage} />

@@ -1,30 +1,21 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link2, Share2 } from 'lucide-react';
 import { useState } from 'react';
-import {
-  api,
-  hasThumbnail,
-  spaceName,
-  thumbnailUrl,
-  unwrap,
-  type Entry,
-  type Schemas,
-  type Space,
-} from '../../api';
+import { hasThumbnail, spaceName, thumbnailUrl, type Entry, type Space } from '../../api';
 import { formatBytes, formatDateTime } from '../../lib/format';
 import { t } from '../../lib/i18n';
-import { baseName, joinPath, parentPath } from '../../lib/paths';
-import { Badge, Button, displayName, ErrorState, FileIcon, Name, Skeleton } from '../../ui';
+import { joinPath, parentPath } from '../../lib/paths';
+import { Button, displayName, ErrorState, FileIcon, Skeleton } from '../../ui';
 import { Thumbnail } from '../files/Thumbnail';
+import { AccessNotes, GrantRow, LinkedRow } from '../sharing/access';
 import { copyAddress } from '../sharing/copy';
+import { accessQuery } from '../sharing/queries';
 import { ShareDialog } from '../sharing/ShareDialog';
-import { loginOf, PersonIcon, personLabel } from '../sharing/Suggestions';
-
-const ROLE_NAMES: Record<string, string> = { owner: t('Owner'), editor: t('Editor'), viewer: t('Viewer') };
 
 export function Overview({ space, path, entry }: { space: Space; path: string; entry: Entry }) {
   const [isSharing, setSharing] = useState(false);
   const { kind, bytes, files, folders, modified_ms, lock } = entry;
+  const sender = useQuery(accessQuery(space, path)).data?.sender;
   const facts: [string, string | false][] = [
     [t('Location'), path !== '' && displayName(joinPath(spaceName(space), parentPath(path)))],
     [t('Size'), (kind === 'file' || files !== undefined) && formatBytes(bytes)],
@@ -41,6 +32,13 @@ export function Overview({ space, path, entry }: { space: Space; path: string; e
     ],
     [t('Modified'), modified_ms !== undefined && formatDateTime(modified_ms)],
     [t('Locked by'), lock !== undefined && lock.user],
+    [
+      t('Sent by'),
+      sender !== undefined &&
+        (sender
+          ? t('“{name}” (unverified name), through an upload link', { name: displayName(sender) })
+          : t('A visitor, through an upload link')),
+    ],
   ];
   const picture =
     kind === 'file' && hasThumbnail(entry.name) && thumbnailUrl(space, path, entry.version, 1600);
@@ -86,74 +84,18 @@ export function Overview({ space, path, entry }: { space: Space; path: string; e
   );
 }
 
-function describeReason({ reason, folder }: Schemas['AccessGrant'], space: Space): string {
-  switch (reason) {
-    case 'owner':
-      return t('Owns the space');
-    case 'team':
-      return t('Members of the team space');
-    case 'share':
-      return t('Shared directly');
-    case 'folder_share':
-      return folder === undefined
-        ? t('Through a folder above')
-        : t('Has access to all of “{name}”', { name: displayName(baseName(folder) || spaceName(space)) });
-  }
-}
-
 function Access({ space, path }: { space: Space; path: string }) {
-  const { data, error, refetch } = useQuery({
-    queryKey: ['access', space.id, path],
-    queryFn: () => unwrap(api.GET('/api/v1/files/access', { params: { query: { space: space.id, path } } })),
-  });
+  const { data, error, refetch } = useQuery(accessQuery(space, path));
   if (!data) return error ? <ErrorState error={error} onRetry={refetch} /> : <Skeleton rows={2} />;
-  const { grants, links = 0, links_above = 0 } = data;
   return (
     <>
       <ul className="list" aria-label={t('Who has access')}>
-        {grants.map((grant, index) => (
-          <li key={index} className="list-row">
-            <PersonIcon user={grant.who.user} />
-            <div className="grow">
-              <div className="row">
-                <Name>{personLabel(grant.who)}</Name>
-                {grant.includes_you && <Badge>{t('You')}</Badge>}
-                {grant.suspended && <Badge tone="warning">{t('Suspended')}</Badge>}
-              </div>
-              <p className="muted small">
-                {[loginOf(grant.who), describeReason(grant, space)].filter(Boolean).join(' · ')}
-              </p>
-            </div>
-            <span className="muted small details-role">{ROLE_NAMES[grant.role] ?? grant.role}</span>
-          </li>
+        {data.grants.map((grant, index) => (
+          <GrantRow key={index} space={space} grant={grant} />
         ))}
-        {links + links_above > 0 && (
-          <li className="list-row">
-            <Link2 className="muted" size={20} aria-hidden />
-            <div className="grow">
-              {t('Anyone with a link')}
-              {links > 0 && (
-                <p className="muted small">
-                  {t('{count, plural, one {# link} other {# links}} to this item', { count: links })}
-                </p>
-              )}
-              {links_above > 0 && (
-                <p className="muted small">
-                  {t('{count, plural, one {# link to a folder} other {# links to folders}} above', {
-                    count: links_above,
-                  })}
-                </p>
-              )}
-            </div>
-          </li>
-        )}
+        <LinkedRow space={space} access={data} />
       </ul>
-      {data.has_more && (
-        <p className="muted small">{t('More people have access than this list can show.')}</p>
-      )}
-      {data.has_other_rules && (
-        <p className="muted small">{t('A bucket policy or an ACL may give or deny further access.')}</p>
-      )}
+      <AccessNotes access={data} />
     </>
   );
 }

@@ -3,7 +3,7 @@ import { useState } from 'react';
 import { api, unwrap } from '../../api';
 import { t } from '../../lib/i18n';
 import { routes } from '../../lib/router';
-import { Button, displayName, TextField } from '../../ui';
+import { Button, displayName, Skeleton, TextField } from '../../ui';
 import { NewPasswordFields } from '../account/NewPasswordFields';
 import { EntryForm } from './EntryForm';
 import { EntryFrame } from './EntryFrame';
@@ -37,8 +37,22 @@ function SignInButton() {
 function ChoosePassword({ token, user }: { token: string; user: string }) {
   const [password, setPassword] = useState('');
   const accept = useMutation({
-    mutationFn: () => unwrap(api.POST('/api/v1/invitation', { body: { token, password } })),
+    mutationFn: async () => {
+      const accepted = await unwrap(api.POST('/api/v1/invitation', { body: { token, password } }));
+      // The sign-in page handles a second step, and explains a refusal.
+      const session = await unwrap(
+        api.POST('/api/v1/session', { body: { user: accepted.user, password } }),
+      ).catch(() => undefined);
+      if (session?.user) location.replace(routes.home);
+      return { user: accepted.user, isSignedIn: session?.user !== undefined };
+    },
   });
+  if (accept.data?.isSignedIn)
+    return (
+      <EntryFrame title={t('Your password is set')}>
+        <Skeleton rows={1} />
+      </EntryFrame>
+    );
   if (accept.data) {
     return (
       <EntryFrame
@@ -61,6 +75,7 @@ function ChoosePassword({ token, user }: { token: string; user: string }) {
           label={t('User name')}
           name="username"
           autoComplete="username"
+          hint={t('If your account has an email address, you can sign in with that too.')}
           isReadOnly
           value={displayName(user)}
         />

@@ -71,7 +71,7 @@ export function SignInPage({ notice }: { notice?: string }) {
         onSubmit={() => signIn.mutate(undefined)}
       >
         <TextField
-          label={t('User name')}
+          label={t('User name or email address')}
           name="username"
           autoComplete="username"
           autoFocus={!ssoLabel}

@@ -22,8 +22,9 @@ function Mark({ label, part, children }: { label: string; part?: string; childre
 
 function EntryMarks({ id, entry, marks }: { id: string; entry: Entry; marks: Marks }) {
   const isFavourite = marks.favourites.has(entry.id);
-  const isShared = marks.shared.has(entry.name);
-  const isLinked = marks.linked.has(entry.name);
+  const isShared = marks.shared.has(entry.name) || marks.allShared;
+  const hasLink = marks.linked.has(entry.name);
+  const isLinked = hasLink || marks.allLinked;
   const count = marks.comments.get(entry.name) ?? 0;
   if (!isFavourite && !isShared && !isLinked && count === 0) return null;
   return (
@@ -39,7 +40,7 @@ function EntryMarks({ id, entry, marks }: { id: string; entry: Entry; marks: Mar
         </Mark>
       )}
       {isLinked && (
-        <Mark label={t('Has a public link')}>
+        <Mark label={hasLink ? t('Has a public link') : t('In a folder with a public link')}>
           <Link2 size={14} aria-hidden />
         </Mark>
       )}

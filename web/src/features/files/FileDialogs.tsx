@@ -2,6 +2,7 @@ import type { Entry, EntryKind } from '../../api';
 import {
   ConflictDialog,
   ContentSearchDialog,
+  MembersDialog,
   ShareDialog,
   TransferDialog,
   VersionsDialog,
@@ -14,7 +15,7 @@ import { NameDialog } from './NameDialog';
 import { createFolder, describe, remove, removePermanently, rename, type Place } from './operations';
 
 export type OpenDialog =
-  | { type: 'create' | 'rename-space' | 'remove-space' | 'decline' | 'content-search' }
+  | { type: 'create' | 'rename-space' | 'remove-space' | 'decline' | 'content-search' | 'members' }
   | { type: 'new-text' | 'new-markdown' }
   | { type: 'rename' | 'resolve' | 'lock'; entry: Entry }
   | { type: 'move' | 'copy'; entries: Entry[] }
@@ -114,6 +115,8 @@ export function FileDialogs({
       return <ConflictDialog place={place} copy={dialog.entry} onClose={onClose} />;
     case 'share':
       return <ShareDialog space={space} path={dialog.path} kind={dialog.kind} onClose={onClose} />;
+    case 'members':
+      return <MembersDialog space={space} onClose={onClose} />;
     case 'versions':
       return <VersionsDialog space={space} path={dialog.path} onClose={onClose} />;
     case 'decline':

@@ -33,7 +33,9 @@ export function LockDialog({ place, entry, onClose }: { place: Place; entry: Ent
       <Dialog title={title} onClose={onClose}>
         {explanation}
         {canWrite(space) && (
-          <Notice>{t('Only {holder} or the owner of the space can break the lock.', { holder })}</Notice>
+          <Notice>
+            {t('Only {holder}, or the owner or a manager of the space, can break the lock.', { holder })}
+          </Notice>
         )}
       </Dialog>
     );

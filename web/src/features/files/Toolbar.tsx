@@ -20,9 +20,10 @@ import {
   Search,
   Share2,
   Trash2,
+  UsersRound,
   X,
 } from 'lucide-react';
-import { canWrite, startDownload, zipUrl } from '../../api';
+import { canWrite, isTeamSpace, startDownload, zipUrl } from '../../api';
 import { useIsPhone } from '../../lib/hooks';
 import { t } from '../../lib/i18n';
 import { navigate, routes } from '../../lib/router';
@@ -32,6 +33,7 @@ import { copyAddress } from '../sharing/copy';
 import { UploadMenu } from '../uploads';
 import { commandsFor, type CommandId } from './commands';
 import type { OpenDialog } from './FileDialogs';
+import { FollowItem } from './FollowItem';
 import type { Marks } from './marks';
 import type { Place } from './operations';
 import { sortDirection, sortKey, systemFiles, toggleSort, view } from './order';
@@ -150,6 +152,12 @@ export function FolderToolbar({ place, id, onDialog, ...details }: FolderToolbar
                 {t('Share')}
               </MenuItem>
             )}
+            {isTeamSpace(space) && !path && (
+              <MenuItem icon={UsersRound} onAction={() => onDialog({ type: 'members' })}>
+                {t('Members')}
+              </MenuItem>
+            )}
+            {isFolder && <FollowItem place={place} />}
             {isFolder && id !== undefined && (
               <MenuItem icon={Link2} onAction={() => void copyAddress({ id }, space)}>
                 {t('Copy link')}

@@ -1,7 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { ArrowUp, ChevronRight, FolderPlus } from 'lucide-react';
 import { useRef, useState } from 'react';
-import { canWrite, spaceLabel, spaceName, spacesQuery, type Entry } from '../../api';
+import { canWrite, spaceLabel, spaceName, spacesQuery, useUser, type Entry } from '../../api';
 import { t } from '../../lib/i18n';
 import { joinPath, parentPath } from '../../lib/paths';
 import {
@@ -91,6 +91,7 @@ export function TransferDialog({ verb, from, entries, onClose }: TransferDialogP
   const spaces = (useQuery(spacesQuery).data ?? []).filter(
     (space) => canWrite(space) && space.kind === 'folder',
   );
+  const isGuest = useUser()?.guest !== undefined;
   const [chosen, setChosen] = useState(from);
   const [creating, setCreating] = useState(false);
   const list = useRef<HTMLDivElement>(null);
@@ -106,7 +107,11 @@ export function TransferDialog({ verb, from, entries, onClose }: TransferDialogP
   if (!first) {
     return (
       <Dialog title={title} onClose={onClose}>
-        <Notice>{t('You have no space to copy to. Create a space first.')}</Notice>
+        <Notice>
+          {isGuest
+            ? t('You cannot add files to any folder. Download a copy instead.')
+            : t('You have no space to copy to. Create a space first.')}
+        </Notice>
       </Dialog>
     );
   }

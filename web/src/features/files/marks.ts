@@ -11,6 +11,9 @@ export interface Marks {
   shared: ReadonlySet<string>;
   /** By name. */
   linked: ReadonlySet<string>;
+  /** Through the folder or one above it. */
+  allShared?: boolean;
+  allLinked?: boolean;
   /** By id. */
   favourites: ReadonlySet<string>;
   /** By name. */
@@ -21,12 +24,21 @@ function indexMarks(reply: Schemas['FolderMarks']): Marks {
   return {
     shared: new Set(reply.shared),
     linked: new Set(reply.linked),
+    allShared: reply.all_shared,
+    allLinked: reply.all_linked,
     favourites: new Set(reply.favourites),
     comments: new Map(reply.comments.map(({ name, count }) => [name, count])),
   };
 }
 
-const NO_MARKS = indexMarks({ shared: [], linked: [], favourites: [], comments: [] });
+const NO_MARKS = indexMarks({
+  shared: [],
+  linked: [],
+  all_shared: false,
+  all_linked: false,
+  favourites: [],
+  comments: [],
+});
 
 /** A folder's marks, with the comments of the files in view. There are none if the request fails. */
 export function useMarks({ space, path }: Place) {

@@ -5,6 +5,7 @@ import {
   ChartPie,
   Check,
   CheckCheck,
+  FilePlus,
   MessageSquare,
   Settings,
   ShieldAlert,
@@ -35,6 +36,7 @@ const ICONS = {
   mentioned: AtSign,
   commented: MessageSquare,
   uploaded: Upload,
+  new_files: FilePlus,
   quota: ChartPie,
   unusual_changes: ShieldAlert,
 };

@@ -31,6 +31,11 @@ export function describe(item: Notification): string {
           )
         : t('A visitor uploaded {count, plural, one {# file} other {# files}} to “{name}”.', upload);
     }
+    case 'new_files':
+      return t('{count, plural, one {# new file} other {# new files}} in “{name}”.', {
+        ...values,
+        count: item.files ?? 1,
+      });
     case 'unusual_changes':
       return t(
         'Unusual changes in “{name}”: {person} changed, renamed or deleted at least {count, number} files using “{device}”.',

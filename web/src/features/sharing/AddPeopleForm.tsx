@@ -2,23 +2,42 @@ import { useMutation, useQuery } from '@tanstack/react-query';
 import { X } from 'lucide-react';
 import { useId, useRef, useState } from 'react';
 import { Button as AriaButton, Form } from 'react-aria-components';
-import { groupSubject, queryClient, type Role, type Space } from '../../api';
+import { groupSubject, queryClient } from '../../api';
 import { useDebounced } from '../../lib/hooks';
 import { t } from '../../lib/i18n';
-import { Button, ErrorNotice, Name, Select } from '../../ui';
-import { peopleQuery, putShare, ROLES } from './queries';
+import { Button, ErrorNotice, Name, Notice, Select, TextField, toast } from '../../ui';
+import { endOfDay } from './link-draft';
+import { peopleQuery, type Invitation } from './queries';
 import { personLabel, SuggestionList, useSuggestions, type Person } from './Suggestions';
 
 const SUGGESTION_DELAY_MS = 150;
 
+/** The server's limit. */
+const MESSAGE_MAX = 1000;
+
 /** Typed text is a login or an address, unless only a group has exactly that name. */
-async function subjectOf(text: string): Promise<string> {
+async function lookUp(text: string) {
   const found = await queryClient.query(peopleQuery(text)).catch(() => undefined);
   const exists = (subject: string) => found?.matches.some(({ user }) => user === subject);
-  return exists(groupSubject(text)) && !exists(text) ? groupSubject(text) : text;
+  const subject = exists(groupSubject(text)) && !exists(text) ? groupSubject(text) : text;
+  return { subject, isOutside: found?.can_invite ?? false };
 }
 
-export function AddPeopleForm({ space, path }: { space: Space; path: string }) {
+interface Props<Role> {
+  /** The first is preselected. */
+  roles: readonly [{ value: Role; label: string }, ...{ value: Role; label: string }[]];
+  submitLabel: string;
+  /** Whether an outside address gets an invitation. */
+  allowsGuests?: boolean;
+  onAdd: (user: string, role: Role, invitation?: Invitation) => Promise<void>;
+}
+
+export function AddPeopleForm<Role extends string>({
+  roles,
+  submitLabel,
+  allowsGuests = false,
+  onAdd,
+}: Props<Role>) {
   const id = useId();
   const input = useRef<HTMLInputElement>(null);
   // Arrow keys in the dialog's tabs keep their focus, and a phone's keyboard would cover the list of people.
@@ -27,13 +46,16 @@ export function AddPeopleForm({ space, path }: { space: Space; path: string }) {
   );
   const [text, setText] = useState('');
   const [chosen, setChosen] = useState<Person[]>([]);
-  const [role, setRole] = useState<Role>('viewer');
+  const [role, setRole] = useState(roles[0].value);
+  const [message, setMessage] = useState('');
+  const [lastDay, setLastDay] = useState('');
   const drop = (person: Person) => setChosen((all) => all.filter(({ user }) => user !== person.user));
 
   const typed = text.trim();
   const search = useDebounced(typed, SUGGESTION_DELAY_MS);
   const { data } = useQuery({ ...peopleQuery(search), enabled: search !== '' });
   const found = search === typed ? data : undefined;
+  const invites = allowsGuests && found?.can_invite === true;
   const matches = found?.matches.filter((match) => !chosen.some(({ user }) => user === match.user)) ?? [];
   const suggestions = useSuggestions(typed, matches, (person) => {
     setChosen([...chosen, person]);
@@ -42,13 +64,21 @@ export function AddPeopleForm({ space, path }: { space: Space; path: string }) {
 
   // After a failure, the form holds only the people who have no share yet.
   const add = useMutation({
-    mutationFn: async () => {
+    mutationFn: async (isAnnounced: boolean) => {
       for (const person of chosen) {
-        await putShare(space, path, person.user, role);
+        await onAdd(person.user, role);
         drop(person);
       }
       if (!typed) return;
-      await putShare(space, path, await subjectOf(typed), role);
+      const { subject, isOutside } = await lookUp(typed);
+      if (allowsGuests && isOutside) {
+        // No mail goes out before the form has said so.
+        if (!isAnnounced) return;
+        await onAdd(subject, role, { message, until_ms: lastDay ? endOfDay(lastDay) : undefined });
+        toast(t('Shared with {address} as a guest.', { address: typed }));
+        setMessage('');
+        setLastDay('');
+      } else await onAdd(subject, role);
       setText((current) => (current === text ? '' : current));
     },
   });
@@ -59,7 +89,7 @@ export function AddPeopleForm({ space, path }: { space: Space; path: string }) {
       onSubmit={(event) => {
         event.preventDefault();
         suggestions.dismiss();
-        if (!add.isPending) add.mutate();
+        if (!add.isPending) add.mutate(invites);
       }}
     >
       <div className="field sharing-people">
@@ -108,13 +138,49 @@ export function AddPeopleForm({ space, path }: { space: Space; path: string }) {
         </div>
         <SuggestionList {...suggestions.listProps} />
       </div>
-      <Select label={t('Role')} value={role} options={ROLES} onChange={setRole} />
+      <Select label={t('Role')} value={role} options={roles} onChange={setRole} />
       <Button type="submit" variant="primary" isPending={add.isPending}>
-        {t('Share')}
+        {invites ? t('Invite') : submitLabel}
       </Button>
+      {invites && (
+        <div className="stack sharing-add-status">
+          <Notice tone="accent">
+            {t(
+              'An invitation will be mailed to {address}. As a guest, this person sees only what is shared with them.',
+              { address: typed },
+            )}
+          </Notice>
+          <div className="field">
+            <label className="field-label" htmlFor={`${id}-message`}>
+              {t('Message (optional)')}
+            </label>
+            <textarea
+              id={`${id}-message`}
+              className="input sharing-message"
+              rows={2}
+              dir="auto"
+              maxLength={MESSAGE_MAX}
+              value={message}
+              onChange={(event) => setMessage(event.target.value)}
+            />
+          </div>
+          <TextField
+            label={t('Last day (optional)')}
+            hint={t(
+              'After it, the guest loses all access, also to what others have shared. Only the person who first invited the guest can change it.',
+            )}
+            type="date"
+            max="9999-12-31"
+            value={lastDay}
+            onChange={setLastDay}
+            validate={(day) => (endOfDay(day) < Date.now() ? t('Choose today or a later day.') : null)}
+          />
+        </div>
+      )}
       <div className="sharing-add-status">
         <p className="field-hint" role="status">
           {found?.matches.length === 0 &&
+            !invites &&
             !add.isError &&
             t('No suggestions. Enter the complete user name or email address.')}
         </p>

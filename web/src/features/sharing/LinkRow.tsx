@@ -6,6 +6,7 @@ import { formatBytes, formatDate, formatDateTime, formatWhen } from '../../lib/f
 import { t } from '../../lib/i18n';
 import {
   Badge,
+  Button,
   ConfirmDialog,
   ErrorState,
   FormDialog,
@@ -19,7 +20,7 @@ import { copyUrl } from './copy';
 import { changedSettings, draftOf } from './link-draft';
 import { LinkFields } from './LinkFields';
 import { describeRules, isRestricted } from './LinkRules';
-import { editLink, linkPolicyQuery, removeLink } from './queries';
+import { adoptLink, editLink, linkPolicyQuery, removeLink } from './queries';
 import './sharing.css';
 
 type Link = Schemas['Link'];
@@ -60,7 +61,7 @@ function Facts({ facts }: { facts: (string | false)[] }) {
 
 /** `children` say what is shared, where the list covers several items. */
 export function LinkRow({ space, link, children }: { space: Space; link: Link; children?: ReactNode }) {
-  const [dialog, setDialog] = useState<'edit' | 'remove'>();
+  const [dialog, setDialog] = useState<'edit' | 'remove' | 'adopt'>();
   const close = () => setDialog(undefined);
   const [now] = useState(Date.now);
   const { kind, label, creator, url_path, hidden } = link;
@@ -89,14 +90,17 @@ export function LinkRow({ space, link, children }: { space: Space; link: Link; c
           <p className="muted small">
             {link.in_trash
               ? t('It works again if the folder is restored.')
-              : isMine
-                ? t('The link rules have ended it.')
-                : t('The link rules have ended it, or its creator can no longer share here.')}
+              : link.adoptable
+                ? t('Its creator can no longer share here. Adopt it to make it work again.')
+                : isMine
+                  ? t('The link rules have ended it.')
+                  : t('The link rules have ended it, or its creator can no longer share here.')}
           </p>
         )}
         {hidden && !ended && <p className="muted small">{HIDDEN[hidden]}</p>}
       </div>
       <div className="sharing-link-actions">
+        {link.adoptable && <Button onPress={() => setDialog('adopt')}>{t('Adopt')}</Button>}
         {url_path && !ended && (
           <IconButton
             label={t('Copy link')}
@@ -110,6 +114,19 @@ export function LinkRow({ space, link, children }: { space: Space; link: Link; c
         <IconButton label={t('Remove link')} icon={Trash2} onPress={() => setDialog('remove')} />
       </div>
       {dialog === 'edit' && <EditDialog space={space} link={link} onClose={close} />}
+      {dialog === 'adopt' && (
+        <ConfirmDialog
+          title={t('Adopt this link?')}
+          confirmLabel={t('Adopt')}
+          onClose={close}
+          onConfirm={() => adoptLink(space, link.id)}
+        >
+          {t(
+            'It works again, in your name. It keeps its address, which {creator} knows. To keep {creator} out, create a new link instead.',
+            { creator },
+          )}
+        </ConfirmDialog>
+      )}
       {dialog === 'remove' && (
         <ConfirmDialog
           title={t('Remove this link?')}

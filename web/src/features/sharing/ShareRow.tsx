@@ -4,16 +4,19 @@ import type { ReactNode } from 'react';
 import { useUser, type Role, type Schemas, type Space } from '../../api';
 import { t } from '../../lib/i18n';
 import { Badge, Button, IconButton, Name, Select, toast, toastError } from '../../ui';
+import { GuestEnd } from './access';
 import { adoptShare, putShare, removeShare, ROLES } from './queries';
 import { loginOf, PersonIcon, personLabel } from './Suggestions';
 
 interface RowProps {
   space: Space;
+  share: Schemas['Share'];
+  guest?: Schemas['Guest'];
   /** What is shared, where the list covers several items. */
   children?: ReactNode;
 }
 
-export function ShareRow({ space, share, children }: RowProps & { share: Schemas['Share'] }) {
+export function ShareRow({ space, share, guest, children }: RowProps) {
   const { path, user, role, issuer, suspended, in_trash } = share;
   const me = useUser()?.name;
   const name = personLabel(share);
@@ -41,10 +44,12 @@ export function ShareRow({ space, share, children }: RowProps & { share: Schemas
       <div className="grow">
         <div className="row wrap">
           <Name>{name}</Name>
-          {login && <Name className="muted small">{login}</Name>}
+          {login && !guest && <Name className="muted small">{login}</Name>}
+          {guest && <Badge tone="accent">{t('Guest')}</Badge>}
           {suspended && <Badge tone="warning">{in_trash ? t('In trash') : t('Suspended')}</Badge>}
         </div>
         {children}
+        {guest && <GuestEnd guest={guest} />}
         {in_trash ? (
           <p className="muted small">{t('It works again if the folder is restored.')}</p>
         ) : suspended ? (
@@ -66,7 +71,7 @@ export function ShareRow({ space, share, children }: RowProps & { share: Schemas
           {t('Adopt')}
         </Button>
       ) : (
-        <Select
+        <Select<Role>
           label={t('Role of {name}', { name })}
           hideLabel
           value={change.isPending ? change.variables : role}

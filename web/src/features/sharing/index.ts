@@ -1,2 +1,3 @@
+export { MembersDialog } from './MembersDialog';
 export { ShareDialog } from './ShareDialog';
 export { SharedByMePage } from './SharedByMePage';

@@ -1,11 +1,23 @@
 import { queryOptions } from '@tanstack/react-query';
-import { api, queryClient, unwrap, type Role, type Schemas, type Space } from '../../api';
+import { api, queryClient, spacesQuery, unwrap, type Role, type Schemas, type Space } from '../../api';
 import { t } from '../../lib/i18n';
 
 export const sharesQuery = (space: Space) =>
   queryOptions({
     queryKey: ['shares', space.id],
     queryFn: () => unwrap(api.GET('/api/v1/shares', { params: { query: { space: space.id } } })),
+  });
+
+export const accessQuery = (space: Space, path: string) =>
+  queryOptions({
+    queryKey: ['access', space.id, path],
+    queryFn: () => unwrap(api.GET('/api/v1/files/access', { params: { query: { space: space.id, path } } })),
+  });
+
+export const membersQuery = (space: Space) =>
+  queryOptions({
+    queryKey: ['members', space.id],
+    queryFn: () => unwrap(api.GET('/api/v1/members', { params: { query: { space: space.id } } })),
   });
 
 export const linksQuery = (space: Space) =>
@@ -34,17 +46,27 @@ export const peopleQuery = (q: string) =>
   });
 
 /** The details panel and the marks in lists follow too. */
-function reload(list: 'shares' | 'links', space: Space) {
-  for (const name of ['access', 'marks']) void queryClient.invalidateQueries({ queryKey: [name, space.id] });
-  return queryClient.invalidateQueries({ queryKey: [list, space.id] });
+function reload(list: 'shares' | 'links' | 'members', space: Space) {
+  void queryClient.invalidateQueries({ queryKey: ['marks', space.id] });
+  return Promise.all(
+    [list, 'access'].map((name) => queryClient.invalidateQueries({ queryKey: [name, space.id] })),
+  );
 }
 
 const reloadShares = (space: Space) => reload('shares', space);
 export const reloadLinks = (space: Space) => reload('links', space);
 
+export type Invitation = Pick<Schemas['NewShare'], 'message' | 'until_ms'>;
+
 /** Adds a person or a group, or changes their role. */
-export async function putShare(space: Space, path: string, user: string, role: Role) {
-  await unwrap(api.PUT('/api/v1/shares', { body: { space: space.id, path, user, role } }));
+export async function putShare(
+  space: Space,
+  path: string,
+  user: string,
+  role: Role,
+  invitation?: Invitation,
+) {
+  await unwrap(api.PUT('/api/v1/shares', { body: { space: space.id, path, user, role, ...invitation } }));
   await reloadShares(space);
 }
 
@@ -64,12 +86,35 @@ export async function editLink(space: Space, id: string, change: Omit<Schemas['L
   await reloadLinks(space);
 }
 
+export async function adoptLink(space: Space, id: string) {
+  await unwrap(api.POST('/api/v1/links/{id}/adopt', { params: { path: { id } }, body: { space: space.id } }));
+  await reloadLinks(space);
+}
+
 export async function removeLink(space: Space, id: string) {
   await unwrap(api.DELETE('/api/v1/links/{id}', { params: { path: { id }, query: { space: space.id } } }));
   await reloadLinks(space);
 }
 
-export const ROLES: { value: Role; label: string }[] = [
+/** The user's own role can have changed, and with it the list of spaces. */
+async function reloadMembers(space: Space) {
+  await queryClient.invalidateQueries(spacesQuery);
+  await reload('members', space);
+}
+
+export async function putMember(space: Space, user: string, role: Schemas['TeamRole']) {
+  await unwrap(api.PUT('/api/v1/members', { body: { space: space.id, user, role } }));
+  await reloadMembers(space);
+}
+
+export async function removeMember(space: Space, user: string) {
+  await unwrap(api.DELETE('/api/v1/members', { params: { query: { space: space.id, user } } }));
+  await reloadMembers(space);
+}
+
+export const ROLES = [
   { value: 'viewer', label: t('Viewer') },
   { value: 'editor', label: t('Editor') },
-];
+] as const;
+
+export const TEAM_ROLES = [...ROLES, { value: 'manager', label: t('Manager') }] as const;

@@ -2,6 +2,7 @@ import { useInfiniteQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import {
   api,
+  isTeamSpace,
   ownerLabel,
   queryClient,
   spaceChanged,
@@ -49,7 +50,11 @@ export function StoragePage({ space }: { space: Space }) {
         {space.role === 'owner' ? (
           <Uploads space={space} />
         ) : (
-          <Notice>{t('Only the owner, {owner}, can see them.', { owner: ownerLabel(space.owner) })}</Notice>
+          <Notice>
+            {isTeamSpace(space)
+              ? t('Only managers of the team space can see them.')
+              : t('Only the owner, {owner}, can see them.', { owner: ownerLabel(space.owner) })}
+          </Notice>
         )}
       </Section>
     </Page>

@@ -1,7 +1,7 @@
 import { useInfiniteQuery, useQuery } from '@tanstack/react-query';
 import { ArrowUp, ChevronRight, Share, Upload } from 'lucide-react';
 import { useState } from 'react';
-import { api, canWrite, spaceLabel, spaceName, spacesQuery, unwrap, type Space } from '../../api';
+import { api, canWrite, spaceLabel, spaceName, spacesQuery, useUser, unwrap, type Space } from '../../api';
 import { formatBytes } from '../../lib/format';
 import { t } from '../../lib/i18n';
 import { joinPath, parentPath } from '../../lib/paths';
@@ -46,11 +46,14 @@ export function ShareTargetPage() {
 
 function Destination({ files, spaces }: { files: File[]; spaces: Space[] }) {
   const [place, setPlace] = useState({ id: '', path: '' });
+  const isGuest = useUser()?.guest !== undefined;
   const space = spaces.find(({ id }) => id === place.id) ?? spaces[0];
   if (!space) {
     return (
       <EmptyState icon={Upload} title={t('You have no space to upload to')}>
-        {t('Create a space, then share the files again.')}
+        {isGuest
+          ? t('Ask for a folder that you can edit, then share the files again.')
+          : t('Create a space, then share the files again.')}
       </EmptyState>
     );
   }

@@ -81,6 +81,7 @@ function Server({ settings }: { settings: Settings }) {
             [t('Port'), String(settings.port)],
             [t('Security'), SECURITY_OPTIONS.find(({ value }) => value === settings.security)?.label],
             [t('User name'), settings.username],
+            [t('Token URL'), settings.oauth?.token_url],
             [t('Sender'), settings.from],
             [t('Address of this web app'), settings.web_url],
             [t('Bundling time'), formatDuration(settings.bundle_seconds)],

@@ -11,9 +11,19 @@ export const SECURITY_OPTIONS = [
   { value: 'none', label: t('Not encrypted') },
 ] as const;
 
-const EXAMPLES = { host: 'smtp.example.org', from: 'Holdfast <files@example.org>' };
+const SIGN_INS = [
+  { value: 'password', label: t('Password') },
+  { value: 'oauth', label: t('OAuth (Microsoft 365)') },
+] as const;
 
-type TextKey = 'host' | 'username' | 'password' | 'ca_pem' | 'from' | 'web_url';
+const EXAMPLES = {
+  scope: 'https://outlook.office365.com/.default',
+  host: 'smtp.example.org',
+  from: 'Holdfast <files@example.org>',
+};
+
+type TextKey =
+  'host' | 'username' | 'password' | 'ca_pem' | 'from' | 'web_url' | 'token_url' | 'client_id' | 'scope';
 
 export function SettingsDialog({ saved, onClose }: { saved?: Settings; onClose: () => void }) {
   const [draft, setDraft] = useState(() => toDraft(saved, location.origin + BASE));
@@ -22,6 +32,7 @@ export function SettingsDialog({ saved, onClose }: { saved?: Settings; onClose: 
     onChange: (value: string) => setDraft({ ...draft, [key]: value }),
   });
   const isEncrypted = draft.security !== 'none';
+  const isOAuth = draft.signIn === 'oauth';
   const isKept = keepsPassword(saved, draft);
   return (
     <ChangeDialog
@@ -56,22 +67,55 @@ export function SettingsDialog({ saved, onClose }: { saved?: Settings; onClose: 
           onChange={(port) => setDraft({ ...draft, port })}
         />
       </div>
+      {isEncrypted && (
+        <Select
+          label={t('Sign-in method')}
+          value={draft.signIn}
+          options={SIGN_INS}
+          onChange={(signIn) => setDraft({ ...draft, signIn })}
+        />
+      )}
+      {isEncrypted && isOAuth && (
+        <>
+          <TextField
+            label={t('Token URL')}
+            inputMode="url"
+            autoComplete="off"
+            isRequired
+            {...field('token_url')}
+          />
+          <div className="mail-fields">
+            <TextField label={t('Client ID')} autoComplete="off" isRequired {...field('client_id')} />
+            <TextField
+              label={t('Scope (optional)')}
+              placeholder={EXAMPLES.scope}
+              autoComplete="off"
+              {...field('scope')}
+            />
+          </div>
+        </>
+      )}
       {isEncrypted ? (
         <div className="mail-fields">
           <TextField
             label={t('User name')}
-            hint={t('Leave it empty if the server needs no sign-in.')}
+            hint={
+              isOAuth
+                ? t('The mailbox that sends the mail.')
+                : t('Leave it empty if the server needs no sign-in.')
+            }
+            isRequired={isOAuth}
             autoComplete="off"
             {...field('username')}
           />
           <TextField
-            label={t('Password')}
+            label={isOAuth ? t('Client secret') : t('Password')}
             type="password"
             autoComplete="new-password"
             placeholder={isKept ? t('Unchanged') : undefined}
             hint={
               saved?.has_password
-                ? t('Enter it again when you change the server, port, user name or CA.')
+                ? t('Enter it again when you change the server, port, user name, CA or token URL.')
                 : undefined
             }
             isRequired={draft.username.trim() !== '' && !isKept}

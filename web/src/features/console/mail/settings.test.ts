@@ -24,6 +24,19 @@ test('credentials are left out without TLS', () => {
   expect(order).toMatchObject({ username: null, password: null });
 });
 
+test('stored OAuth settings are saved again, and keep their secret only for the same token URL', () => {
+  const oauth = { token_url: 'https://login.example.org/token', client_id: 'files', scope: null };
+  const saved = { ...SAVED, oauth };
+  const draft = toDraft(saved, '');
+  expect(toOrder(draft).oauth).toEqual(oauth);
+  const changes: Partial<Draft>[] = [{}, { token_url: 'https://example.org' }, { signIn: 'password' }];
+  expect(changes.map((change) => keepsPassword(saved, { ...draft, ...change }))).toEqual([
+    true,
+    false,
+    false,
+  ]);
+});
+
 test.each<[Partial<Draft>, boolean]>([
   [{}, true],
   [{ from: 'other@example.org' }, true],

@@ -10,6 +10,10 @@ export interface Draft {
   security: Security;
   username: string;
   password: string;
+  signIn: 'password' | 'oauth';
+  token_url: string;
+  client_id: string;
+  scope: string;
   ca_pem: string;
   from: string;
   web_url: string;
@@ -25,6 +29,10 @@ export function toDraft(saved: Settings | undefined, appUrl: string): Draft {
     security: saved?.security ?? 'starttls',
     username: saved?.username ?? '',
     password: '',
+    signIn: saved?.oauth ? 'oauth' : 'password',
+    token_url: saved?.oauth?.token_url ?? '',
+    client_id: saved?.oauth?.client_id ?? '',
+    scope: saved?.oauth?.scope ?? '',
     ca_pem: saved?.ca_pem ?? '',
     from: saved?.from ?? '',
     web_url: saved?.web_url ?? appUrl,
@@ -47,6 +55,14 @@ export function toOrder(draft: Draft): AdminSchemas['MailOrder'] {
     security: draft.security,
     username: username || null,
     password: (username && draft.password) || null,
+    oauth:
+      username && draft.signIn === 'oauth'
+        ? {
+            token_url: draft.token_url.trim(),
+            client_id: draft.client_id.trim(),
+            scope: draft.scope.trim() || null,
+          }
+        : null,
     ca_pem: draft.security !== 'none' && draft.ca_pem.trim() ? draft.ca_pem : null,
     from: draft.from.trim(),
     web_url: draft.web_url.trim(),
@@ -59,5 +75,8 @@ export function keepsPassword(saved: Settings | undefined, draft: Draft): boolea
   if (!saved?.has_password) return false;
   const order = toOrder(draft);
   const keys = ['host', 'port', 'username', 'ca_pem'] as const;
-  return keys.every((key) => order[key] === (saved[key] ?? null));
+  return (
+    order.oauth?.token_url === saved.oauth?.token_url &&
+    keys.every((key) => order[key] === (saved[key] ?? null))
+  );
 }

@@ -84,7 +84,12 @@ function TeamSpaceDialog({ group, onClose }: Props) {
   }
   return (
     <ChangeDialog title={t('New team space')} submitLabel={t('Create')} onSubmit={create} onClose={onClose}>
-      <p>{t('Every member of {group} can read, change and share its files.', { group })}</p>
+      <p>
+        {t(
+          'The members of {group} become its managers: they can read, change and share its files, and add other members.',
+          { group },
+        )}
+      </p>
       <TextField
         label={t('Name')}
         hint={t('3 to 63 lower-case letters, digits or hyphens. It must be unique on this server.')}

@@ -1,6 +1,7 @@
 import './people.css';
 
 export { GroupsPage } from './GroupsPage';
+export { GuestsPage } from './GuestsPage';
 export { IamPage } from './IamPage';
 export { KeysPage } from './keys';
 export { LinksPage } from './LinksPage';
