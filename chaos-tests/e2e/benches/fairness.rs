@@ -27,6 +27,9 @@ const MEASURE_FOR: Duration = Duration::from_secs(15);
 /// Clients of each kind of heavy request.
 const CLIENTS: usize = 16;
 
+/// Clients that never read their answer. Together, those would exceed the memory.
+const UNREAD: usize = 700;
+
 struct Cgroup {
     own: PathBuf,
     limited: PathBuf,
@@ -142,6 +145,8 @@ fn main() {
         alice.put("docs", &format!("many/file-{number}"), b"x");
         bob.put("quiet", &format!("file-{number}"), b"x");
     }
+    let comment = json!({ "space": "docs", "path": "many/file-0", "text": "\u{1F600}".repeat(4000) });
+    (0..100).for_each(|_| drop(ok(alice.json("POST", "/comments", comment.clone()))));
     let large = noise(1, 16 << 20);
     alice.put("docs", "large/file", &large);
     alice.put("docs", "fits.jpg", &progressive_jpeg(4400));
@@ -189,6 +194,15 @@ fn main() {
                 socket
             })
             .collect();
+        // Each answer has 1.6 MB, and is never read.
+        let comments = alice.head("GET", &at("/comments", "path", "many/file-0"), 0);
+        let unread: Vec<TcpStream> = (0..UNREAD)
+            .map(|_| {
+                let mut socket = TcpStream::connect(&alice.address).expect("a connection");
+                socket.write_all(comments.as_bytes()).expect("the request is sent");
+                socket
+            })
+            .collect();
         for (web, method, target, body) in heavy.iter().flat_map(|request| [request; CLIENTS]) {
             let (stop, served) = (&stop, &served);
             scope.spawn(move || {
@@ -208,6 +222,7 @@ fn main() {
         drop(unfinished);
         let during = measure(&probes);
         stop.store(true, Ordering::Relaxed);
+        drop(unread);
         during
     });
 

@@ -12,10 +12,15 @@ use std::{
 
 const PYTHON: &str = "/usr/bin/python3";
 
-/// Accepts every recipient, except addresses that begin with `unknown`.
+/// Accepts every recipient, except addresses that begin with `unknown`. XOAUTH2 takes the token `granted` for the user `files`.
 const HANDLER: &str = "
 from aiosmtpd.handlers import Mailbox
+from aiosmtpd.smtp import AuthResult
+import base64
 class Handler(Mailbox):
+    async def auth_XOAUTH2(self, server, args):
+        is_right = base64.b64decode(args[-1]) == b'user=files\\x01auth=Bearer granted\\x01\\x01'
+        return AuthResult(success=is_right, handled=False)
     async def handle_RCPT(self, server, session, envelope, address, options):
         if address.startswith('unknown'):
             return '550 no such mailbox'

@@ -1,7 +1,10 @@
 //! Walks every route of the OpenAPI document as users who must be refused.
 
-use crate::client::{Web, each, ok, refused, url};
-use holdfast_e2e::{client::Response, devices::World, workspace_root};
+use crate::{
+    client::{Web, each, ok, refused, url},
+    teams::{allow_guests, invite},
+};
+use holdfast_e2e::{client::Response, devices::World, possible, smtp::Smtp, workspace_root};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
@@ -55,8 +58,23 @@ fn routes(document: &Value) -> Vec<(String, String)> {
 
 #[test]
 fn every_route_refuses_who_has_no_right() {
+    walk_all_routes(false);
+}
+
+#[test]
+fn every_route_obeys_the_roles_of_a_team_and_refuses_guests() {
+    walk_all_routes(true);
+}
+
+/// The space `docs` is alice's own, or a team space that she manages.
+fn walk_all_routes(is_team: bool) {
     let world = World::new();
-    let alice = Web::alice(&world);
+    let (alice, admin) = (Web::alice(&world), Web::administrator(&world));
+    if is_team {
+        ok(admin.admin("POST", "/user-groups", json!({ "name": "design" })));
+        ok(admin.admin("POST", "/user-groups/design/add-member", json!({ "user": "alice" })));
+        ok(admin.admin("POST", "/buckets/docs/hand-over", json!({ "to": "group:design" })));
+    }
     let version = alice.put("docs", "plans/a.png", SECRET.as_bytes())["entry"]["version"].clone();
     let file_id = alice.put("docs", "plans/a.png", SECRET.as_bytes())["entry"]["id"].clone();
     alice.put("docs", "plans/gone.txt", b"gone");
@@ -67,10 +85,18 @@ fn every_route_refuses_who_has_no_right() {
         ok(alice.json("POST", "/links", json!({ "space": "docs", "path": "plans", "kind": "download" })));
     let [viewer, outsider, former, disabled] =
         ["viewer", "outsider", "former", "disabled"].map(|user| Web::new_user(&world, user));
+    let giving = if is_team { "/members" } else { "/shares" };
     for (user, role) in [("viewer", "viewer"), ("former", "editor"), ("disabled", "editor")] {
-        ok(alice.json("PUT", "/shares", json!({ "space": "docs", "path": "", "user": user, "role": role })));
+        ok(alice.json("PUT", giving, json!({ "space": "docs", "path": "", "user": user, "role": role })));
     }
-    ok(alice.send("DELETE", "/shares?space=docs&path=&user=former", b""));
+    ok(alice.send("DELETE", &format!("{giving}?space=docs&path=&user=former"), b""));
+    let guests = is_team.then(|| possible("aiosmtpd", Smtp::start())).flatten().map(|smtp| {
+        allow_guests(&admin, &smtp);
+        let share = |user: &str| json!({ "space": "docs", "path": "", "user": user, "role": "viewer" });
+        let guests = ["kim@example.net", "lee@example.net"].map(|user| invite(&alice, &smtp, share(user)));
+        world.operate(&["guest", "end", "lee@example.net", "--at", "2020-01-01"]);
+        guests
+    });
     world.operate(&["user", "disable", "disabled"]);
     let signed_out = Web::sign_in(world.web(), "alice");
     ok(signed_out.send("DELETE", "/session", b""));
@@ -88,12 +114,13 @@ fn every_route_refuses_who_has_no_right() {
         "/files/move/undo id": "1", "/trash/restore id": "1", "/trash/purge id": "1", "location": "eA",
         "/files/by-id id": ok(alice.get("/files/entry", &[("space", "docs"), ("path", "plans/a.png")]))["id"],
         "address": "new@example.org", "/account/iam/{kind} kind": "users", "disabled": true, "flow": "0-guess",
-        "start_ms": 0, "slot_ms": 1_u64 << 40, "device": "laptop",
+        "following": true, "/files/follow path": "plans", "/links/{id}/adopt id": link["id"], "start_ms": 0, "slot_ms": 1_u64 << 40, "device": "laptop",
         "at_ms": ok(alice.get("/versions", &[("space", "docs"), ("path", "plans/a.png")]))[1]["modified_ms"],
     }));
     let document = ok(alice.get("/openapi.json", &[]));
     let state = || {
-        ["/activity", "/shares", "/links", "/trash"].map(|route| ok(alice.get(route, &[("space", "docs")])))
+        ["/activity", "/shares", "/links", "/trash", "/members"]
+            .map(|route| ok(alice.get(route, &[("space", "docs")])))
     };
     let before = state();
 
@@ -104,9 +131,11 @@ fn every_route_refuses_who_has_no_right() {
         let mut all = routes(&document);
         all.sort_by_key(|(method, route)| method == "DELETE" && route == "/session");
         all.sort_by_key(|(_, route)| route == "/account/sign-out-everywhere");
-        all.retain(|(_, route)| route != "/events" || web.headers != viewer.headers);
+        let mut readers = [&viewer].into_iter().chain(guests.as_ref().map(|[guest, _]| guest));
+        let reads = readers.any(|reader| reader.headers == web.headers);
+        all.retain(|(_, route)| route != "/events" || !reads);
         // A viewer may decline the share, which the other routes still need.
-        all.retain(|(_, route)| route != "/shares/decline" || web.headers != viewer.headers);
+        all.retain(|(_, route)| route != "/shares/decline" || !reads);
         for (method, route) in all {
             let response = samples.call(web, &document, &method, &route);
             assert!(response.status < 500, "{method} {route}: {}", response.text());
@@ -117,7 +146,8 @@ fn every_route_refuses_who_has_no_right() {
         open
     };
     let set = |routes: &[&[&str]]| routes.concat().into_iter().map(str::to_owned).collect::<BTreeSet<_>>();
-    for web in [&Web::stranger(world.web()), &signed_out, &disabled] {
+    let ended = guests.as_ref().map(|[_, ended]| ended);
+    for web in [&Web::stranger(world.web()), &signed_out, &disabled].into_iter().chain(ended) {
         assert_eq!(
             open_to(web, &[401]),
             set(&[
@@ -182,10 +212,18 @@ fn every_route_refuses_who_has_no_right() {
         "POST /files/sharing-counts",
         "GET /activity",
         "GET /changes",
+        "GET /members",
+        "GET /files/follow",
+        "PUT /files/follow",
     ];
     assert_eq!(open_to(&outsider, &[403, 404]), set(&[own_account]));
     assert_eq!(open_to(&former, &[403, 404]), set(&[own_account]));
     assert_eq!(open_to(&viewer, &[403, 404]), set(&[own_account, reading]));
+    if let Some([guest, _]) = &guests {
+        let mut expected = set(&[own_account, reading]);
+        expected.remove("POST /spaces");
+        assert_eq!(open_to(guest, &[403, 404]), expected);
+    }
     assert_eq!(state(), before);
     assert_eq!(world.client().get("/docs/plans/a.png"), SECRET.as_bytes());
 }

@@ -45,4 +45,5 @@ mod spelling;
 mod team_replication;
 mod team_setup;
 mod team_spaces;
+mod teams;
 mod two_step;

@@ -26,7 +26,7 @@ enum Outcome {
     Pauses,
 }
 
-const EVENTS: [Event; 12] = [
+const EVENTS: [Event; 13] = [
     Event::Disabled,
     Event::Deleted,
     Event::SignedOutEverywhere,
@@ -35,6 +35,7 @@ const EVENTS: [Event; 12] = [
     Event::TotpRequired,
     Event::RoleLowered,
     Event::RemovedFromTeam,
+    Event::RemovedAsMember,
     Event::SpacesHandedOver,
     Event::SharesRevoked,
     Event::LinksSwitchedOff,
@@ -49,24 +50,24 @@ const TABLE: [Row; 16] = {
     use Credential::*;
     use Outcome::*;
     [
-        //                disabled deleted signed removed  password TOTP   role    left    handed  shares  links  revoked
-        //                                 out    by SCIM  reset           lowered team    over    revoked off    itself
-        (Session,        [Ends,    Ends,   Ends,  Ends,    Ends,    Ends,  Stays,  Pauses, Pauses, Stays,  Stays, Ends]),
-        (EventStream,    [Ends,    Ends,   Ends,  Ends,    Ends,    Ends,  Stays,  Ends,   Ends,   Stays,  Stays, Ends]),
-        (AppPassword,    [Pauses,  Ends,   Ends,  Ends,    Stays,   Stays, Stays,  Pauses, Pauses, Stays,  Stays, Ends]),
-        (Device,         [Pauses,  Ends,   Ends,  Ends,    Stays,   Stays, Stays,  Pauses, Pauses, Stays,  Stays, Ends]),
-        (PairingCode,    [Ends,    Ends,   Ends,  Ends,    Ends,    Stays, Stays,  Stays,  Stays,  Stays,  Stays, Ends]),
-        (AccessKey,      [Pauses,  Ends,   Ends,  Ends,    Stays,   Stays, Stays,  Pauses, Pauses, Stays,  Stays, Ends]),
-        (IamUserKey,     [Pauses,  Ends,   Ends,  Ends,    Stays,   Stays, Stays,  Stays,  Pauses, Stays,  Stays, Ends]),
-        (StsSession,     [Ends,    Ends,   Ends,  Ends,    Stays,   Stays, Stays,  Pauses, Pauses, Stays,  Stays, Ends]),
-        (PresignedUrl,   [Pauses,  Ends,   Ends,  Ends,    Stays,   Stays, Stays,  Pauses, Pauses, Stays,  Stays, Ends]),
-        (GivenShare,     [Pauses,  Ends,   Stays, Pauses,  Stays,   Stays, Stays,  Pauses, Stays,  Ends,   Stays, Ends]),
-        (ReceivedShare,  [Pauses,  Ends,   Stays, Pauses,  Stays,   Stays, Stays,  Stays,  Stays,  Ends,   Stays, Ends]),
-        (Link,           [Pauses,  Ends,   Stays, Pauses,  Stays,   Stays, Stays,  Pauses, Ends,   Stays,  Ends,  Ends]),
-        (UploadLink,     [Pauses,  Ends,   Stays, Pauses,  Stays,   Stays, Stays,  Pauses, Ends,   Stays,  Ends,  Ends]),
-        (ConsoleSession, [Ends,    Ends,   Ends,  Ends,    Ends,    Ends,  Pauses, Stays,  Stays,  Stays,  Stays, Ends]),
-        (PasswordLink,   [Ends,    Ends,   Ends,  Ends,    Stays,   Stays, Ends,   Stays,  Stays,  Stays,  Stays, Ends]),
-        (DownloadLink,   [Ends,    Ends,   Ends,  Ends,    Stays,   Stays, Ends,   Stays,  Stays,  Stays,  Stays, Stays]),
+        //                disabled deleted signed removed  password TOTP   role    left    removed handed  shares  links  revoked
+        //                                 out    by SCIM  reset           lowered group   member  over    revoked off    itself
+        (Session,        [Ends,    Ends,   Ends,  Ends,    Ends,    Ends,  Stays,  Pauses, Pauses, Pauses, Stays,  Stays, Ends]),
+        (EventStream,    [Ends,    Ends,   Ends,  Ends,    Ends,    Ends,  Stays,  Ends,   Ends,   Ends,   Stays,  Stays, Ends]),
+        (AppPassword,    [Pauses,  Ends,   Ends,  Ends,    Stays,   Stays, Stays,  Pauses, Pauses, Pauses, Stays,  Stays, Ends]),
+        (Device,         [Pauses,  Ends,   Ends,  Ends,    Stays,   Stays, Stays,  Pauses, Pauses, Pauses, Stays,  Stays, Ends]),
+        (PairingCode,    [Ends,    Ends,   Ends,  Ends,    Ends,    Stays, Stays,  Stays,  Stays,  Stays,  Stays,  Stays, Ends]),
+        (AccessKey,      [Pauses,  Ends,   Ends,  Ends,    Stays,   Stays, Stays,  Pauses, Pauses, Pauses, Stays,  Stays, Ends]),
+        (IamUserKey,     [Pauses,  Ends,   Ends,  Ends,    Stays,   Stays, Stays,  Stays,  Stays,  Pauses, Stays,  Stays, Ends]),
+        (StsSession,     [Ends,    Ends,   Ends,  Ends,    Stays,   Stays, Stays,  Pauses, Pauses, Pauses, Stays,  Stays, Ends]),
+        (PresignedUrl,   [Pauses,  Ends,   Ends,  Ends,    Stays,   Stays, Stays,  Pauses, Pauses, Pauses, Stays,  Stays, Ends]),
+        (GivenShare,     [Pauses,  Ends,   Stays, Pauses,  Stays,   Stays, Stays,  Pauses, Pauses, Stays,  Ends,   Stays, Ends]),
+        (ReceivedShare,  [Pauses,  Ends,   Stays, Pauses,  Stays,   Stays, Stays,  Stays,  Stays,  Stays,  Ends,   Stays, Ends]),
+        (Link,           [Pauses,  Ends,   Stays, Pauses,  Stays,   Stays, Stays,  Pauses, Pauses, Ends,   Stays,  Ends,  Ends]),
+        (UploadLink,     [Pauses,  Ends,   Stays, Pauses,  Stays,   Stays, Stays,  Pauses, Pauses, Ends,   Stays,  Ends,  Ends]),
+        (ConsoleSession, [Ends,    Ends,   Ends,  Ends,    Ends,    Ends,  Pauses, Stays,  Stays,  Stays,  Stays,  Stays, Ends]),
+        (PasswordLink,   [Ends,    Ends,   Ends,  Ends,    Stays,   Stays, Ends,   Stays,  Stays,  Stays,  Stays,  Stays, Ends]),
+        (DownloadLink,   [Ends,    Ends,   Ends,  Ends,    Stays,   Stays, Ends,   Stays,  Stays,  Stays,  Stays,  Stays, Stays]),
     ]
 };
 

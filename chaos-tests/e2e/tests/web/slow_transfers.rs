@@ -1,7 +1,7 @@
 //! More slow uploads and downloads than the memory could hold, through each front end.
 
 use crate::{
-    client::{Web, url},
+    client::{Web, ok, url},
     moves::plain_bucket,
 };
 use holdfast_e2e::{
@@ -9,6 +9,7 @@ use holdfast_e2e::{
     devices::{Device, World},
     eventually, noise,
 };
+use serde_json::json;
 use std::{
     fs,
     io::{self, Read, Write},
@@ -215,4 +216,32 @@ fn requests_beyond_the_limit_on_connections_are_asked_to_try_again() {
     assert_eq!(Web::stranger(world.web()).raw("GET", "/health/ready", b"").status, 200);
     served.clear();
     eventually("there is room again", || !is_refused(&connect()));
+}
+
+#[test]
+fn unread_responses_take_only_their_users_share_of_memory() {
+    let world = World::with(&["--download-memory", "64MiB"]);
+    let (alice, bob) = (Web::alice(&world), Web::new_user(&world, "bob"));
+    alice.put("docs", "a.txt", b"text");
+    ok(alice.json("PUT", "/shares", json!({ "space": "docs", "path": "", "user": "bob", "role": "viewer" })));
+    for _ in 0..100 {
+        ok(alice.json(
+            "POST",
+            "/comments",
+            json!({ "space": "docs", "path": "a.txt", "text": "\u{1F600}".repeat(4000) }),
+        ));
+    }
+    let target = url("/api/v1/comments", &[("space", "docs"), ("path", "a.txt")]);
+    let begin = || {
+        let (mut stream, mut status) = (TcpStream::connect(&bob.address).expect("it listens"), [0; 12]);
+        stream.write_all(bob.head("GET", &target, 0).as_bytes()).expect("it is open");
+        stream.read_exact(&mut status).expect("an answer");
+        (&status == b"HTTP/1.1 200").then_some(stream)
+    };
+    // Each takes 1.6 MB of a share of 16 MiB.
+    let mut unread: Vec<_> = (0..30).map_while(|_| begin()).collect();
+    assert_eq!(unread.len(), 10);
+    assert_eq!([&bob, &alice].map(|web| web.raw("GET", &target, b"").status), [429, 200]);
+    unread.clear();
+    eventually("the user has room again", || begin().is_some());
 }

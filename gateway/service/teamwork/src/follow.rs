@@ -25,6 +25,9 @@ const PREFIX: &str = "follow/";
 /// Folders that one user follows in one space. Each costs some queries whenever the space changes.
 const FOLLOWED_MAX: u32 = 100;
 
+/// After that many at once, a user can follow one more folder in this time. The cluster's records are limited.
+const FOLLOW_PAUSE: Duration = Duration::from_secs(10 * 60);
+
 const PAGE: u32 = 1000;
 
 /// The pause between rounds is at least this, and at least [`PAUSE_FACTOR`] times the last round.
@@ -84,6 +87,17 @@ pub async fn set_following(
             "you can follow at most {FOLLOWED_MAX} folders in a space: follow one above them instead"
         );
         return Err(GatewayError::new(ErrorKind::Invalid, text));
+    }
+    if files
+        .accounts()
+        .count_attempt(&format!("follow/{}", caller.user), FOLLOWED_MAX, FOLLOW_PAUSE)
+        .await?
+        .is_some()
+    {
+        return Err(GatewayError::new(
+            ErrorKind::Invalid,
+            "you have just followed many folders: try again in 10 min",
+        ));
     }
     let (address, is_secure) = (caller.peer.address.ip(), caller.peer.is_secure());
     Ok(records(files).put(&name, &Follow { seen: space.history_point().await?, address, is_secure }).await?)

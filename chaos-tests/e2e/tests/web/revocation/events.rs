@@ -17,6 +17,8 @@ pub enum Event {
     TotpRequired,
     RoleLowered,
     RemovedFromTeam,
+    /// The space lists the person as a manager, who is not in its group.
+    RemovedAsMember,
     SpacesHandedOver,
     SharesRevoked,
     LinksSwitchedOff,
@@ -45,6 +47,7 @@ impl Event {
             Self::RemovedFromTeam => {
                 site.manage("POST", "/user-groups/team/remove-member", json!({ "user": name }))
             }
+            Self::RemovedAsMember => person.set_role(site, None),
             Self::SpacesHandedOver => {
                 site.manage("POST", &format!("{user}/hand-over"), json!({ "to": "heir" }))
             }
@@ -77,6 +80,7 @@ impl Event {
             Self::RemovedFromTeam => {
                 site.manage("POST", "/user-groups/team/add-member", json!({ "user": name }))
             }
+            Self::RemovedAsMember => person.set_role(site, Some("manager")),
             Self::SpacesHandedOver => {
                 site.manage("POST", &format!("/buckets/{space}/hand-over"), json!({ "to": name }));
             }

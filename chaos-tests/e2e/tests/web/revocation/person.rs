@@ -10,7 +10,7 @@ use serde_json::json;
 
 pub struct Person {
     pub name: String,
-    /// The space on which credentials are tried. It is the person's own, except for [`Event::RemovedFromTeam`].
+    /// The space on which credentials are tried. It is the person's own, except for the events of teams.
     pub space: String,
     /// The SCIM resource of a user of the provider.
     pub scim_path: Option<String>,
@@ -32,10 +32,24 @@ impl Person {
             site.manage("POST", "/user-groups/team/add-member", json!({ "user": name }));
             site.manage("POST", "/buckets", json!({ "name": person.space, "owner": "group:team" }));
         }
+        if event == Event::RemovedAsMember {
+            person.space = "project-files".to_owned();
+            site.manage("POST", "/user-groups", json!({ "name": "project" }));
+            site.manage("POST", "/buckets", json!({ "name": person.space, "owner": "group:project" }));
+            person.set_role(site, Some("manager"));
+        }
         site.manage("PATCH", &format!("/users/{name}"), json!({ "role": "administrator" }));
         let share = json!({ "space": LIBRARY, "path": "", "user": name, "role": "viewer" });
         ok(site.colleague.json("PUT", "/shares", share));
         person
+    }
+
+    pub fn set_role(&self, site: &Site, role: Option<&str>) {
+        site.manage(
+            "POST",
+            &format!("/buckets/{}/set-member", self.space),
+            json!({ "user": self.name, "role": role }),
+        );
     }
 
     /// A new browser session, unless the sign-in is refused.

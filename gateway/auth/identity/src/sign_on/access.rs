@@ -89,7 +89,8 @@ fn stored_facts<'a>(
         Some(Removal::Deprovisioned | Removal::Unmapped) if proven.is_some() => None,
         standing => standing,
     };
-    Ok(Facts { issuer, groups, are_groups_complete: !left.is_empty() || status.removed.is_some(), removed })
+    let has_lost_mapping = before.sign_on.mappings.iter().any(|mapping| left.contains(&mapping.external));
+    Ok(Facts { issuer, groups, are_groups_complete: has_lost_mapping || status.removed.is_some(), removed })
 }
 
 /// Gives a user what the stored facts say. `left` has the names of provider's groups that the user has just lost.

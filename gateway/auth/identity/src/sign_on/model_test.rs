@@ -38,6 +38,7 @@ struct Account {
 
 struct World {
     random: StdRng,
+    log: Vec<String>,
     identities: Identities,
     mapped: BTreeSet<&'static str>,
     people: Vec<Person>,
@@ -66,7 +67,15 @@ impl World {
         let mut identities = configured(&settings(&mapped));
         identities.apply(NAMES.map(|name| (format!("group/{name}"), Some("{}".to_owned()))).into());
         let (random, people) = (StdRng::seed_from_u64(seed), vec![Person::default(); PEOPLE]);
-        Self { random, identities, mapped, people, accounts: Vec::new(), groups: BTreeMap::new() }
+        Self {
+            random,
+            log: Vec::new(),
+            identities,
+            mapped,
+            people,
+            accounts: Vec::new(),
+            groups: BTreeMap::new(),
+        }
     }
 
     fn pick<T: Copy>(&mut self, all: &[T]) -> T {
@@ -118,6 +127,7 @@ impl World {
         profile.login.take_if(|_| issuer == LDAP);
         let is_barred =
             self.account_of(number).map_or(self.people[number].is_removed, |account| !account.is_active);
+        self.log.push(format!("{number} signs in as {login} with {claimed:?}"));
         let is_first_without_account = self.people[number].user.is_none() && own.is_none();
         let user = match enter(&mut self.identities, &profile, unix_ms()) {
             Ok(user) => user,
@@ -165,6 +175,10 @@ impl World {
             return;
         }
         let (fields, at) = (fields(person, login, is_active), own.or(leaver));
+        self.log.push(format!(
+            "{person} is provisioned as {login}, active: {is_active}, reusing: {}",
+            leaver.is_some()
+        ));
         let id = at.map(|at| self.accounts.remove(at).id);
         let stored = commit(&mut self.identities, |records, before| match &id {
             Some(id) => scim::replace(records, before, id, fields, unix_ms()),
@@ -195,6 +209,7 @@ impl World {
 
     fn delete_account(&mut self, person: usize) {
         let Some(at) = self.accounts.iter().position(|account| account.person == person) else { return };
+        self.log.push(format!("{person} is deleted"));
         let Account { id, .. } = self.accounts.remove(at);
         commit(&mut self.identities, |records, before| scim::delete(records, before, &id, unix_ms()))
             .expect("deleted");
@@ -208,6 +223,7 @@ impl World {
         if self.groups.values().any(|(taken, _)| Some(*taken) == name) || (old.is_none() && name.is_none()) {
             return;
         }
+        self.log.push(format!("{id} is named {name:?}"));
         let (old_name, members) = old.unzip();
         if let Some(name) = name {
             let group = ScimGroup {
@@ -217,25 +233,23 @@ impl World {
                 created_ms: 0,
                 modified_ms: 0,
             };
-            commit(&mut self.identities, |records, before| {
-                scim::store_group(records, before, &group, old_name.is_none())
-            })
-            .expect("stored");
+            commit(&mut self.identities, |records, _| scim::store_group(records, &group, old_name.is_none()))
+                .expect("stored");
             self.groups.insert(id.to_owned(), (name, members.unwrap_or_default()));
         } else {
             members.into_iter().flatten().for_each(|member| self.set_member(id, &member, false));
-            commit(&mut self.identities, |records, before| scim::erase_group(records, before, id))
-                .expect("deleted");
+            commit(&mut self.identities, |records, _| scim::erase_group(records, id)).expect("deleted");
             self.groups.remove(id);
         }
         for person in &mut self.people[..IN_DIRECTORY] {
-            person.claimed.retain(|claim| Some(*claim) != old_name.filter(|name| self.mapped.contains(name)));
+            person.claimed.retain(|claim| Some(*claim) != old_name);
         }
         self.settle();
     }
 
     fn set_member(&mut self, group: &str, account: &str, is_member: bool) {
         let Some((name, members)) = self.groups.get_mut(group) else { return };
+        self.log.push(format!("{account} is in {group}: {is_member}"));
         let ids = [account.to_owned()];
         commit(&mut self.identities, |records, before| {
             scim::store_members(records, before, group, &ids, is_member, unix_ms())
@@ -251,6 +265,7 @@ impl World {
     }
 
     fn toggle_mapping(&mut self, name: &'static str) {
+        self.log.push(format!("the mapping of {name} is toggled"));
         if !self.mapped.remove(name) {
             self.mapped.insert(name);
         }
@@ -312,7 +327,7 @@ fn every_credential_has_exactly_the_access_of_its_person() {
                 world.step();
                 world.compare();
             });
-            assert!(std::panic::catch_unwind(run).is_ok(), "seed {seed}, step {step}");
+            assert!(std::panic::catch_unwind(run).is_ok(), "seed {seed}, step {step}: {:#?}", world.log);
         }
     }
 }

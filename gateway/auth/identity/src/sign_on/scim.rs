@@ -22,7 +22,7 @@ use super::{
 };
 use crate::{
     Identities, IdentityError, Records,
-    change::{change_indexed, invalid},
+    change::{change, change_indexed, invalid},
     record::Record,
 };
 use holdfast_meta_raft_server::{Meta, audit_log::add_detail};
@@ -323,12 +323,11 @@ pub(super) fn delete(
 /// # Errors
 /// If another group has its `displayName`, or it was deleted meanwhile.
 pub async fn put_group(meta: &Meta, group: &ScimGroup, is_new: bool) -> Result<(), IdentityError> {
-    change_indexed(meta, |records, before| store_group(records, before, group, is_new)).await
+    change(meta, |records| store_group(records, group, is_new)).await
 }
 
 pub(super) fn store_group(
     records: &mut Records,
-    before: &Identities,
     group: &ScimGroup,
     is_new: bool,
 ) -> Result<(), IdentityError> {
@@ -337,21 +336,15 @@ pub(super) fn store_group(
         return Err(IdentityError::Exists("displayName"));
     }
     if !is_new {
-        note_renaming(records, before, &group.id, &group.names())?;
+        note_renaming(records, &group.id, &group.names())?;
     }
     records.store(&group.id, group)
 }
 
-/// Has users recomputed if the group gains or loses a name that is mapped.
-fn note_renaming(
-    records: &mut Records,
-    before: &Identities,
-    id: &str,
-    new: &[String],
-) -> Result<(), IdentityError> {
+/// Has users recomputed if the group's names change.
+fn note_renaming(records: &mut Records, id: &str, new: &[String]) -> Result<(), IdentityError> {
     let mut old = records.require::<ScimGroup>(id)?.names();
-    let mut mapped = before.sign_on.mappings.iter().map(|mapping| &mapping.external);
-    if !mapped.any(|name| old.contains(name) != new.contains(name)) {
+    if old == new {
         return Ok(());
     }
     old.retain(|name| !new.contains(name));
@@ -363,14 +356,14 @@ fn note_renaming(
 /// # Errors
 /// If there is no such group, or it has gained a member meanwhile.
 pub async fn delete_group(meta: &Meta, id: &str) -> Result<(), IdentityError> {
-    change_indexed(meta, |records, before| erase_group(records, before, id)).await
+    change(meta, |records| erase_group(records, id)).await
 }
 
-pub(super) fn erase_group(records: &mut Records, before: &Identities, id: &str) -> Result<(), IdentityError> {
+pub(super) fn erase_group(records: &mut Records, id: &str) -> Result<(), IdentityError> {
     if !members(records, id).is_empty() {
         return Err(IdentityError::Busy("the group has gained a member: try again"));
     }
-    note_renaming(records, before, id, &[])?;
+    note_renaming(records, id, &[])?;
     records.delete::<ScimGroup>(id);
     Ok(())
 }

@@ -318,3 +318,81 @@ fn only_a_sign_in_during_the_directory_check_outdates_it_whatever_the_clocks_say
     enter(&mut now, &person(LDAP, "1", "ann"), 1).expect("admitted");
     assert!(!directory_check::is_current(&checked, &now, "ann"));
 }
+
+fn account(user_name: &str, external_id: &str, active: bool) -> UserFields {
+    let (user_name, external_id) = (user_name.to_owned(), Some(external_id.to_owned()));
+    UserFields { user_name, external_id, active, ..UserFields::default() }
+}
+
+#[test]
+fn without_a_subject_in_scim_a_reused_name_revives_nobody() {
+    let mut identities = staff_only();
+    let created = commit(&mut identities, |records, before| {
+        scim::insert(records, before, &account("ann", "nick", true), 1)
+    });
+    let id = created.expect("a user").id;
+    commit(&mut identities, |records, before| {
+        scim::insert(records, before, &account("ann@b", "nick", true), 1)
+    })
+    .expect("a namesake");
+    assert_eq!(enter(&mut identities, &person(ISSUER, "first", "ann"), 2).as_deref(), Ok("ann"));
+    assert_eq!(enter(&mut identities, &person(ISSUER, "second", "ann"), 2), Err(Barred::NameTaken));
+    let set_active = |identities: &mut Identities, active| {
+        commit(identities, |records, before| {
+            scim::replace(records, before, &id, account("ann", "nick", active), 3)
+        })
+        .expect("stored");
+    };
+    set_active(&mut identities, false);
+    set_active(&mut identities, true);
+    let mut rehired = identities.clone();
+    assert_eq!(enter(&mut rehired, &person(ISSUER, "first", "ann"), 4).as_deref(), Ok("ann"));
+    assert_eq!(enter(&mut identities, &person(ISSUER, "second", "ann"), 4).as_deref(), Ok("ann-2"));
+    assert_eq!(state(&identities, 4).0, Some(ProviderState::Removed));
+    set_active(&mut identities, false);
+    assert_eq!(status::removal(&identities, "ann-2"), Some(status::Removal::Deprovisioned));
+}
+
+#[test]
+fn an_address_comes_from_the_provider_and_leaves_only_a_removed_user() {
+    let mut identities = staff_only();
+    let with_address = |subject, name| Profile {
+        address: Some("a@example.org".to_owned()),
+        ..person(ISSUER, subject, name)
+    };
+    let holder = |identities: &Identities| identities.resolve_sign_in("A@example.org");
+    enter(&mut identities, &with_address("1", "ann"), 1).expect("admitted");
+    enter(&mut identities, &with_address("2", "bob"), 1).expect("admitted");
+    assert_eq!(holder(&identities), "ann");
+    provision_ann(&mut identities, false);
+    let emails = json!([{"value": "home@example.com"}, {"Value": "a@example.org", "type": "work"}]);
+    let fields = UserFields {
+        attributes: [("emails".to_owned(), emails)].into_iter().collect(),
+        ..account("bob", "2", true)
+    };
+    commit(&mut identities, |records, before| scim::insert(records, before, &fields, 2)).expect("a user");
+    assert_eq!(holder(&identities), "bob");
+}
+
+#[test]
+fn a_damaged_record_denies() {
+    for record in ["signon/user/ann", RECORD, status::LAPSE_START] {
+        let (mut identities, now_ms) = (staff_only(), holdfast_gateway_common::clock::unix_ms());
+        enter(&mut identities, &person(ISSUER, "1", "ann"), now_ms - 40 * DAY_MS).expect("admitted");
+        put(&mut identities, status::LAPSE_START, &json!(now_ms));
+        assert!(identities.principal("ann").is_some());
+        put(&mut identities, record, &json!("damaged"));
+        assert!(identities.principal("ann").is_none(), "{record}");
+    }
+    let (mut identities, ann) = (staff_only(), person(ISSUER, "1", "ann"));
+    enter(&mut identities, &ann, 1).expect("admitted");
+    let id = provision_ann(&mut identities, true).id;
+    for record in ["signon/user/ann".to_owned(), format!("scim/user/{id}")] {
+        let mut identities = identities.clone();
+        put(&mut identities, &record, &json!("damaged"));
+        assert!(
+            commit(&mut identities, |records, before| sign_in(records, before, &ann, 3, true)).is_err(),
+            "{record}"
+        );
+    }
+}

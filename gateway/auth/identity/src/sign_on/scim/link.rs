@@ -91,6 +91,7 @@ impl ScimUser {
     ) -> Result<(), IdentityError> {
         self.confirmed = false;
         if let Some(user) = existing_user(records, issuer, &self.fields)? {
+            detach(records, before, (&user, issuer), now_ms)?;
             self.user = user;
             return Ok(());
         }
@@ -134,6 +135,7 @@ impl ScimUser {
         let is_of_another = has_new_id && user_of_subject(records, &issuer, &self.fields).is_some();
         if is_of_another || (has_new_id && !old.fields.active && old.is_unused(records)) {
             self.attach(records, before, &issuer, now_ms)?;
+            old.remember_deletion(records);
             old.release(records, before, now_ms)?;
         }
         Ok(())
@@ -147,7 +149,7 @@ impl ScimUser {
         }
     }
 
-    /// Keeps a person out who was deleted before the first sign-in.
+    /// Keeps a person out whose SCIM user was deleted or reused before the first sign-in.
     pub(super) fn remember_deletion(&self, records: &mut Records) {
         if self.is_unused(records) {
             for name in std::iter::once(&self.fields.user_name).chain(&self.fields.external_id) {
@@ -155,6 +157,21 @@ impl ScimUser {
             }
         }
     }
+}
+
+/// Gives a new user to the SCIM user that is linked to `name`, which has turned out to be another person.
+fn detach(
+    records: &mut Records,
+    before: &Identities,
+    (name, issuer): (&str, &str),
+    now_ms: u64,
+) -> Result<(), IdentityError> {
+    let Some(mut other) = manager_of(records, name)? else { return Ok(()) };
+    other.erase(records);
+    other.attach_new_user(records, before, issuer, now_ms)?;
+    other.store(records)?;
+    access::follow(records, before, &other.user, &[], now_ms)?;
+    other.describe_user(records, before)
 }
 
 fn user_of_subject(records: &Records, issuer: &str, fields: &UserFields) -> Option<String> {
@@ -171,8 +188,7 @@ fn existing_user(
         // Entra ID's default `externalId` is a nickname that people share. A subject is one person.
         return match manager_of(records, &user)? {
             Some(other) if other.is_proven(records) => Err(IdentityError::Exists("externalId")),
-            Some(_) => Ok(None),
-            None => Ok(issuer_of(records, &user)?.map(|_| user)),
+            Some(_) | None => Ok(issuer_of(records, &user)?.map(|_| user)),
         };
     }
     // Sign-ins of older versions did not record the claim.
@@ -234,15 +250,9 @@ pub(in crate::sign_on) fn confirm(
     (name, issuer): (&str, &str),
     now_ms: u64,
 ) -> Result<(), IdentityError> {
-    let is_wrong = |other: &ScimUser| found.as_ref().is_none_or(|found| found.id != other.id);
-    if let Some(mut other) = manager_of(records, name)?.filter(is_wrong) {
-        other.erase(records);
-        other.attach_new_user(records, before, issuer, now_ms)?;
-        other.store(records)?;
-        access::follow(records, before, &other.user, &[], now_ms)?;
-    }
+    found.iter().for_each(|old| old.erase(records));
+    detach(records, before, (name, issuer), now_ms)?;
     let Some(old) = found else { return Ok(()) };
-    old.erase(records);
     ScimUser { user: name.to_owned(), confirmed: true, ..old.clone() }.store(records)?;
     if old.user == name { Ok(()) } else { old.release(records, before, now_ms) }
 }
