@@ -30,12 +30,10 @@ test('a user is invited, managed, and leaves @desktop @long', async ({ user, oth
     }
     await accept();
     await expect(carol.getByRole('button', { name: /^Account menu/ })).toBeVisible();
-    await carol.context().clearCookies();
     await accept();
     await expect(carol.getByRole('alert')).toContainText('has been used');
     await checkScreen(carol, 'invitation');
     await carol.goto('/');
-    await signIn(carol, 'carol');
     await expect(carol.getByText('This folder is empty')).toBeVisible();
   });
 

@@ -75,7 +75,11 @@ function ChoosePassword({ token, user }: { token: string; user: string }) {
           label={t('User name')}
           name="username"
           autoComplete="username"
-          hint={t('If your account has an email address, you can sign in with that too.')}
+          hint={
+            user.includes('@')
+              ? undefined
+              : t('If your account has an email address, you can sign in with that too.')
+          }
           isReadOnly
           value={displayName(user)}
         />

@@ -24,10 +24,11 @@ import { loginOf, PersonIcon, personLabel } from './Suggestions';
 
 export function MembersDialog({ space, onClose }: { space: Space; onClose: () => void }) {
   const { data: members, error, refetch } = useQuery(membersQuery(space));
+  const mayChange = space.role === 'owner';
   return (
     <Dialog title={t('Members of “{name}”', { name: displayName(spaceName(space)) })} onClose={onClose} wide>
-      <div className="stack sharing-access">
-        {space.role === 'owner' && (
+      <div className={mayChange ? 'stack sharing-access' : 'stack'}>
+        {mayChange && (
           <AddPeopleForm
             roles={TEAM_ROLES}
             submitLabel={t('Add')}

@@ -44,7 +44,7 @@ export function ShareRow({ space, share, guest, children }: RowProps) {
       <div className="grow">
         <div className="row wrap">
           <Name>{name}</Name>
-          {login && !guest && <Name className="muted small">{login}</Name>}
+          {login && <Name className="muted small">{login}</Name>}
           {guest && <Badge tone="accent">{t('Guest')}</Badge>}
           {suspended && <Badge tone="warning">{in_trash ? t('In trash') : t('Suspended')}</Badge>}
         </div>

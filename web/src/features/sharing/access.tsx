@@ -1,7 +1,7 @@
 // The parts of the server's answer on who has access, for the share dialog and the details panel.
 import { Link2 } from 'lucide-react';
 import { useState, type ReactNode } from 'react';
-import { isTeamSpace, spaceName, type Schemas, type Space } from '../../api';
+import { spaceName, type Schemas, type Space } from '../../api';
 import { formatDateTime } from '../../lib/format';
 import { t } from '../../lib/i18n';
 import { baseName } from '../../lib/paths';
@@ -14,8 +14,8 @@ type Access = Schemas['ItemAccess'];
 
 const folderName = (space: Space, path: string) => displayName(baseName(path) || spaceName(space));
 
-function roleName(role: string, space: Space): string {
-  if (role === 'owner') return isTeamSpace(space) ? t('Manager') : t('Owner');
+function roleName({ role, reason }: Grant): string {
+  if (role === 'owner') return reason === 'team' ? t('Manager') : t('Owner');
   return ROLES.find(({ value }) => value === role)?.label ?? role;
 }
 
@@ -58,12 +58,12 @@ export function GrantRow({ space, grant, children }: { space: Space; grant: Gran
           {grant.suspended && <Badge tone="warning">{t('Suspended')}</Badge>}
         </div>
         <p className="muted small">
-          {[!guest && loginOf(who), describeReason(grant, space)].filter(Boolean).join(' · ')}
+          {[loginOf(who), describeReason(grant, space)].filter(Boolean).join(' · ')}
         </p>
         {guest && <GuestEnd guest={guest} />}
         {children}
       </div>
-      <span className="muted small sharing-role">{roleName(grant.role, space)}</span>
+      <span className="muted small sharing-role">{roleName(grant)}</span>
     </li>
   );
 }

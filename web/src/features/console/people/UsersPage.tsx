@@ -17,10 +17,10 @@ const COLUMNS: Column<User>[] = [
   { title: t('User'), cell: (user) => <UserLink user={user} /> },
   {
     title: t('Role'),
-    cell: ({ disabled, role, provider_status }) => {
+    cell: ({ disabled, role, guest, provider_status }) => {
       const state = disabled ? t('Disabled') : provider_status && PROVIDER_STATES[provider_status.state];
       if (state) return <Status tone="warning">{state}</Status>;
-      return role ? ROLE_LABELS[role] : t('User');
+      return role ? ROLE_LABELS[role] : guest ? t('Guest') : t('User');
     },
   },
   { title: t('Sign-in'), cell: signInMethod, desktopOnly: true },
