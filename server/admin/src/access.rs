@@ -3,6 +3,7 @@
 use crate::{
     Admin, AdminError,
     people::CredentialShown,
+    teams::TeamRoleShown,
     users::{KeyFilter, KeyShown, Search, UserShown},
 };
 use holdfast_gateway_common::clock::unix_ms;
@@ -38,6 +39,8 @@ pub struct PendingCredential {
 pub struct UserAccess {
     /// With the password, the role and the groups.
     pub user: UserShown,
+    /// Roles in team spaces, except where the user's only role is that of a group which owns and manages the space.
+    pub team_roles: Vec<TeamRoleShown>,
     /// Sync devices, browser sessions and app passwords.
     pub credentials: Vec<CredentialShown>,
     /// The user's access keys, and those of the account's IAM users.
@@ -77,18 +80,20 @@ fn find_iam_user(identities: &Identities, name: &str) -> Result<(IamEntry, Strin
     Ok((user, account))
 }
 
-/// Says which IAM users have the same name as the user `name`. Such a name means the user: otherwise, anybody could
+/// Says who else has `name` as an IAM user name or as an address. Such a name means the user: otherwise, anybody could
 /// prevent being disabled by creating an IAM user.
 pub(crate) fn ambiguity_warnings(identities: &Identities, name: &str) -> Vec<String> {
     let mut others = identities.iam_users_named(name);
     others.retain(|other| other.owner != name);
-    if others.is_empty() {
-        return Vec::new();
-    }
-    vec![format!(
+    let by_iam = (!others.is_empty()).then(|| format!(
         "the name {name} is ambiguous: the user was changed, and these IAM users were not: {}. To change one, repeat the command with its full name",
         iam_admin::ids_of(&others)
-    )]
+    ));
+    let holder = identities.by_email(name).filter(|known| known.user.name != name);
+    let by_address = holder.map(|known| {
+        format!("the user named {name} was changed, and not {}, who has that e-mail address", known.user.name)
+    });
+    by_iam.into_iter().chain(by_address).collect()
 }
 
 /// The result of signing a user out.
@@ -134,6 +139,7 @@ impl Admin {
             download_keys::last_expiry(&identities.records, &issuer).filter(|until_ms| now_ms < *until_ms);
         Ok(UserAccess {
             user,
+            team_roles: self.team_roles(&name).await?,
             credentials,
             keys,
             iam_users,

@@ -155,7 +155,11 @@ async fn checked_display_name(meta: &Meta, text: Option<String>) -> Result<Optio
 }
 
 pub(super) async fn check_owner(meta: &Meta, owner: &str) -> Result<(), AdminError> {
-    match current(meta).await?.is_subject(owner) {
+    let identities = current(meta).await?;
+    match identities.is_subject(owner) {
+        true if identities.is_guest(owner) => Err(AdminError::invalid(format!(
+            "{owner} is a guest, who cannot own a space: name a user or a group"
+        ))),
         true => Ok(()),
         false => Err(AdminError::invalid(format!(
             "the owner must be an existing user or group:NAME, and {owner} is neither"

@@ -10,7 +10,7 @@ use holdfast_gateway_bucket::{
 };
 use holdfast_gateway_common::Peer;
 use holdfast_gateway_identity::{
-    Identities, IdentityError, OWNER, Who, change::change, current, groups, shown, targets::Remote,
+    Identities, IdentityError, OWNER, Who, change::change, current, groups, shown, targets::Remote, teams,
 };
 use holdfast_meta_raft_machine::{
     cluster_version::MINIO_COMPATIBILITY,
@@ -120,6 +120,11 @@ fn effects(
             (false, false) => continue,
         };
         affected.push(affected_keys(identities, owner, access));
+    }
+    if from != to {
+        let listed = teams::members(identities, view.bucket.id, from).into_iter().skip(1);
+        let lost = listed.filter(|(member, _)| member != to);
+        affected.extend(lost.map(|(member, _)| affected_keys(identities, &member, AccessChange::Lost)));
     }
     let stops_replication = view.replication.iter().any(|rule| {
         let remote = identities.records.parse::<Remote>(&Remote::path(&rule.to.remote));

@@ -4,7 +4,7 @@ use crate::{Admin, AdminError, Code, buckets::find, submit};
 use holdfast_core::ids::BucketId;
 use holdfast_gateway_bucket::grants::may_issue;
 use holdfast_gateway_files::stored_links;
-use holdfast_gateway_identity::{current, shown};
+use holdfast_gateway_identity::{current, shown, teams};
 use holdfast_meta_raft_machine::{
     ask::{BucketById, BucketNamed, ShareListing},
     cluster_version::SHARE_ISSUERS,
@@ -95,6 +95,7 @@ pub(super) async fn prepare_hand_over(meta: &Meta, bucket: BucketId, to: &str) -
     if owner == to {
         return Ok(());
     }
+    teams::remove_former_members(meta, bucket, to).await?;
     for (_, id, link) in stored_links(meta, bucket).await? {
         if !may_issue(&identities, bucket, &owner, &link.creator) {
             // The only rejection is for a link that is already gone.

@@ -34,7 +34,7 @@ impl Unit {
 }
 
 /// Fields of the admin API, each with its heading and its unit in a table.
-const FIELDS: [(&str, &str, Unit); 20] = [
+const FIELDS: [(&str, &str, Unit); 21] = [
     ("held_bytes", "held", Unit::Bytes),
     ("limit_bytes", "limit", Unit::Bytes),
     ("bytes", "size", Unit::Bytes),
@@ -52,6 +52,7 @@ const FIELDS: [(&str, &str, Unit); 20] = [
     ("estimate_s", "estimate_s", Unit::Seconds),
     ("created_ms", "created", Unit::UnixMs),
     ("expires_ms", "expires", Unit::UnixMs),
+    ("until_ms", "until", Unit::UnixMs),
     ("oldest_ms", "oldest", Unit::UnixMs),
     ("last_sent_ms", "last_sent", Unit::UnixMs),
     ("scrubbed", "scrubbed", Unit::Percent),

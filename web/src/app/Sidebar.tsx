@@ -116,7 +116,6 @@ export function Sidebar({
         </NavLink>
         {!user.guest && (
           <>
-            {' '}
             <div className="nav-heading">
               {t('Spaces')}
               <IconButton label={t('New space')} icon={Plus} onPress={() => setCreating(true)} />

@@ -79,6 +79,7 @@ impl FrontEnds {
             )
         };
         let local = self.hf.path("note.txt");
+        std::fs::create_dir_all(self.hf.path("")).expect("a directory");
         std::fs::write(&local, b"x").expect("a file");
         let works = |args: &[&str]| self.hf.output(args).status.success();
         let mut all = vec![
@@ -157,6 +158,7 @@ fn a_team_keeps_a_manager_and_adopts_a_leavers_link() {
     let ((_, alice), bob) = (team(&world), Web::new_user(&world, "bob"));
     assert!(refused(set_member(&alice, "group:design", "editor"), 400).contains("needs a manager"));
     refused(set_member(&alice, "nobody", "viewer"), 404);
+    assert!(refused(set_member(&alice, "alice", "manager"), 400).contains("yourself"));
     let link =
         ok(alice.json("POST", "/links", json!({ "space": "plans", "path": "open", "kind": "upload" })));
     let visit =
@@ -189,6 +191,30 @@ fn a_team_keeps_a_manager_and_adopts_a_leavers_link() {
 }
 
 #[test]
+fn members_bypass_no_denial_and_do_not_return_with_a_hand_over() {
+    let world = World::new();
+    let ((admin, alice), bob) = (team(&world), Web::new_user(&world, "bob"));
+    ok(set_member(&alice, "bob", "viewer"));
+    let roles = || ok(admin.admin("GET", "/users/bob/access", Value::Null))["team_roles"].clone();
+    assert_eq!(roles(), json!([{ "bucket": "plans", "role": "viewer" }]));
+    for resource in ["arn:aws:s3:::plans/secret/*", "arn:aws:s3:::plans/*"] {
+        let denial = json!({ "Effect": "Deny", "Principal": { "AWS": "*" }, "Action": "s3:PutObject", "Resource": resource,
+            "Condition": { "StringNotEquals": { "aws:username": "bob" } } });
+        let policy = json!({ "Version": "2012-10-17", "Statement": [denial] }).to_string();
+        assert!(world.client().request("PUT", "/plans", &[("policy", "")], policy.as_bytes()).status < 300);
+        eventually("the denial applies", || set_member(&alice, "bob", "editor").status == 403);
+    }
+
+    let away = ok(admin.admin("POST", "/buckets/plans/hand-over", json!({ "to": "admin" })));
+    assert!(
+        away["effects"]["affected"].as_array().expect("a list").iter().any(|keys| keys["owner"] == "bob")
+    );
+    ok(admin.admin("POST", "/buckets/plans/hand-over", json!({ "to": "group:design" })));
+    refused(bob.get("/files", &[("space", "plans"), ("path", "")]), 404);
+    assert_eq!(roles(), json!([]));
+}
+
+#[test]
 fn a_guest_has_only_what_was_shared_and_finds_nobody() {
     let Some(smtp) = possible("aiosmtpd", Smtp::start()) else { return };
     let world = World::new();
@@ -214,6 +240,11 @@ fn a_guest_has_only_what_was_shared_and_finds_nobody() {
     );
     refused(set_member(&alice, "kim@example.net", "viewer"), 400);
     refused(admin.admin("POST", "/user-groups/design/add-member", json!({ "user": "kim@example.net" })), 400);
+    refused(admin.admin("POST", "/buckets/plans/hand-over", json!({ "to": "kim@example.net" })), 400);
+    for address in ["o'neil@example.net", "oneil@example.net"] {
+        ok(alice.json("PUT", "/shares", share(address)));
+        assert!(smtp.take(address).text.contains("/invitation#"));
+    }
     let file = [("space", "plans"), ("path", "open/harbour.txt"), ("q", "")];
     for (route, query) in [
         ("/people", &[("q", "bob")][..]),
@@ -246,6 +277,20 @@ fn a_guest_has_only_what_was_shared_and_finds_nobody() {
         world.operate(resume);
         assert_eq!(access(), (true, true), "{resume:?}");
     }
+    let mut longer = share("kim@example.net");
+    longer["until_ms"] = json!(1_u64 << 50);
+    assert!(refused(alice.json("PUT", "/shares", longer), 400).contains("an administrator has set"));
+
+    // After a second invitation, the address means both the deleted login and the new guest.
+    ok(admin.admin("DELETE", "/users/kim@example.net", Value::Null));
+    let again = invite(&alice, &smtp, share("kim@example.net"));
+    ok(again.get("/files", &[("space", "plans"), ("path", "")]));
+    ok(alice.send(
+        "DELETE",
+        &url("/shares", &[("space", "plans"), ("path", ""), ("user", "kim@example.net")]),
+        b"",
+    ));
+    refused(again.get("/files", &[("space", "plans"), ("path", "")]), 404);
 }
 
 #[test]

@@ -75,19 +75,23 @@ fn top_level(session: &Session) -> Answer {
 }
 
 fn require_own(session: &Session, user: &str) -> Result<()> {
-    if user == session.caller.user {
+    if session.is_named(user) {
         return Ok(());
     }
     fail(StatusCode::FORBIDDEN, format!("the address must have your own user name, {}", session.caller.user))
 }
 
 impl Session {
+    /// Whether this is the caller's login or address, as at a sign-in.
+    fn is_named(&self, name: &str) -> bool {
+        self.files.gateway().identities.directory.now().is_name_of(name, &self.caller.user)
+    }
+
     /// The percent-encoded URL path of the caller's `files`, `uploads`, `trashbin` or `versions`, with a slash at its end.
     pub fn href_of(&self, collection: &str) -> String {
         // The Android app looks for the user's name as it has spelled it in the request.
         let mut sent = self.request.head.uri.path().split('/').filter(|name| !name.is_empty()).skip(3);
-        let sent =
-            sent.next().filter(|name| percent_decode_str(name).decode_utf8_lossy() == self.caller.user);
+        let sent = sent.next().filter(|name| self.is_named(&percent_decode_str(name).decode_utf8_lossy()));
         let user = sent.map_or_else(|| encode_path(&self.caller.user).replace("%40", "@"), str::to_owned);
         format!("{}/remote.php/dav/{collection}/{user}/", self.request.base)
     }

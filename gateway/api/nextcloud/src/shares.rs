@@ -12,7 +12,7 @@ use crate::{
     tree::Tree,
 };
 use holdfast_boxed::boxed;
-use holdfast_gateway_bucket::admission::Work;
+use holdfast_gateway_bucket::{GatewayError, admission::Work};
 use holdfast_gateway_files::{
     LinkAddress, LinkChange, LinkDetails, LinkKind, LinkPolicy, LinkSettings, NewLink, Role,
 };
@@ -212,7 +212,14 @@ async fn set_role(session: &Session, item: &Item, subject: &str, role: Role) -> 
     let (space, path) = (item.place.space(), &item.place.path);
     space.require_unambiguous(path).await?;
     space.share_entry(path, subject, role).await?;
-    let subject = session.files.gateway().identities.directory.now().resolve_subject(subject);
+    let subject = session
+        .files
+        .gateway()
+        .identities
+        .directory
+        .now()
+        .resolve_recipient(subject)
+        .map_err(GatewayError::from)?;
     Ok(Grant::Person { subject, role, issuer: session.caller.user.clone() })
 }
 

@@ -157,7 +157,9 @@ impl Session {
         let identities = self.door.gateway().identities.directory.now();
         let known = identities.device(&asked.device);
         // Older clients keep the name as it was typed.
-        asked.user = identities.resolve_sign_in(&asked.user);
+        let owner =
+            known.as_ref().map(|(user, _)| user).filter(|user| identities.is_name_of(&asked.user, user));
+        asked.user = owner.cloned().unwrap_or_else(|| identities.resolve_sign_in(&asked.user));
         let good = known.is_some_and(|(user, device)| user == asked.user && device.has(&asked.secret));
         let suspension =
             holdfast_gateway_identity::sign_on::status::suspension(&identities, &asked.user, unix_ms());

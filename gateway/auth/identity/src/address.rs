@@ -51,7 +51,7 @@ pub fn is_plain(text: &str) -> bool {
         && parts.is_some_and(|(_, domain)| !domain.contains('@'))
 }
 
-/// Stores the address that a provider has given. Another user keeps it, unless the provider has removed that user.
+/// Stores the address that a provider has given. Another user keeps it, unless that is a guest or the provider has removed that user.
 pub(crate) fn take_from_provider(
     records: &mut Records,
     before: &Identities,
@@ -61,7 +61,8 @@ pub(crate) fn take_from_provider(
     let Some(address) = address.map(str::trim).filter(|address| is_plain(address)) else { return Ok(()) };
     let holders = before.users_with_email(address).map(|known| known.user.name.clone());
     let holders: Vec<String> = holders.filter(|holder| holder != name).collect();
-    if holders.iter().any(|holder| Status::of(records, holder).removed.is_none()) {
+    if holders.iter().any(|holder| !before.is_guest(holder) && Status::of(records, holder).removed.is_none())
+    {
         return Ok(());
     }
     for (user, email) in holders.iter().map(|holder| (holder.as_str(), None)).chain([(name, Some(address))]) {

@@ -21,6 +21,9 @@ pub struct Guest {
     pub invited_by: String,
     /// When all of the guest's access ends.
     pub until_ms: Option<u64>,
+    /// The end date that an administrator has set. The inviter cannot give a later one.
+    #[serde(default)]
+    pub latest_ms: Option<u64>,
 }
 
 /// Who can be a guest. It also applies to those who were invited earlier.
@@ -40,7 +43,7 @@ impl Record for GuestPolicy {
 
 impl GuestPolicy {
     pub fn allows(&self, address: &str) -> bool {
-        let domain = address.rsplit_once('@').map_or("", |(_, domain)| domain);
+        let Some((_, domain)) = address.rsplit_once('@') else { return false };
         self.enabled
             && (self.domains.is_empty() || self.domains.iter().any(|own| own.eq_ignore_ascii_case(domain)))
     }
@@ -114,9 +117,12 @@ pub async fn invite(
                 "only {name} or an administrator can change this guest's end date: leave it out"
             ));
         }
+        if until_ms.zip(guest.latest_ms).is_some_and(|(until_ms, latest_ms)| until_ms > latest_ms) {
+            return invalid("an administrator has set an earlier end date for this guest: ask an administrator to extend it");
+        }
         guest.until_ms = until_ms.or(guest.until_ms);
         if guest.until_ms.is_some_and(|until_ms| until_ms <= now_ms) {
-            let advice = if is_inviter { "give a new end date" } else { "ask an administrator to extend it" };
+            let advice = if is_inviter && guest.latest_ms.is_none() { "give a new end date" } else { "ask an administrator to extend it" };
             return invalid(format!("the access of {address} has ended: {advice}"));
         }
         add_detail("guest", &user.name);
@@ -135,21 +141,27 @@ fn create(
     address: &str,
     now_ms: u64,
 ) -> Result<User, IdentityError> {
-    let (name, address) = (free_name(records, address), Some(address.to_owned()));
+    let mut name = free_name(records, address);
+    if !name.eq_ignore_ascii_case(address) {
+        // The name must not look like somebody else's address.
+        name = free_name(records, &address.replace('@', "-at-"));
+    }
+    let address = Some(address.to_owned());
     let new =
         NewUser { name, display_name: address.clone(), email: address, created_ms: now_ms, password: None };
-    let guest = Some(Guest { invited_by: by.to_owned(), until_ms: None });
+    let guest = Some(Guest { invited_by: by.to_owned(), until_ms: None, latest_ms: None });
     Ok(User { guest, ..insert_user(records, before, &new)? })
 }
 
-/// Sets or removes a guest's end date.
+/// Sets or removes a guest's end date for an administrator.
 ///
 /// # Errors
 /// If there is no such guest.
 pub async fn set_end(meta: &Meta, name: &str, until_ms: Option<u64>) -> Result<User, IdentityError> {
     change(meta, |records| {
         let mut user: User = records.require(name)?;
-        user.guest.as_mut().ok_or(IdentityError::Unknown("guest"))?.until_ms = until_ms;
+        let guest = user.guest.as_mut().ok_or(IdentityError::Unknown("guest"))?;
+        (guest.until_ms, guest.latest_ms) = (until_ms, until_ms);
         records.store(name, &user).map(|()| user)
     })
     .await

@@ -3,9 +3,10 @@
 mod index;
 
 use crate::{
-    Key, Known, OWNER, OWNER_ACCOUNT, Principal, Read, Records, SYNC_RECORD, User,
+    IdentityError, Key, Known, OWNER, OWNER_ACCOUNT, Principal, Read, Records, SYNC_RECORD, User,
     administrators::{self, AdminRole},
     bounded::BoundedCache,
+    change::invalid,
     devices::{Code, Device},
     groups,
     guests::GuestPolicy,
@@ -358,6 +359,51 @@ impl Identities {
         if self.records.was_deleted(text) { text.to_owned() } else { self.resolve_login(text) }
     }
 
+    /// [`resolve_sign_in`](Self::resolve_sign_in) where a password is given or reset. A login that has no use for one
+    /// yields to an equal address.
+    pub fn resolve_password_holder(&self, text: &str) -> String {
+        let login = self.resolve_sign_in(text);
+        let has_password = self.principal(&login).and(self.user(&login)).is_some_and(|known| {
+            known.user.password.is_some()
+                || known.user.external.as_ref().is_some_and(|id| id.issuer == sign_on::LDAP)
+        });
+        self.by_email(text.trim()).filter(|_| !has_password).map_or(login, |known| known.user.name.clone())
+    }
+
+    /// Whether `text` can mean `user`, whom a credential has already identified.
+    pub fn is_name_of(&self, text: &str, user: &str) -> bool {
+        self.resolve_sign_in(text) == user
+            || self.by_email(text.trim()).is_some_and(|known| known.user.name == user)
+    }
+
+    /// The user who now has `login` as an address, if the user with that login has no access or has another address.
+    pub fn successor(&self, login: &str) -> Option<String> {
+        let holder = self.by_email(login).filter(|known| known.user.name != login)?;
+        let user = self.principal(login).and(self.user(login));
+        user.is_none_or(|known| known.user.email.is_some()).then(|| holder.user.name.clone())
+    }
+
+    /// [`resolve_subject`](Self::resolve_subject) for giving access.
+    ///
+    /// # Errors
+    /// If the text can mean a user or that user's [successor](Self::successor).
+    pub fn resolve_recipient(&self, text: &str) -> Result<String, IdentityError> {
+        let subject = self.resolve_subject(text);
+        let Some(holder) = self.successor(&subject).filter(|_| subject == text) else { return Ok(subject) };
+        let address =
+            self.principal(&subject).and(self.user(&subject)).and_then(|known| known.user.email.clone());
+        // A guest is known only by the address.
+        if address.is_none() && self.is_guest(&holder) {
+            return Ok(holder);
+        }
+        let other = address.map(|address| format!(", or {address} for {}", self.display_name(&subject)));
+        invalid(format!(
+            "{subject} is one user's login and another's address: enter {holder} for {}{}",
+            self.display_name(&holder),
+            other.unwrap_or_default()
+        ))
+    }
+
     /// The name that people see for a user or a `group:NAME`. A deleted user has only the login.
     pub fn display_name(&self, subject: &str) -> String {
         let known = self.user(subject);
@@ -421,6 +467,32 @@ mod tests {
         apply(&mut identities, vec![change("gone/ann@x.org", "")]);
         assert_eq!(identities.resolve_subject("ann@x.org"), "ann@x.org");
         assert_eq!(identities.resolve_login("ann@x.org"), "ann2");
+        let refusal = identities.resolve_recipient("ann@x.org").expect_err("it is ambiguous");
+        assert!(refusal.to_string().contains("enter ann2"), "{refusal}");
+    }
+
+    #[test]
+    fn a_login_that_is_another_users_address_gets_no_access_by_mistake() {
+        let user = |name: &str, email: Option<&str>| {
+            let user =
+                json!({"name": name, "account": name, "display_name": "", "created_ms": 0, "email": email});
+            change(&format!("user/{name}"), user)
+        };
+        let mut identities = Identities::default();
+        apply(&mut identities, vec![user("sam@x.org", Some("old@x.org")), user("sam2", Some("sam@x.org"))]);
+        let recipient = |text: &str| identities.resolve_recipient(text).map_err(|error| error.to_string());
+        assert!(
+            recipient("sam@x.org").is_err_and(|text| text.contains("sam2") && text.contains("old@x.org"))
+        );
+        assert_eq!([recipient("sam2"), recipient("old@x.org")], [Ok("sam2".into()), Ok("sam@x.org".into())]);
+        assert_eq!(identities.resolve_password_holder("sam@x.org"), "sam2");
+        assert_eq!(identities.resolve_password_holder("old@x.org"), "sam@x.org");
+        assert!(
+            identities.is_name_of("sam@x.org", "sam2") && identities.is_name_of("sam@x.org", "sam@x.org")
+        );
+        // Otherwise, nothing would name a user without an address.
+        apply(&mut identities, vec![user("sam@x.org", None)]);
+        assert_eq!(identities.resolve_recipient("sam@x.org").expect("the login"), "sam@x.org");
     }
 
     #[test]

@@ -81,6 +81,11 @@ impl Principal {
         let is_implied = self.groups.contains(owner) && !listed.clone().any(|entry| entry.is_of_owner);
         listed.filter_map(|entry| entry.role).chain(is_implied.then_some(TeamRole::Manager)).max()
     }
+
+    /// The buckets that list this user, or one of the user's groups, as a member.
+    pub fn listed_in(&self) -> impl Iterator<Item = BucketId> {
+        self.teams.keys().copied()
+    }
 }
 
 /// The users and groups of a team space, the owning group first. Any other bucket has none.
@@ -92,6 +97,45 @@ pub fn members(identities: &Identities, bucket: BucketId, owner: &str) -> Vec<(S
         Some((subject, role.unwrap_or(TeamRole::Manager)))
     };
     groups::name_of(owner).map(|_| owner.to_owned()).into_iter().chain(listed).filter_map(with_role).collect()
+}
+
+/// The users and groups who manage a space: its owner, or in a team space the managers.
+pub fn managers(identities: &Identities, bucket: BucketId, owner: &str) -> Vec<String> {
+    if groups::name_of(owner).is_none() {
+        return vec![owner.to_owned()];
+    }
+    let all = members(identities, bucket, owner).into_iter();
+    all.filter(|(_, role)| *role == TeamRole::Manager).map(|(subject, _)| subject).collect()
+}
+
+/// Removes the members that a bucket had when it last belonged to `owner`, so that a hand-over does not revive them.
+///
+/// # Errors
+/// If the metadata service fails.
+pub async fn remove_former_members(meta: &Meta, bucket: BucketId, owner: &str) -> Result<(), IdentityError> {
+    let place = format!("{owner}/{}", bucket.0);
+    change_indexed(meta, |records, before| {
+        for subject in before.team_members.names(&format!("{place}/"), None) {
+            records.delete::<TeamRole>(&format!("{subject}/{place}"));
+        }
+        Ok(())
+    })
+    .await
+}
+
+/// The user or group that a person means when giving `role`, or with `None` when removing a member.
+///
+/// # Errors
+/// As [`Identities::resolve_recipient`].
+pub fn resolve_member(
+    identities: &Identities,
+    text: &str,
+    role: Option<TeamRole>,
+) -> Result<String, IdentityError> {
+    match role {
+        Some(_) => identities.resolve_recipient(text),
+        None => Ok(identities.resolve_login(text)),
+    }
 }
 
 /// A change of one member. Without a role, the member is removed.
@@ -115,6 +159,7 @@ fn apply(records: &mut Records, before: &Identities, change: &MemberChange<'_>) 
     let &MemberChange { bucket, owner, subject, role, by } = change;
     let mut others = members(before, bucket, owner);
     let id = format!("{subject}/{owner}/{}", bucket.0);
+    let old_role = others.iter().find(|(other, _)| other == subject).map(|(_, role)| *role);
     others.retain(|(other, _)| other != subject);
     let is_manager = |user: &str| {
         before.principal(user).is_some_and(|user| user.team_role(bucket, owner) == Some(TeamRole::Manager))
@@ -135,6 +180,10 @@ fn apply(records: &mut Records, before: &Identities, change: &MemberChange<'_>) 
         // The role may have been lost since the request was authorized.
         _ if by.is_some_and(|by| !is_manager(by) && (by != subject || role.is_some())) => {
             invalid("only a manager of this space can change its members")
+        }
+        // Such a role would outlast the user's time in the group.
+        Some(_) if by == Some(subject) && role > old_role => {
+            invalid("you cannot give yourself a role: ask another manager or an administrator")
         }
         None if subject == owner => {
             invalid("the group that owns the space stays a member: give it a lower role")

@@ -119,10 +119,10 @@ impl Accounts {
     pub async fn authenticate_app_password(&self, user: &str, password: &str, peer: Peer) -> Result<Caller> {
         let caller = self.find_login(LoginKind::AppPassword, password.trim(), peer).await?;
         let identities = self.gateway().identities.directory.now();
-        let user: &str = &identities.resolve_sign_in(user);
-        if let Some(caller) = caller.filter(|caller| caller.user == user) {
+        if let Some(caller) = caller.filter(|caller| identities.is_name_of(user, &caller.user)) {
             return Ok(caller);
         }
+        let user: &str = &identities.resolve_sign_in(user);
         // Only the holder of a real app password learns why it no longer works.
         let login = identities.login(&logins::id_of(password.trim()));
         if login.is_some_and(|login| login.user == user && login.has(password.trim()))
@@ -179,7 +179,7 @@ impl Accounts {
                 Err(LoginError::TooManyAttempts(_)) => "too many attempts",
                 Ok(_) | Err(LoginError::Other(_)) => return result,
             };
-            let name = files.gateway().identities.directory.now().resolve_sign_in(&name);
+            let name = files.gateway().identities.directory.now().resolve_password_holder(&name);
             files.audit_failure(&name, peer, action, error).await;
             result
         });
@@ -195,7 +195,7 @@ impl Accounts {
     ) -> Result<Checked, LoginError> {
         self.gateway().refresh_identities().await?;
         let identities = self.gateway().identities.directory.now();
-        let meant = identities.resolve_sign_in(name);
+        let meant = identities.resolve_password_holder(name);
         let external = identities.user(&meant).map(|known| known.user.external.clone());
         let is_local = matches!(external, Some(None));
         // Local users never wait for the directory.
@@ -214,9 +214,10 @@ impl Accounts {
         if is_local || directory.is_none() {
             result = self.check_locally(&meant, password.clone(), factor, peer).await;
         }
-        // Another spelling of a local user's name can be somebody's name in the directory.
+        // Another spelling of a local user's name can be somebody's name in the directory. So can a guest's, which any user chooses.
+        let is_surely_local = is_local && meant == name && !identities.is_guest(&meant);
         if let Some(directory) =
-            directory.filter(|_| matches!(result, Err(LoginError::Wrong)) && !(is_local && meant == name))
+            directory.filter(|_| matches!(result, Err(LoginError::Wrong)) && !is_surely_local)
         {
             if is_local {
                 drop(permit);

@@ -131,7 +131,7 @@ impl Space {
         role: Role,
         invitation: Invitation,
     ) -> Result<()> {
-        let user: &str = &self.gateway().identities.directory.now().resolve_subject(user);
+        let user: &str = &self.gateway().identities.directory.now().resolve_recipient(user)?;
         let path: &[u8] = &self.resolve(path).await?;
         let mut details = audit_details(path, user);
         details.push(("role", role.name().to_owned()));
@@ -281,9 +281,23 @@ impl Space {
     ///
     /// # Errors
     /// If the caller is not the owner, or there is no such share.
-    #[boxed]
     pub async fn unshare(&self, path: &[u8], user: &str) -> Result<()> {
-        let user: &str = &self.gateway().identities.directory.now().resolve_subject(user);
+        let identities = self.gateway().identities.directory.now();
+        let subject = identities.resolve_subject(user);
+        let removed = self.unshare_with(path, &subject).await;
+        // The text can be one user's login and another's address. Neither may keep access.
+        let Some(successor) = identities.successor(user).filter(|other| *other != subject) else {
+            return removed;
+        };
+        match (removed, self.unshare_with(path, &successor).await) {
+            (Err(error), second) if error.kind() == ErrorKind::NotFound => second,
+            (first, Err(error)) if error.kind() == ErrorKind::NotFound => first,
+            (first, second) => first.and(second),
+        }
+    }
+
+    #[boxed]
+    async fn unshare_with(&self, path: &[u8], user: &str) -> Result<()> {
         let path: &[u8] = &self.resolve_in_history(path).await?;
         if user == self.caller.user && self.require_owner().is_err() {
             return self.decline_share(path).await;

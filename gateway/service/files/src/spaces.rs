@@ -329,7 +329,6 @@ impl Files {
         display_name: Option<String>,
     ) -> Result<()> {
         let who = self.identify(caller).await?;
-        new.validate()?;
         let owner = who.canonical().unwrap_or_default().to_owned();
         let resource = format!("arn:aws:s3:::{}", new.name);
         if !AuthContext::for_peer(who, None, caller.peer).is_allowed_on(Action::CreateBucket, &resource) {
@@ -338,6 +337,7 @@ impl Files {
                 "you do not have permission to create spaces: ask an administrator",
             );
         }
+        new.validate()?;
         let mut bucket = NewBucket::new(new.name.clone(), new.config(owner));
         bucket.config.documents.extend(display_name.map(|text| (DISPLAY_NAME.to_owned(), text)));
         let engine = &self.gateway().engine;

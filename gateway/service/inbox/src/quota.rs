@@ -48,7 +48,7 @@ async fn check(
     meta: &Meta,
     record: &str,
     owner: &str,
-    target: Option<Target>,
+    space: Option<(BucketId, Target)>,
     used: u64,
     quota: u64,
 ) -> Result<(), IdentityError> {
@@ -56,8 +56,13 @@ async fn check(
     // Compare-and-swap lets only one gateway warn.
     if Attached::new(meta, Holder::Cluster).update(record, change).await? {
         let identities = current(meta).await?;
+        let (bucket, target) = space.unzip();
+        let to = bucket.map_or_else(
+            || vec![owner.to_owned()],
+            |id| holdfast_gateway_identity::teams::managers(&identities, id, owner),
+        );
         let event = Event::QuotaNearlyFull { owner: owner.to_owned(), target, used, quota };
-        notify(meta, &identities, &[owner.to_owned()], event).await;
+        notify(meta, &identities, &to, event).await;
     }
     Ok(())
 }
@@ -76,8 +81,15 @@ async fn check_bucket(
     if let Some(quota) = BucketQuota::of(&config).bytes {
         let (usage, counts) = meta.ask(StoredIn { bucket: bucket.id }).await?;
         let target = Target::of_space(&bucket, &config);
-        check(meta, &bucket_record(bucket.id), owner, Some(target), usage.bytes + counts.part_bytes, quota)
-            .await?;
+        check(
+            meta,
+            &bucket_record(bucket.id),
+            owner,
+            Some((bucket.id, target)),
+            usage.bytes + counts.part_bytes,
+            quota,
+        )
+        .await?;
     }
     if seen.insert(owner.to_owned())
         && let Some(account) = meta.ask(AccountOf { owner: owner.to_owned() }).await?

@@ -8,7 +8,7 @@ use holdfast_gateway_identity::{
     IdentityError,
     administrators::{self, AdminRole},
     attached::{Attached, Holder},
-    current,
+    current, teams,
 };
 use holdfast_meta_raft_machine::{
     ask::{BucketById, ProtectedBuckets, ProtectionOf, UnusualChanges},
@@ -80,8 +80,10 @@ async fn report(meta: &Meta, id: BucketId, burst: Burst) -> Result<(), IdentityE
         since_ms: burst.since_ms,
     };
     let can_act = |name: &String| identities.role_of(name) == Some(AdminRole::Administrator);
-    let to: Vec<String> =
-        administrators::names(&identities.records).filter(can_act).chain([config.owner]).collect();
+    let to: Vec<String> = administrators::names(&identities.records)
+        .filter(can_act)
+        .chain(teams::managers(&identities, bucket.id, &config.owner))
+        .collect();
     notify(meta, &identities, &to, event).await;
     Ok(())
 }

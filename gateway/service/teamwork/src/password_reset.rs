@@ -50,7 +50,7 @@ pub async fn request(files: &Files, name: &str, peer: Peer) -> Result<Option<Dur
 
 async fn send(files: &Files, name: &str, peer: Peer) -> Result<()> {
     let (meta, identities) = (files.gateway().meta(), files.gateway().identities.directory.now());
-    let user = identities.resolve_sign_in(name);
+    let user = identities.resolve_password_holder(name);
     let Some(address) = identities.user(&user).and_then(|known| known.user.email.clone()) else {
         return Ok(());
     };

@@ -247,7 +247,11 @@ async fn create_like(
         live_bucket(meta, &job.bucket).await?.filter(|(id, _)| *id == source.id).map(|(_, config)| config);
     let owner = now.as_ref().unwrap_or(then).owner.clone();
     let identities = holdfast_gateway_identity::current(meta).await.map_err(GatewayError::from)?;
-    let keeps_owner = identities.is_subject(&owner) && !has_denials(now.as_ref().unwrap_or(then));
+    // The new bucket has no list of members, so the owning group would manage it.
+    let is_managed =
+        holdfast_gateway_identity::teams::managers(&identities, source.id, &owner).contains(&owner);
+    let keeps_owner =
+        identities.is_subject(&owner) && is_managed && !has_denials(now.as_ref().unwrap_or(then));
     let mut config = BucketConfig {
         number: 0,
         owner: if keeps_owner { owner } else { String::new() },
@@ -258,7 +262,7 @@ async fn create_like(
         KEPT_SETTINGS.contains(&name.as_str()) || (name == "display-name" && job.to_bucket == job.bucket)
     });
     job.notes.push(format!(
-        "Created the bucket {} for {}. It has no policy, shares, links, quota, default retention or rules.",
+        "Created the bucket {} for {}. It has no policy, members, shares, links, quota, default retention or rules.",
         job.to_bucket,
         if keeps_owner { &config.owner } else { "the root account" }
     ));

@@ -149,6 +149,7 @@ pub(super) fn show_access(access: &Value) {
         &["id", "kind", "name", "created_ms"],
         &access["credentials"],
     );
+    show_section("Roles in team spaces", &["bucket", "role"], &access["team_roles"]);
     show_section("Access keys", &KEY_COLUMNS, &access["keys"]);
     show_section("IAM users", &IAM_USER_COLUMNS, &access["iam_users"]);
     show_section("IAM roles", &["id", "attached"], &access["iam_roles"]);

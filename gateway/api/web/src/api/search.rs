@@ -170,7 +170,7 @@ struct SpaceContentSearchChange {
 
 /// Turn a space's content search on or off
 ///
-/// Only its owner or a member of its team may. By default it is on for spaces, and off for plain and for encrypted buckets.
+/// Only its owner or a manager of its team may. By default it is on for spaces, and off for plain and for encrypted buckets.
 #[utoipa::path(put, path = "/content-search", request_body = SpaceContentSearchChange, responses((status = 200, body = SpaceContentSearch)))]
 async fn set_content_search(
     user: User,

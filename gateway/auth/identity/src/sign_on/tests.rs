@@ -32,8 +32,8 @@ fn staff_only() -> Identities {
 pub(super) fn commit<T>(identities: &mut Identities, edit: impl FnOnce(&mut Records, &Identities) -> T) -> T {
     let mut records = identities.records.clone();
     let result = edit(&mut records, identities);
-    identities.records = records;
-    identities.apply(Vec::new());
+    let touched = records.take_touched().into_iter();
+    identities.apply(touched.map(|name| (name.clone(), records.get(&name))).collect());
     result
 }
 
@@ -372,6 +372,21 @@ fn an_address_comes_from_the_provider_and_leaves_only_a_removed_user() {
     };
     commit(&mut identities, |records, before| scim::insert(records, before, &fields, 2)).expect("a user");
     assert_eq!(holder(&identities), "bob");
+}
+
+#[test]
+fn a_guest_loses_an_address_that_the_provider_gives_to_a_colleague() {
+    let (mut identities, address) = (staff_only(), "ann@example.org");
+    put(&mut identities, "guest-policy", &json!({"enabled": true}));
+    let guest = json!({"name": address, "account": "1", "display_name": "", "created_ms": 0, "email": address,
+        "guest": {"invited_by": "eve", "until_ms": null}});
+    put(&mut identities, &format!("user/{address}"), &guest);
+    assert!(identities.principal(address).is_some());
+    let ann = Profile { address: Some(address.to_owned()), ..person(ISSUER, "1", "ann") };
+    enter(&mut identities, &ann, 1).expect("admitted");
+    assert!(identities.principal(address).is_none());
+    assert_eq!(identities.resolve_password_holder(address), "ann");
+    assert!(identities.resolve_recipient(address).is_err());
 }
 
 #[test]

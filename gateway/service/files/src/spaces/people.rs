@@ -125,7 +125,7 @@ impl Files {
             self.accounts().audit_failure("", peer, "web.invitation", "the link is not valid").await;
             return fail(
                 ErrorKind::Denied,
-                "this link has been used or has expired: ask your administrator for a new one",
+                "this link has been used or has expired: ask its sender for a new one",
             );
         };
         let (hash, caller) = (

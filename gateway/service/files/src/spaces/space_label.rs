@@ -143,7 +143,7 @@ impl Space {
         if !self.base.is_empty() || self.require_owner().is_err() {
             return fail(
                 ErrorKind::Denied,
-                "only the owner of a space, or a member of its team, can rename it",
+                "only the owner of a space, or a manager of its team, can rename it",
             );
         }
         let name = parse_display_name(text)?;

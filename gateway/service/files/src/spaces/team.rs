@@ -1,6 +1,6 @@
 //! Lists and changes the members of a team space.
 
-use crate::{Role, Space, fail};
+use crate::{Operation, Role, Space, fail};
 use holdfast_boxed::boxed;
 use holdfast_gateway_bucket::{ErrorKind, Result, settings::Ownership};
 use holdfast_gateway_identity::teams::{self, MemberChange, TeamRole};
@@ -28,13 +28,22 @@ impl Space {
         )
     }
 
+    fn is_limited_by_policy(&self) -> bool {
+        let is_allowed = |operation: &Operation| operation.is_allowed(&self.auth, Some(b"*"), None, false);
+        self.policies_vary_under(b"")
+            || ![Operation::Read, Operation::ReadVersion, Operation::Write, Operation::Delete]
+                .iter()
+                .all(is_allowed)
+    }
+
     /// Gives a user or a group a role, or with `None` removes it. Members can remove themselves.
     ///
     /// # Errors
     /// If the caller is no manager, or see [`teams::set_member`].
     #[boxed]
     pub async fn set_member(&self, subject: &str, role: Option<TeamRole>) -> Result<()> {
-        let subject: &str = &self.gateway().identities.directory.now().resolve_subject(subject);
+        let subject: &str =
+            &teams::resolve_member(&self.gateway().identities.directory.now(), subject, role)?;
         let details =
             vec![("user", subject.to_owned()), ("role", role.map_or("none", TeamRole::name).to_owned())];
         let work = async {
@@ -47,13 +56,19 @@ impl Space {
                 return fail(ErrorKind::Invalid, text);
             }
             let (bucket, owner) = (self.bucket.bucket.id, self.bucket.config.owner.as_str());
-            let is_new = self.members().iter().all(|(member, _)| member != subject);
+            let old_role =
+                self.members().into_iter().find(|(member, _)| member == subject).map(|(_, role)| role);
+            if role > old_role && self.is_limited_by_policy() {
+                let text = "a policy limits your access to this space, and would not limit the member's: ask an \
+                            administrator, or share a folder instead";
+                return fail(ErrorKind::Denied, text);
+            }
             let change = MemberChange { bucket, owner, subject, role, by: Some(&self.caller.user) };
             teams::set_member(self.gateway().meta(), &change).await?;
             if role < Some(TeamRole::Editor) {
                 self.cancel_lapsed_uploads(subject).await;
             }
-            if let Some(role) = role.filter(|_| is_new) {
+            if let Some(role) = role.filter(|_| old_role.is_none()) {
                 self.notify_of_share(self.whole_space_target(), subject, role.into()).await;
             }
             Ok(())
