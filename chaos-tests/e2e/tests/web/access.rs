@@ -221,7 +221,7 @@ fn walk_all_routes(is_team: bool) {
     assert_eq!(open_to(&viewer, &[403, 404]), set(&[own_account, reading]));
     if let Some([guest, _]) = &guests {
         let mut expected = set(&[own_account, reading]);
-        expected.remove("POST /spaces");
+        expected.retain(|route| !["POST /spaces", "PUT /account/display-name"].contains(&route.as_str()));
         assert_eq!(open_to(guest, &[403, 404]), expected);
     }
     assert_eq!(state(), before);

@@ -24,7 +24,10 @@ export function ProfileSections({ user, account }: { user: Profile; account: Acc
       <Section
         title={t('Display name')}
         description={displayName(user.display_name || user.name)}
-        action={!user.external && <Button onPress={() => setIsRenaming(true)}>{t('Change name')}</Button>}
+        action={
+          !user.external &&
+          !user.guest && <Button onPress={() => setIsRenaming(true)}>{t('Change name')}</Button>
+        }
       />
       <Section
         title={t('Email address')}

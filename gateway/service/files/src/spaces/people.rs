@@ -154,8 +154,16 @@ impl Files {
     /// # Errors
     /// If the name is blank or not acceptable, or the caller signs in through a provider.
     pub async fn change_display_name(&self, caller: &Caller, text: &str) -> Result<()> {
-        if self.accounts().account(caller).await?.1.external.is_some() {
+        let (_, user) = self.accounts().account(caller).await?;
+        if user.external.is_some() {
             return fail(ErrorKind::Invalid, "you sign in through your organization: change this there");
+        }
+        // Otherwise, a guest could comment under a colleague's name.
+        if user.guest.is_some() {
+            return fail(
+                ErrorKind::Denied,
+                "a guest is shown by address: ask an administrator for another name",
+            );
         }
         let Some(name) = checked_display_name(text)? else {
             return fail(ErrorKind::Invalid, "the display name is empty: enter a name");
