@@ -279,7 +279,8 @@ fn a_guest_has_only_what_was_shared_and_finds_nobody() {
     }
     let mut longer = share("kim@example.net");
     longer["until_ms"] = json!(1_u64 << 50);
-    assert!(refused(alice.json("PUT", "/shares", longer), 400).contains("an administrator has set"));
+    let refusal = refused(alice.json("PUT", "/shares", longer), 400);
+    assert!(refusal.contains("administrator has set"), "{refusal}");
 
     // After a second invitation, the address means both the deleted login and the new guest.
     ok(admin.admin("DELETE", "/users/kim@example.net", Value::Null));
