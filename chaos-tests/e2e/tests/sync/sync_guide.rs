@@ -109,6 +109,14 @@ fn fill(home: &Path) {
 fn all_that_the_guide_shows_can_be_typed() {
     let world = World::new();
     world.operate(&["user", "create", "bob", "--password-stdin"]);
+    // The guest's invitation stays in the queue, because this mail server never answers.
+    let mail_server = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
+    let port = mail_server.local_addr().expect("an address").port();
+    let mail = format!(
+        "mail set --host 127.0.0.1 --port {port} --from files@example.org --web-url https://files.example.org"
+    );
+    world.operate(&mail.split(' ').collect::<Vec<_>>());
+    world.operate(&["guest", "allow"]);
     let home = world.dir.path();
     fill(home);
     let laptop =
