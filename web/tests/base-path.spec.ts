@@ -26,7 +26,7 @@ test('a German browser stays under the base path @phone', async ({ page, context
   const firstPage = page.locator('.preview-page');
 
   await page.goto(fresh.url + folderUrl(space));
-  await field(page, 'Benutzername').fill('alice');
+  await field(page, 'Benutzername oder E-Mail-Adresse').fill('alice');
   await field(page, 'Passwort').fill(PASSWORD);
   await button(page, 'Anmelden').click();
   await expect(row(page, 'Büro')).toBeVisible();
