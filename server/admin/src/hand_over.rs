@@ -122,8 +122,8 @@ fn effects(
         affected.push(affected_keys(identities, owner, access));
     }
     if from != to {
-        let listed = teams::members(identities, view.bucket.id, from).into_iter().skip(1);
-        let lost = listed.filter(|(member, _)| member != to);
+        let listed = teams::members(identities, view.bucket.id, from).into_iter();
+        let lost = listed.filter(|(member, _)| member != from && member != to);
         affected.extend(lost.map(|(member, _)| affected_keys(identities, &member, AccessChange::Lost)));
     }
     let stops_replication = view.replication.iter().any(|rule| {

@@ -37,6 +37,14 @@ fn upload_slowly(web: &Web, target: &str, mut body: &[u8], bursts: &[usize]) {
     assert!(answer.starts_with("HTTP/1.1 20"), "{target}: {answer}");
 }
 
+/// Sends a GET and reads only its status. Returns the open connection if that is 200.
+fn unread_response(web: &Web, target: &str) -> Option<TcpStream> {
+    let (mut stream, mut status) = (TcpStream::connect(&web.address).expect("it listens"), [0; 12]);
+    stream.write_all(web.head("GET", target, 0).as_bytes()).expect("it is open");
+    stream.read_exact(&mut status).expect("an answer");
+    (&status == b"HTTP/1.1 200").then_some(stream)
+}
+
 #[test]
 fn all_slow_uploads_finish_with_the_content_and_etag_of_fast_ones() {
     let world = World::with(&["--upload-memory", "64MiB"]);
@@ -179,12 +187,7 @@ fn one_user_cannot_take_all_connections_through_a_proxy() {
     plain_bucket(&world);
     ["/plain/film", "/docs/film"].iter().for_each(|key| s3.put(key, &noise(1, 8 << 20)));
     let target = url("/api/v1/content", &[("space", "docs"), ("path", "film")]);
-    let begin = || {
-        let (mut stream, mut status) = (TcpStream::connect(&alice.address).expect("it listens"), [0; 12]);
-        stream.write_all(alice.head("GET", &target, 0).as_bytes()).expect("it is open");
-        stream.read_exact(&mut status).expect("an answer");
-        (&status == b"HTTP/1.1 200").then_some(stream)
-    };
+    let begin = || unread_response(&alice, &target);
     let mut unread: Vec<_> = (0..64).map_while(|_| begin()).collect();
     assert_eq!(unread.len(), 45);
     let refused = alice.raw("GET", &target, b"");
@@ -232,12 +235,7 @@ fn unread_responses_take_only_their_users_share_of_memory() {
         ));
     }
     let target = url("/api/v1/comments", &[("space", "docs"), ("path", "a.txt")]);
-    let begin = || {
-        let (mut stream, mut status) = (TcpStream::connect(&bob.address).expect("it listens"), [0; 12]);
-        stream.write_all(bob.head("GET", &target, 0).as_bytes()).expect("it is open");
-        stream.read_exact(&mut status).expect("an answer");
-        (&status == b"HTTP/1.1 200").then_some(stream)
-    };
+    let begin = || unread_response(&bob, &target);
     // Each takes 1.6 MB of a share of 16 MiB.
     let mut unread: Vec<_> = (0..30).map_while(|_| begin()).collect();
     assert_eq!(unread.len(), 10);
