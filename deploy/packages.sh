@@ -248,4 +248,8 @@ if ! [ -x "$clients/terraform/bin/terraform" ]; then
         unavailable "Terraform (install micromamba, which gets it from conda-forge)"
     fi
 fi
+if ! [ -x "$clients/minio/bin/minio" ] || ! [ -x "$clients/minio/bin/mc" ]; then
+    micromamba create --quiet --yes --prefix "$clients/minio" --override-channels --channel conda-forge \
+        minio-server minio-client >&2 || unavailable "MinIO and mc (micromamba gets them from conda-forge)"
+fi
 "$(dirname "$0")/vault.sh" || unavailable Vault

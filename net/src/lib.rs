@@ -13,6 +13,7 @@ mod error;
 mod frame;
 pub mod https;
 mod server;
+pub mod timing;
 mod tls;
 pub mod trace;
 pub mod transport;

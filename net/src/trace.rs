@@ -2,9 +2,12 @@
 //!
 //! A span is current while the future that it [wraps](Span::wrap) is polled. Only [`Span::root`] starts a trace, so
 //! background work has no spans. Outside a sampled trace, a [`Span`] is empty and costs one check.
+//!
+//! Spans also carry the [`Timings`] of a request that an operator traces. That needs no OpenTelemetry.
 
 pub use opentelemetry::{Value, trace::SpanKind};
 
+use crate::timing::{self, Timed, Timings, Wait};
 use opentelemetry::{
     Context, ContextGuard, KeyValue,
     global::BoxedTracer,
@@ -13,7 +16,7 @@ use opentelemetry::{
 use std::{
     borrow::Cow,
     pin::Pin,
-    sync::OnceLock,
+    sync::{Arc, OnceLock},
     task::{self, Poll},
 };
 
@@ -26,7 +29,13 @@ pub fn enable(tracer: BoxedTracer) {
 
 /// A span that ends when it is dropped, or a handle to the current one.
 #[derive(Default)]
-pub struct Span(Option<Box<Active>>);
+pub struct Span(Option<Box<Active>>, Timed);
+
+/// Keeps a span current on this thread until it is dropped.
+pub struct Entered {
+    _context: Option<ContextGuard>,
+    _timed: Option<timing::Entered>,
+}
 
 struct Active {
     context: Context,
@@ -46,38 +55,57 @@ impl Span {
     pub fn root(name: &'static str, traceparent: &str) -> Self {
         match TRACER.get() {
             Some(_) => Self::start(name, SpanKind::Server, &remote(traceparent).unwrap_or_default()),
-            None => Self(None),
+            None => Self::default(),
         }
     }
 
     /// The span of another process's call, if that call is part of a trace.
     pub fn of_call(name: &'static str, traceparent: &str) -> Self {
-        remote(traceparent).map_or(Self(None), |parent| Self::start(name, SpanKind::Server, &parent))
+        remote(traceparent).map_or_else(Self::default, |parent| Self::start(name, SpanKind::Server, &parent))
     }
 
     /// A span below the current one.
     pub fn child(name: &'static str, kind: SpanKind) -> Self {
-        Self::current().0.map_or(Self(None), |parent| Self::start(name, kind, &parent.context))
+        let Self(parent, timed) = Self::current();
+        Self(parent.and_then(|parent| Self::start(name, kind, &parent.context).0), timed)
+    }
+
+    /// Adds the waits below this span to `timings`.
+    #[must_use]
+    pub fn timed(self, timings: Arc<Timings>) -> Self {
+        Self(self.0, Timed::of(timings))
+    }
+
+    /// Counts the time until this span ends as `wait`.
+    #[must_use]
+    pub fn waiting_for(mut self, wait: Wait) -> Self {
+        self.1.start(wait);
+        self
     }
 
     /// A handle to the current span, for work that another task does on its behalf.
     pub fn current() -> Self {
         let context =
             TRACER.get().and_then(|_| Context::map_current(|now| now.has_active_span().then(|| now.clone())));
-        Self(context.map(|context| Box::new(Active { context, ends_on_drop: false })))
+        Self(context.map(|context| Box::new(Active { context, ends_on_drop: false })), Timed::current())
     }
 
-    /// The first span that is part of a trace. Work that several requests share appears in the trace of one of them.
+    /// Work that several requests share appears in the trace of the first that has one, and in the timings of all.
     pub fn first_of<'a>(spans: impl IntoIterator<Item = &'a mut Self>) -> Self {
-        Self(spans.into_iter().find_map(|span| span.0.take()))
+        let (mut first, mut requests) = (None, Vec::new());
+        for span in spans {
+            first = first.or_else(|| span.0.take());
+            requests.extend_from_slice(span.1.requests());
+        }
+        Self(first, Timed::shared_by(requests))
     }
 
     fn start(name: &'static str, kind: SpanKind, parent: &Context) -> Self {
-        let Some(tracer) = TRACER.get() else { return Self(None) };
+        let Some(tracer) = TRACER.get() else { return Self::default() };
         let context =
             parent.with_span(tracer.span_builder(name).with_kind(kind).start_with_context(tracer, parent));
         let is_sampled = context.span().span_context().is_sampled();
-        Self(is_sampled.then(|| Box::new(Active { context, ends_on_drop: true })))
+        Self(is_sampled.then(|| Box::new(Active { context, ends_on_drop: true })), Timed::default())
     }
 
     pub fn is_sampled(&self) -> bool {
@@ -103,8 +131,11 @@ impl Span {
     }
 
     /// Makes the span current until the guard is dropped.
-    pub fn enter(&self) -> Option<ContextGuard> {
-        self.0.as_ref().map(|active| active.context.clone().attach())
+    pub fn enter(&self) -> Entered {
+        Entered {
+            _context: self.0.as_ref().map(|active| active.context.clone().attach()),
+            _timed: self.1.enter(),
+        }
     }
 
     /// Another handle to this span, which does not end it.
@@ -113,6 +144,7 @@ impl Span {
             self.0
                 .as_ref()
                 .map(|active| Box::new(Active { context: active.context.clone(), ends_on_drop: false })),
+            self.1.handle(),
         )
     }
 
@@ -156,7 +188,7 @@ impl<F: Future> Future for Traced<F> {
         let _current = this.span.enter();
         let polled = this.work.poll(context);
         if polled.is_ready() {
-            this.span.0 = None;
+            *this.span = Span::default();
         }
         polled
     }

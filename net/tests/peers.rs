@@ -67,6 +67,7 @@ impl Handler for Echo {
                 | Method::AddDisk(_)
                 | Method::AcknowledgeReadErrors(_)
                 | Method::Admin(_)
+                | Method::Inspect(_)
                 | Method::ReplaceIdentity(_)
                 | Method::ReadShard(_)
                 | Method::Submit(_)

@@ -12,6 +12,7 @@ pub mod forger;
 pub mod hook;
 pub mod hosts;
 pub mod marker;
+pub mod minio;
 pub mod mounted;
 pub mod network;
 pub mod nginx;

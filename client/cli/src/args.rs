@@ -16,6 +16,25 @@ pub use sync::SyncCommand;
 /// The conflict strategies that `--conflicts` accepts.
 const STRATEGIES: [&str; 3] = ["copy", "last-writer", "manual"];
 
+const GROUPS: [holdfast_help::Group; 7] = [
+    ("Everyday", "setup status log sync conflicts"),
+    ("Get files back", "versions restore trash"),
+    ("Files on the server", "ls search cat cp mv mkdir rm spaces"),
+    ("Sharing", "share unshare shares decline link"),
+    ("Files on demand", "mount unmount pin unpin state"),
+    ("Account", "login logout whoami passwd devices"),
+    ("Background", "daemon autostart tray"),
+];
+
+impl Args {
+    /// Parses the process's arguments, or prints help or an error and exits.
+    pub fn from_command_line() -> Self {
+        let program = holdfast_help::with_groups(<Self as clap::CommandFactory>::command(), &GROUPS);
+        <Self as clap::FromArgMatches>::from_arg_matches(&program.get_matches())
+            .unwrap_or_else(|error| error.exit())
+    }
+}
+
 /// Sync, copy, restore and share files on a Holdfast server
 #[derive(Debug, Parser)]
 #[command(name = "hf", version = VERSION.as_str(), max_term_width = 100, after_help = examples::HF)]

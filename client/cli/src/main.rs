@@ -26,7 +26,6 @@ mod trash;
 mod trees;
 
 use args::{AnyCommand, Args, Command};
-use clap::Parser;
 use holdfast_client_api::Api;
 use holdfast_client_daemon::{database::Database, home::Home};
 use holdfast_client_engine::error::{Result, at};
@@ -40,7 +39,7 @@ static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
 fn main() -> ExitCode {
     start_logging();
-    let args = Args::parse();
+    let args = Args::from_command_line();
     let home =
         args.home.or_else(|| std::env::var_os("HF_HOME").filter(|home| !home.is_empty()).map(PathBuf::from));
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();

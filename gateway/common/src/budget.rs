@@ -1,14 +1,19 @@
 //! A budget of memory or turns, of which one owner can hold only a share.
 
+use crate::meter::Meter;
 use std::{
     collections::HashMap,
     hash::{BuildHasher, Hash, RandomState},
     sync::{Arc, Mutex, PoisonError, Weak},
+    time::{Duration, Instant},
 };
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// The table of owners is split, so that different owners rarely take the same lock.
 const SHARDS: usize = 16;
+
+/// A shorter wait is not added to the request's record.
+const NOTED_WAIT: Duration = Duration::from_micros(100);
 
 /// Requests wait in order, first for their owner's share and then for the whole. So a long queue of one owner delays
 /// no other owner.
@@ -37,12 +42,16 @@ pub struct Share {
 impl Share {
     /// Waits for `units`, or for the whole share if that is less.
     pub async fn reserve(&self, units: u64) -> Reservation {
-        let units = units.min(u64::from(self.units)) as u32;
+        let (units, start) = (units.min(u64::from(self.units)) as u32, Instant::now());
         let own = self.own.clone().acquire_many_owned(units).await.ok();
         let whole = match &self.whole {
             Some(whole) => whole.clone().acquire_many_owned(units).await.ok(),
             None => None,
         };
+        let waited = start.elapsed();
+        if waited > NOTED_WAIT {
+            Meter::note(|facts| facts.admission_wait += waited);
+        }
         Reservation { _own: own, _whole: whole }
     }
 

@@ -3,6 +3,7 @@
 mod base_path;
 pub mod budget;
 pub mod clock;
+pub mod facts;
 pub mod guesses;
 pub mod meter;
 pub mod outbound;
@@ -16,7 +17,7 @@ pub mod text;
 pub mod webdav;
 
 pub use base_path::BasePath;
-pub use request::{Operation, Peer, RequestIds, Tls};
+pub use request::{Endless, Operation, Peer, RequestIds, Tls};
 
 /// The region that every bucket is in.
 pub const REGION: &str = "us-east-1";
@@ -27,6 +28,9 @@ pub const LINK_PREFIX: &str = "/-/links/";
 /// The header of a write that imports a version, and of the response to `HEAD` on an imported one.
 /// The prefix `x-amz-` makes signatures cover it. See `docs/formats/import.md`.
 pub const IMPORT_HEADER: &str = "x-amz-holdfast-import";
+
+/// The header of CreateBucket that gives the bucket MinIO's defaults. See `docs/formats/import.md`.
+pub const MINIO_DEFAULTS_HEADER: &str = "x-amz-holdfast-minio-defaults";
 
 /// A response body up to this size has its own buffer and holds none of the shared download memory.
 pub const SMALL_BODY: usize = 64 << 10;

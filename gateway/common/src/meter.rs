@@ -5,6 +5,7 @@
 
 use crate::{
     budget::{Reservation, Share},
+    facts::Facts,
     priority::Running,
 };
 use bytes::Bytes;
@@ -50,6 +51,7 @@ struct State {
     upload_share: Option<Share>,
     body_bytes: Option<u64>,
     counted: Option<Arc<Running>>,
+    facts: Facts,
 }
 
 /// Clones are the same meter.
@@ -68,6 +70,16 @@ impl Meter {
 
     fn state(&self) -> MutexGuard<'_, State> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Reads or changes the request's facts. `edit` must not use the meter.
+    pub fn facts<T>(&self, edit: impl FnOnce(&mut Facts) -> T) -> T {
+        edit(&mut self.state().facts)
+    }
+
+    /// [`Self::facts`] of the running request. Outside a request it does nothing.
+    pub fn note<T>(edit: impl FnOnce(&mut Facts) -> T) -> Option<T> {
+        CURRENT.try_with(|meter| meter.facts(edit)).ok()
     }
 
     /// Whether the request is charged to `name` for the first time.
@@ -102,9 +114,15 @@ impl Meter {
         self.state().counted = request;
     }
 
-    /// Marks a request that has ended, or only waits for changes. It does not make its caller busy.
+    /// Marks a request that has ended. It no longer makes its caller busy.
     pub fn set_idle(&self) {
         self.set_counted(None);
+    }
+
+    /// Marks a request that only waits for changes from now on.
+    pub fn set_waiting(&self) {
+        self.facts(|facts| facts.is_waiting = true);
+        self.set_idle();
     }
 
     pub fn add_pacer(&self, pacer: Pacer) {
@@ -154,10 +172,12 @@ impl Meter {
 
     /// Counts transferred bytes, and returns how long they must wait.
     pub fn delay(&self, bytes: usize) -> Duration {
-        let longest = self.state().pacers.iter().map(|pacer| pacer(bytes)).max();
-        longest.map_or(Duration::ZERO, |delay| {
+        let mut state = self.state();
+        let delay = state.pacers.iter().map(|pacer| pacer(bytes)).max().map_or(Duration::ZERO, |delay| {
             delay.min(Duration::from_secs_f64(bytes as f64 / PACED_BYTES_PER_SECOND_MIN))
-        })
+        });
+        state.facts.rate_limit_wait += delay;
+        delay
     }
 }
 
@@ -244,12 +264,11 @@ impl<B: Body<Data = Bytes> + Unpin> Body for Paced<B> {
         if self.sending.is_some() {
             return Poll::Ready(frame);
         }
-        let data = frame
-            .as_ref()
-            .and_then(|frame| frame.as_ref().ok()?.data_ref())
-            .filter(|_| !self.is_end_stream());
-        let count = &mut self.meter.state().body_bytes;
-        *count = count.zip(data).map(|(count, data)| count + data.len() as u64);
+        let bytes = frame.as_ref().and_then(|frame| Some(frame.as_ref().ok()?.data_ref()?.len() as u64));
+        let (has_ended, mut state) = (self.is_end_stream(), self.meter.state());
+        state.facts.bytes_in += bytes.unwrap_or(0);
+        state.body_bytes =
+            state.body_bytes.zip(bytes).filter(|_| !has_ended).map(|(count, bytes)| count + bytes);
         Poll::Ready(frame)
     }
 

@@ -42,6 +42,10 @@ impl Peer {
 pub struct Operation(Arc<OnceLock<Box<str>>>);
 
 impl Operation {
+    pub fn named(name: &str) -> Self {
+        Self(Arc::new(OnceLock::from(Box::from(name))))
+    }
+
     /// Names a request's operation; the first name stays. A name is a metric label, so it must not be the client's text.
     pub fn set(extensions: &Extensions, name: &str) {
         if let Some(Self(slot)) = extensions.get() {
@@ -54,6 +58,10 @@ impl Operation {
         self.0.get().map_or("Unknown", |name| name)
     }
 }
+
+/// A response extension for a body that has no end of its own. The listener ends it when the server stops.
+#[derive(Debug, Clone, Copy)]
+pub struct Endless;
 
 /// By what a request is found in a log, and the gateway whose log that is: `x-amz-request-id` and `x-amz-id-2`.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]

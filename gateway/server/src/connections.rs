@@ -393,12 +393,19 @@ impl Connections {
             }
         };
         let metrics = self.gateway.engine.metrics();
-        let span = crate::traces::start(&request);
+        let address = client.as_ref().map_or(origin.peer.address, |peer| peer.address).ip();
+        let recorded_as =
+            if self.is_probe(&request) { Operation::named("Health") } else { operation.clone() };
+        let record =
+            self.gateway.requests.begin(recorded_as, crate::traces::method_name(request.method()), address);
+        let span = record.timed(crate::traces::start(&request));
         let is_http1 = streams.is_none();
         let is_served = self.ticket.is_served(origin.limited_address());
         let mut response = match client {
-            Ok(_) if !is_served && !self.is_probe(&request) => self.turn_away(request),
-            Ok(peer) => span.handle().wrap(self.answer_patiently(peer, request, streams)).await?,
+            Ok(_) if !is_served && !self.is_probe(&request) => self.turn_away(request, &record.meter),
+            Ok(peer) => {
+                span.handle().wrap(self.answer_patiently(peer, request, streams, &record.meter)).await?
+            }
             Err(error) => {
                 tracing::warn!(proxy = %origin.peer.address, %error, "request refused");
                 metrics.requests.with_label_values(&[method_label(request.method()), "400"]).inc();
@@ -417,15 +424,21 @@ impl Connections {
             .operation_seconds
             .with_label_values(&[operation.name()])
             .observe(start.elapsed().as_secs_f64());
-        Ok(crate::traces::finish(span, &operation, response))
+        if self.web.is_some()
+            && let Ok(id) = HeaderValue::try_from(record.id())
+        {
+            response.headers_mut().insert("x-request-id", id);
+        }
+        Ok(crate::traces::finish(span, record, &operation, &self.closing, response))
     }
 
     async fn route(
         &self,
         peer: Peer,
         request: Request<Incoming>,
+        meter: &Meter,
     ) -> Result<Response<s3s::Body>, s3s::HttpError> {
-        let (meter, is_repeatable) = (Meter::default(), responses::is_repeatable(request.method()));
+        let is_repeatable = responses::is_repeatable(request.method());
         let mut response = match &self.web {
             Some(web) => match crate::minio_health::web_probe(&request, &web.availability) {
                 Some(response) => response,
@@ -439,14 +452,15 @@ impl Connections {
             None if self.web.is_some() => None,
             Some(None) | None => Some(Party::anonymous(peer)),
         };
-        if !responses::charge(&self.gateway, party, &meter, is_repeatable, &mut response) {
+        if !responses::charge(&self.gateway, party, meter, is_repeatable, &mut response) {
+            meter.facts(|facts| facts.throttled_by = "the budget for responses".to_owned());
             response = if self.web.is_some() { responses::too_many_unread() } else { slow_down() };
         }
         if !meter.is_used() || hyper::body::Body::is_end_stream(response.body()) {
             meter.set_idle();
             return Ok(response);
         }
-        Ok(response.map(|body| s3s::Body::http_body_unsync(Paced::response(body, meter))))
+        Ok(response.map(|body| s3s::Body::http_body_unsync(Paced::response(body, meter.clone()))))
     }
 
     /// An answer that holds little, and not for long, where its client does not take it.
@@ -455,11 +469,12 @@ impl Connections {
         peer: Peer,
         request: Request<Incoming>,
         streams: Option<Arc<OfConnection>>,
+        meter: &Meter,
     ) -> Result<Response<s3s::Body>, s3s::HttpError> {
-        let Some(streams) = &streams else { return self.route(peer, request).await };
-        let Some(place) = streams.take() else { return Ok(self.turn_away(request)) };
+        let Some(streams) = &streams else { return self.route(peer, request, meter).await };
+        let Some(place) = streams.take() else { return Ok(self.turn_away(request, meter)) };
         let patient = |body| patience::patient(body, self.gateway.engine.config().client_timeout);
-        Ok(self.route(peer, request).await?.map(|body| place.until_sent(patient(body))))
+        Ok(self.route(peer, request, meter).await?.map(|body| place.until_sent(patient(body))))
     }
 
     /// A busy gateway is still healthy, so probes pass the limit on connections.
@@ -468,7 +483,8 @@ impl Connections {
     }
 
     /// Asks the client to try again. The answer has no body, which a client could leave unread.
-    fn turn_away(&self, request: Request<Incoming>) -> Response<s3s::Body> {
+    fn turn_away(&self, request: Request<Incoming>, meter: &Meter) -> Response<s3s::Body> {
+        meter.facts(|facts| facts.throttled_by = "the limit on connections".to_owned());
         let (head, body) = request.into_parts();
         self.gateway.engine.metrics().requests.with_label_values(&[method_label(&head.method), "503"]).inc();
         // This drains the body, so that a client that is still sending gets the answer.

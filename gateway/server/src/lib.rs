@@ -32,5 +32,6 @@ pub use local_s3::LocalS3;
 pub use metrics_page::{Probe, Probes, serve_metrics};
 pub use minio::{MINIO_BODY_MAX, MinioAdmin, MinioRoutes};
 pub use minio_health::{Availability, AvailabilityCheck};
+pub use s3s::Body;
 pub use ticket::served_per_address;
 pub use tls::{DoorTls, TlsError, TlsFiles};

@@ -16,7 +16,8 @@ const ADMIN_PREFIXES: [&str; 2] = ["/minio/admin/v3/", "/minio/admin/v4/"];
 pub const MINIO_BODY_MAX: usize = 64 << 10;
 
 /// Answers an admin call. The body is `None` if it is too large or did not arrive.
-pub type MinioAdmin = Arc<dyn Fn(Parts, Option<Bytes>) -> BoxFuture<'static, Response<Bytes>> + Send + Sync>;
+pub type MinioAdmin =
+    Arc<dyn Fn(Parts, Option<Bytes>) -> BoxFuture<'static, Response<s3s::Body>> + Send + Sync>;
 
 /// The handlers that `server/node` supplies.
 pub struct MinioRoutes {
@@ -42,6 +43,6 @@ impl MinioRoutes {
         Operation::set(request.extensions(), "MinioAdmin");
         let (head, body) = request.into_parts();
         let body = read_whole(body, MINIO_BODY_MAX, sender(&head.extensions)).await.ok();
-        (self.admin)(head, body.filter(|body| body.len() <= MINIO_BODY_MAX)).await.map(s3s::Body::from)
+        (self.admin)(head, body.filter(|body| body.len() <= MINIO_BODY_MAX)).await
     }
 }

@@ -1,16 +1,21 @@
-//! The span of an HTTP request. It lasts until the response body is sent.
+//! The span and the record of an HTTP request. Both last until the response body is sent.
 
 use bytes::Bytes;
-use holdfast_gateway_common::Operation;
+use holdfast_gateway_bucket::requests::OpenRequest;
+use holdfast_gateway_common::{Endless, Operation, SMALL_BODY};
 use holdfast_gateway_s3::method_label;
 use holdfast_net::trace::Span;
 use hyper::{
-    Request, Response,
+    Method, Request, Response,
     body::{Body, Frame, SizeHint},
 };
 use std::{
     pin::Pin,
-    task::{Context, Poll},
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    task::{Context, Poll, ready},
 };
 
 /// The path is not recorded, because the path of a share link is a secret.
@@ -23,24 +28,61 @@ pub fn start<B>(request: &Request<B>) -> Span {
     span
 }
 
-pub fn finish(span: Span, operation: &Operation, response: Response<s3s::Body>) -> Response<s3s::Body> {
-    if !span.is_sampled() {
+/// A method's name in a record. What clients make up is not one.
+pub fn method_name(method: &Method) -> &'static str {
+    const NAMES: [&str; 16] = [
+        "GET",
+        "PUT",
+        "HEAD",
+        "POST",
+        "DELETE",
+        "OPTIONS",
+        "PATCH",
+        "PROPFIND",
+        "PROPPATCH",
+        "MKCOL",
+        "COPY",
+        "MOVE",
+        "LOCK",
+        "UNLOCK",
+        "REPORT",
+        "SEARCH",
+    ];
+    NAMES.into_iter().find(|name| *name == method.as_str()).unwrap_or("other")
+}
+
+/// Ends the span and the record with the response's body. An endless body ends when `closing` is set.
+pub fn finish(
+    span: Span,
+    mut request: OpenRequest,
+    operation: &Operation,
+    closing: &Arc<AtomicBool>,
+    response: Response<s3s::Body>,
+) -> Response<s3s::Body> {
+    request.set_status(response.status().as_u16());
+    if span.is_sampled() {
+        span.rename(operation.name().to_owned());
+        span.set("http.response.status_code", i64::from(response.status().as_u16()));
+        span.set("aws.request_id", request.id());
+        if response.status().is_server_error() {
+            span.fail(response.status().to_string());
+        }
+    } else if let Some(bytes) = response.body().size_hint().exact()
+        && bytes <= SMALL_BODY as u64
+        && !request.meter.is_paced()
+    {
+        request.bytes_out = bytes;
         return response;
     }
-    span.rename(operation.name().to_owned());
-    span.set("http.response.status_code", i64::from(response.status().as_u16()));
-    if let Some(id) = response.headers().get("x-amz-request-id").and_then(|id| id.to_str().ok()) {
-        span.set("aws.request_id", id.to_owned());
-    }
-    if response.status().is_server_error() {
-        span.fail(response.status().to_string());
-    }
-    response.map(|body| s3s::Body::http_body_unsync(TracedBody { body, span }))
+    let closing = response.extensions().get::<Endless>().map(|_| closing.clone());
+    response.map(|body| s3s::Body::http_body_unsync(TracedBody { body, span, request, closing }))
 }
 
 struct TracedBody {
     body: s3s::Body,
     span: Span,
+    request: OpenRequest,
+    closing: Option<Arc<AtomicBool>>,
 }
 
 impl Body for TracedBody {
@@ -51,8 +93,17 @@ impl Body for TracedBody {
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, Self::Error>>> {
+        if self.closing.as_ref().is_some_and(|closing| closing.load(Ordering::Relaxed)) {
+            return Poll::Ready(None);
+        }
         let _current = self.span.enter();
-        Pin::new(&mut self.body).poll_frame(context)
+        let frame = ready!(Pin::new(&mut self.body).poll_frame(context));
+        match &frame {
+            Some(Ok(frame)) => self.request.bytes_out += frame.data_ref().map_or(0, |data| data.len() as u64),
+            Some(Err(_)) => self.request.set_broken(),
+            None => {}
+        }
+        Poll::Ready(frame)
     }
 
     fn is_end_stream(&self) -> bool {

@@ -7,6 +7,7 @@ mod delays;
 mod renamed;
 
 pub use delays::{Progress, Work};
+pub use holdfast_gateway_bucket::events::Entry;
 pub use renamed::{Ahead, Moved, Part, Renamed, parts};
 
 use crate::pause::is_paused;
@@ -19,7 +20,7 @@ use holdfast_meta_raft_machine::{
     changes::ChangeCursor,
     cluster_version::DELIVERY_REPORTS,
     command::{Command, ConfigChange, Request},
-    records::{Bucket, BucketConfig, Extra, JournalLine, JournalRecord, Made, READERS, Version},
+    records::{Bucket, BucketConfig, Extra, JournalLine, READERS, Version},
 };
 use holdfast_meta_raft_server::{
     BucketChange, Meta, MetaError, MetaHandle,
@@ -99,16 +100,6 @@ pub struct Page {
     pub versions: Vec<Option<(Version, Extra)>>,
     /// The number of the change of identities when they were read.
     pub identities: u64,
-}
-
-/// A record of a journal.
-#[derive(Clone, Copy)]
-pub struct Entry<'a> {
-    pub number: u64,
-    pub record: &'a JournalRecord,
-    pub version: Option<&'a (Version, Extra)>,
-    /// What was made, where that was written down.
-    pub made: Option<&'a Made>,
 }
 
 /// What became of a page.

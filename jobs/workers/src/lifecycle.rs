@@ -21,6 +21,7 @@ use holdfast_gateway_bucket::{
         rules::{Action, Day, Keeping, Rule, actions, given_up, moves},
         spacing_ms,
     },
+    minio_defaults::MinioDefaults,
     replication,
 };
 use holdfast_gateway_pipeline::engine::{Engine, EngineError};
@@ -551,6 +552,7 @@ impl Lifecycle {
         outlook: &mut Outlook,
     ) -> Result<u64, MetaError> {
         let (mut done, mut after) = (0, None);
+        let default_days = MinioDefaults::of(config).map(|defaults| defaults.upload_days);
         loop {
             let question = UploadsAfter { bucket: bucket.id, after: after.take(), limit: PAGE as u32 };
             let page = self.meta.ask(question).await?;
@@ -564,13 +566,20 @@ impl Lifecycle {
                 let by_rule = given_up(rules, &key, upload.created_ms, self.day).map(|(at, _)| at);
                 let (now, if_resumable) =
                     (outlook.now_ms, self.day.after(upload.created_ms, RESUMABLE_UPLOAD_DAYS));
+                let by_default = default_days
+                    .filter(|_| by_rule.is_none())
+                    .map(|days| self.day.after(upload.created_ms, days));
+                let by_kind = || by_default.into_iter().chain([if_resumable]);
                 outlook.add(1, |at| {
-                    by_rule.is_some_and(|due| due <= at) || (now < if_resumable && if_resumable <= at)
+                    by_rule.is_some_and(|due| due <= at) || by_kind().any(|due| now < due && due <= at)
                 });
                 let mut is_due = by_rule.is_some_and(|at| at <= now);
-                if !is_due && if_resumable <= now {
+                if !is_due && by_kind().any(|due| due <= now) {
                     let found = self.meta.ask(UploadWith { bucket: bucket.id, key: key.clone(), id }).await?;
-                    is_due = found.is_some_and(|(_, extra)| extra.documents.contains_key(RESUMABLE_UPLOAD));
+                    let is_resumable =
+                        found.is_some_and(|(_, extra)| extra.documents.contains_key(RESUMABLE_UPLOAD));
+                    is_due = if is_resumable { Some(if_resumable) } else { by_default }
+                        .is_some_and(|due| due <= now);
                 }
                 aborts.extend(is_due.then_some(Command::AbortUpload { bucket: bucket.id, key, id }));
             }

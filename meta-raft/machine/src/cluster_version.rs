@@ -287,3 +287,6 @@ pub const SPACE_MOVES: u32 = 29;
 
 /// `ShareChange::AdoptLink`. Gateways know roles in team spaces, guests, followed folders and OAuth for mail.
 pub const TEAMS: u32 = 29;
+
+/// Gateways apply a bucket's MinIO defaults. Only gateways and the admin API check this constant.
+pub const MINIO_DEFAULTS: u32 = 29;

@@ -11,7 +11,10 @@ use holdfast_meta_raft_machine::{
     records::{Bucket, BucketConfig},
 };
 use holdfast_meta_raft_router::Call;
-use holdfast_net::trace::{Span, SpanKind};
+use holdfast_net::{
+    timing::Wait,
+    trace::{Span, SpanKind},
+};
 use std::sync::Arc;
 
 /// The metadata as gateways and devices use it. Cheap to clone.
@@ -28,7 +31,7 @@ impl Meta {
     /// # Errors
     /// The future's: where they were not carried out, or it is not known.
     pub fn submit(&self, requests: Vec<Request>) -> Call<'static, Vec<Outcome>, MetaError> {
-        let span = Span::child("metadata write", SpanKind::Client);
+        let span = Span::child("metadata write", SpanKind::Client).waiting_for(Wait::Metadata);
         let _current = span.enter();
         Box::pin(span.wrap(match self {
             Self::Local(handle) => Either::Left(handle.submit(requests)),
@@ -162,7 +165,7 @@ impl Meta {
 
     #[boxed(Sync)]
     async fn answer(&self, ask: Ask) -> Result<AnyAnswer, MetaError> {
-        let span = Span::child("metadata read", SpanKind::Client);
+        let span = Span::child("metadata read", SpanKind::Client).waiting_for(Wait::Metadata);
         span.set("holdfast.query", ask.type_name());
         let answer = match self {
             Self::Local(handle) => handle.answer(ask),

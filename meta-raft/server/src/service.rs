@@ -281,6 +281,7 @@ impl Handler for MetaService {
             | Method::AddDisk(_)
             | Method::AcknowledgeReadErrors(_)
             | Method::Admin(_)
+            | Method::Inspect(_)
             | Method::ReplaceIdentity(_)
             | Method::ReadRoot(_) => {
                 let nothing =

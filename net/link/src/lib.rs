@@ -84,6 +84,8 @@ pub struct Stream {
     wire: BufReader<Box<dyn Duplex>>,
     /// Returns how long a frame of so many bytes must wait.
     pace: Option<Box<dyn Fn(usize) -> Duration + Send + Sync>>,
+    /// The bytes of the frames that were received, and of those that were sent.
+    transferred: (u64, u64),
     activity: Activity,
     /// Sent bytes that may still be in buffers. A small frame waits behind them.
     backlog: usize,
@@ -98,6 +100,7 @@ impl Stream {
         Self {
             wire: BufReader::with_capacity(size_of::<u32>(), Box::new(wire)),
             pace: None,
+            transferred: (0, 0),
             activity,
             backlog: 0,
         }
@@ -112,6 +115,11 @@ impl Stream {
     /// side then waits for [`patience_for`] that length.
     pub fn set_pace(&mut self, pace: impl Fn(usize) -> Duration + Send + Sync + 'static) {
         self.pace = Some(Box::new(pace));
+    }
+
+    /// The bytes that this stream has received and sent.
+    pub fn transferred(&self) -> (u64, u64) {
+        self.transferred
     }
 
     fn delay_for(&self, bytes: usize) -> Option<Duration> {
@@ -142,6 +150,7 @@ impl Stream {
         timeout(patience_for(frame.len().max(self.backlog)), sent).await.map_err(|_| stalled())??;
         self.backlog = (self.backlog + frame.len()).min(BACKLOG_MAX);
         SENT.fetch_add(frame.len() as u64, Ordering::Relaxed);
+        self.transferred.1 += frame.len() as u64;
         Ok(())
     }
 
@@ -234,6 +243,7 @@ impl Stream {
             }
         }
         RECEIVED.fetch_add(length as u64 + 4, Ordering::Relaxed);
+        self.transferred.0 += length as u64 + 4;
         Ok(body.into_inner().freeze())
     }
 

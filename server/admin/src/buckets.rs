@@ -2,9 +2,11 @@
 
 use crate::{Admin, AdminError, Code, links, search::ContentSearchShown, shares, submit, users::Search};
 use holdfast_core::{chunker::ChunkerProfile, ids::BucketId};
+use holdfast_gateway_bucket::minio_defaults::{MINIO_DEFAULTS, MinioDefaults};
 use holdfast_gateway_bucket::{BucketView, buckets, create, policy, root_access};
 use holdfast_gateway_files::{DISPLAY_NAME, NewSpace, OWNERSHIP, display_name_of, parse_display_name};
 use holdfast_gateway_identity::{OWNER, change::check_policy, current, groups, root_key, shown};
+use holdfast_meta_raft_machine::{ask::VersionListing, cluster_version, list::ListRequest};
 use holdfast_meta_raft_machine::{
     ask::{AccountOf, BucketUsageAfter, LookAt, UsageOf},
     cluster_version::PERSONAL_SPACES,
@@ -63,6 +65,8 @@ pub struct BucketShown {
     pub lifecycle_rules: usize,
     pub replication_rules: usize,
     pub events: bool,
+    /// It allows CORS, aborts unfinished uploads and ignores leading slashes as MinIO does.
+    pub minio_defaults: bool,
     pub content_search: ContentSearchShown,
 }
 
@@ -105,6 +109,7 @@ async fn show(meta: &Meta, name: &str) -> Result<BucketShown, AdminError> {
         lifecycle_rules: view.lifecycle.len(),
         replication_rules: view.replication.len(),
         events: view.notifies,
+        minio_defaults: view.has_minio_defaults,
         content_search: ContentSearchShown::of(&view),
     })
 }
@@ -249,7 +254,44 @@ pub struct PolicyVerdict {
     pub public: bool,
 }
 
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct MinioDefaultsChange {
+    pub enabled: bool,
+}
+
 impl Admin {
+    /// Gives a bucket MinIO's standard defaults, unless it has some, or removes them.
+    pub async fn set_minio_defaults(
+        &self,
+        name: &str,
+        change: MinioDefaultsChange,
+    ) -> Result<BucketShown, AdminError> {
+        let meta = self.metadata();
+        let view = find(&meta, name).await?;
+        if view.has_minio_defaults == change.enabled {
+            return show(&meta, name).await;
+        }
+        self.look().await?.require_version(cluster_version::MINIO_DEFAULTS, "MinIO's defaults").await?;
+        let wanted = ListRequest { prefix: b"/".to_vec(), delimiter: Vec::new(), after: Vec::new(), max: 1 };
+        if change.enabled
+            && !meta
+                .ask(VersionListing { bucket: view.bucket.id, wanted, after: None })
+                .await?
+                .items
+                .is_empty()
+        {
+            let text = format!(
+                "{name} has keys that begin with a slash, which S3 could no longer reach: rename them first"
+            );
+            return Err(AdminError::new(Code::Conflict, text));
+        }
+        let document = change.enabled.then(|| MinioDefaults::default().document());
+        let change = ConfigChange::Document(MINIO_DEFAULTS.to_owned(), document);
+        submit(&meta, Command::ConfigureBucket { bucket: view.bucket.id, change }).await?;
+        show(&meta, name).await
+    }
+
     /// Buckets, by name.
     pub async fn list_buckets(&self, page: Search, only: OfOwner) -> Result<Vec<BucketShown>, AdminError> {
         let meta = self.metadata();

@@ -1,5 +1,6 @@
 //! Operations around health: simulated losses, maintenance mode, confirming the time, damaged objects and usage by bucket.
 
+use crate::contents::{self, Totals};
 use crate::{AdminError, Cluster, Code, error::fail, view::COUNTED};
 use holdfast_core::codec;
 use holdfast_gateway_bucket::versions;
@@ -77,6 +78,8 @@ pub struct BucketUse {
     pub size: u64,
     /// Multipart uploads in progress.
     pub uploads: u64,
+    #[serde(flatten)]
+    pub totals: Totals,
 }
 
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
@@ -263,12 +266,22 @@ impl Cluster {
         let after = after.unwrap_or_default().max("/".to_owned());
         let (found, more) = self.meta.ask(BucketUsageAfter { after, limit }).await?;
         let next = found.last().filter(|_| more).map(|(name, _)| name.clone());
-        let buckets = found.into_iter().map(|(bucket, usage)| BucketUse {
-            bucket,
-            objects: usage.objects,
-            size: usage.bytes,
-            uploads: usage.uploads,
-        });
-        Ok(UsagePage { buckets: buckets.collect(), next })
+        let mut buckets = Vec::new();
+        for (bucket, usage) in found {
+            let mut totals = Totals { total: usage.bytes, ..Totals::default() };
+            if usage.uploads > 0
+                && let Some(named) = self.meta.ask(BucketNamed { name: bucket.clone() }).await?
+            {
+                totals = contents::totals(&self.metadata(), named.id).await?;
+            }
+            buckets.push(BucketUse {
+                bucket,
+                objects: usage.objects,
+                size: usage.bytes,
+                uploads: usage.uploads,
+                totals,
+            });
+        }
+        Ok(UsagePage { buckets, next })
     }
 }

@@ -2,10 +2,11 @@
 
 use crate::{
     Admin, AdminError,
-    recorder::{self, FIRST_BUCKET_MS, GROWTH_KEY, Growth, HOUR_MS, Hour, MINUTE_MS, Traffic},
+    recorder::{self, GROWTH_KEY, Growth, HOUR_MS, Hour, MINUTE_MS},
     users::used,
 };
 use holdfast_core::roles::Role;
+use holdfast_gateway_bucket::requests::Traffic;
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_server_health::capacity::Capacity;
 use serde::{Deserialize, Serialize};
@@ -23,7 +24,7 @@ pub struct Period {
     pub hours: Option<u64>,
 }
 
-/// The S3 requests of all gateways during one step.
+/// The requests of all protocols and gateways during one step.
 #[derive(Serialize, ToSchema)]
 pub struct TrafficPoint {
     /// When the step begins.
@@ -49,7 +50,7 @@ pub struct TrafficHistory {
 
 fn percentile(traffic: &Traffic, percent: u64) -> Option<f64> {
     let bucket = traffic.within.iter().take_while(|count| **count * 100 < traffic.requests * percent).count();
-    (traffic.requests > 0).then(|| FIRST_BUCKET_MS * f64::from(1 << bucket))
+    (traffic.requests > 0).then(|| (Traffic::FIRST_BUCKET.as_micros() << bucket) as f64 / 1000.0)
 }
 
 /// Bytes of the first pool, after parity.
@@ -71,7 +72,7 @@ pub struct CapacityOutlook {
 }
 
 impl Admin {
-    /// Throughput, latency and errors of S3 over the last hours.
+    /// Throughput, latency and errors over the last hours.
     pub async fn traffic(&self, period: Period) -> Result<TrafficHistory, AdminError> {
         let (meta, hours) = (self.metadata(), period.hours.unwrap_or(24).clamp(1, 24));
         let step_ms = hours.div_ceil(3) * MINUTE_MS;

@@ -17,6 +17,7 @@ mod events;
 mod groups;
 mod health;
 mod history;
+mod inspect;
 mod kms;
 mod limits;
 mod links;
@@ -85,6 +86,8 @@ impl SignedIn {
             path.split('/').map(|part| percent_decode_str(part).decode_utf8_lossy()).collect();
         match Vec::from_iter(parts.iter().skip(2).map(AsRef::as_ref))[..] {
             ["buckets", _, "changes"] => true,
+            // No person has the root key's name. `mc admin trace` uses it.
+            ["trace"] => self.user != holdfast_gateway_identity::OWNER,
             ["webhooks" | "restores"] | ["buckets", _, "settings", "notification"] => self.read_only,
             _ => false,
         }
@@ -276,6 +279,7 @@ fn routes() -> OpenApiRouter<Admin> {
         .merge(groups::routes())
         .merge(health::routes())
         .merge(history::routes())
+        .merge(inspect::routes())
         .merge(kms::routes())
         .merge(partitions::routes())
         .merge(limits::routes())

@@ -10,6 +10,7 @@ pub mod audit_export;
 pub mod backup;
 pub mod buckets;
 pub mod client;
+pub mod contents;
 pub mod delivery;
 mod durability;
 mod error;
@@ -23,6 +24,8 @@ pub mod history;
 pub mod hosts;
 pub mod http;
 pub mod import;
+pub mod inspect;
+mod key_use;
 pub mod kms;
 pub mod limits;
 pub mod links;
@@ -84,6 +87,7 @@ pub struct Admin {
     has_local_access: bool,
     /// The credential that a long change checks again before each step.
     caller: Option<tokens::CallerCredential>,
+    connections: inspect::Connections,
 }
 
 impl Admin {
@@ -100,6 +104,7 @@ impl Admin {
             s3: Arc::default(),
             has_local_access: false,
             caller: None,
+            connections: Arc::default(),
         }
     }
 

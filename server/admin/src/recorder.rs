@@ -1,17 +1,17 @@
-//! Each gateway keeps a day of its S3 traffic and a month of the cluster's growth in the metadata, for the console's charts.
+//! Each gateway keeps a day of its traffic and a month of the cluster's growth in the metadata, for the console's charts.
 
+use crate::key_use::KeyUses;
 use holdfast_core::{codec, ids::HostId};
+use holdfast_gateway_bucket::requests::{Requests, Traffic};
 use holdfast_gateway_common::clock::unix_ms;
-use holdfast_gateway_pipeline::GatewayMetrics;
 use holdfast_meta_raft_machine::{
     ask::ExpiringValue,
     cluster_version::EXPIRING_RECORDS,
     command::{Command, Request},
 };
 use holdfast_meta_raft_server::{Meta, MetaError};
-use prometheus::core::Collector;
-use serde::{Deserialize, Serialize, de::DeserializeOwned};
-use std::{collections::BTreeMap, time::Duration};
+use serde::{Serialize, de::DeserializeOwned};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 pub const MINUTE_MS: u64 = 60_000;
 pub const HOUR_MS: u64 = 60 * MINUTE_MS;
@@ -23,21 +23,6 @@ const PERIOD: Duration = Duration::from_secs(15);
 pub const GROWTH_KEY: &str = "history/growth";
 const GROWTH_KEPT_MS: u64 = 30 * 24 * HOUR_MS;
 
-/// The upper bound of the first latency bucket. Each further bucket doubles it, as in `holdfast_s3_request_seconds`.
-pub const FIRST_BUCKET_MS: f64 = 0.1;
-
-/// A stored format.
-#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
-pub struct Traffic {
-    pub requests: u64,
-    pub client_errors: u64,
-    pub server_errors: u64,
-    pub bytes_in: u64,
-    pub bytes_out: u64,
-    /// The requests that were answered within each bucket's bound.
-    pub within: [u64; 16],
-}
-
 /// A gateway's traffic in one hour, by minutes since 1970.
 pub type Hour = BTreeMap<u64, Traffic>;
 
@@ -46,46 +31,6 @@ pub type Growth = BTreeMap<u64, u64>;
 
 pub fn traffic_key(host: HostId, hour: u64) -> String {
     format!("history/traffic/{}/{hour}", host.0)
-}
-
-impl Traffic {
-    #[must_use]
-    pub fn combine(&self, other: &Self, operation: fn(u64, u64) -> u64) -> Self {
-        Self {
-            requests: operation(self.requests, other.requests),
-            client_errors: operation(self.client_errors, other.client_errors),
-            server_errors: operation(self.server_errors, other.server_errors),
-            bytes_in: operation(self.bytes_in, other.bytes_in),
-            bytes_out: operation(self.bytes_out, other.bytes_out),
-            within: std::array::from_fn(|at| operation(self.within[at], other.within[at])),
-        }
-    }
-
-    fn since_start(metrics: &GatewayMetrics) -> Self {
-        let mut total = Self {
-            bytes_in: metrics.body_bytes_in.get(),
-            bytes_out: metrics.body_bytes_out.get(),
-            ..Self::default()
-        };
-        for series in metrics.requests.collect().iter().flat_map(|family| family.get_metric()) {
-            let count = series.get_counter().get_value() as u64;
-            let has_status = |class| {
-                series
-                    .get_label()
-                    .iter()
-                    .any(|label| label.name() == "status" && label.value().starts_with(class))
-            };
-            total.requests += count;
-            total.client_errors += if has_status('4') { count } else { 0 };
-            total.server_errors += if has_status('5') { count } else { 0 };
-        }
-        for series in metrics.request_seconds.collect().iter().flat_map(|family| family.get_metric()) {
-            for (sum, bucket) in total.within.iter_mut().zip(series.get_histogram().get_bucket()) {
-                *sum += bucket.cumulative_count();
-            }
-        }
-        total
-    }
 }
 
 /// A record of the history; empty if there is none.
@@ -103,7 +48,7 @@ fn decode<T: Default + DeserializeOwned>(bytes: Option<&[u8]>) -> T {
 }
 
 /// Writes the record if `edit` returns true. Of two gateways that change it at once, one succeeds.
-async fn update<T: Default + Serialize + DeserializeOwned>(
+pub(crate) async fn update<T: Default + Serialize + DeserializeOwned>(
     meta: &Meta,
     key: String,
     for_ms: u64,
@@ -127,11 +72,13 @@ async fn update<T: Default + Serialize + DeserializeOwned>(
 }
 
 /// Records until the future is dropped. Traffic during an outage of the metadata is added afterwards, to its own minutes.
-pub async fn run(meta: Meta, host: HostId, metrics: GatewayMetrics, raw_stored: impl Fn() -> Option<u64>) {
+pub async fn run(meta: Meta, host: HostId, requests: Arc<Requests>, raw_stored: impl Fn() -> Option<u64>) {
     let (mut before, mut unwritten, mut sampled_ms) = (Traffic::default(), Vec::<(u64, Traffic)>::new(), 0);
+    let mut key_uses = KeyUses::default();
     loop {
         tokio::time::sleep(PERIOD).await;
-        let (now_ms, total) = (unix_ms(), Traffic::since_start(&metrics));
+        let (now_ms, total) = (unix_ms(), requests.traffic());
+        key_uses.write(&meta, requests.take_used_keys(), now_ms).await;
         unwritten.retain(|(at_ms, _)| at_ms + 24 * HOUR_MS > now_ms);
         if total != before {
             unwritten.push((now_ms, total.combine(&before, u64::saturating_sub)));

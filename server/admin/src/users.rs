@@ -1,6 +1,8 @@
 //! Users, access keys and policies.
 
+use crate::key_use;
 use crate::{Admin, AdminError, access::ambiguity_warnings, audit::Origin, people::refuse_lockout, submit};
+use futures::{StreamExt, TryStreamExt, stream};
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_identity::{
     Identities, Key, OWNER, User, address,
@@ -192,6 +194,9 @@ pub struct KeyShown {
     /// Who created it, named as in the audit log. Older and imported keys have none.
     #[serde(default)]
     pub issuer: Option<String>,
+    /// Only in the list of keys. It can be 15 minutes behind.
+    #[serde(default)]
+    pub last_used_ms: Option<u64>,
 }
 
 #[derive(Serialize, Deserialize, ToSchema)]
@@ -222,6 +227,7 @@ impl KeyShown {
             iam_user,
             disabled: key.disabled,
             issuer: key.issuer.clone(),
+            last_used_ms: None,
         }
     }
 
@@ -237,6 +243,7 @@ impl KeyShown {
             iam_user: None,
             disabled: false,
             issuer: None,
+            last_used_ms: None,
         }
     }
 }
@@ -505,11 +512,15 @@ impl Admin {
                 holders.flat_map(|holder| identities.keys_of(&holder)).collect()
             }
         };
-        Ok(keys
-            .into_iter()
-            .map(|(access, key)| KeyShown::of(&identities, &access, &key))
-            .chain(root)
-            .collect())
+        let shown = keys.iter().map(|(access, key)| KeyShown::of(&identities, access, key)).chain(root);
+        let meta = &meta;
+        let with_use = stream::iter(Vec::from_iter(shown)).map(|key: KeyShown| async move {
+            Ok(KeyShown {
+                last_used_ms: key_use::last_use(meta, &key.access_key, key.created_ms).await?,
+                ..key
+            })
+        });
+        with_use.buffered(64).try_collect().await
     }
 
     /// Disables or enables the access key of a user or an IAM user.
@@ -556,6 +567,7 @@ impl Admin {
             iam_user: None,
             disabled: false,
             issuer: Some(origin.actor.clone()),
+            last_used_ms: None,
         })
     }
 

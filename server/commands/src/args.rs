@@ -32,6 +32,10 @@ use holdfast_server_admin::tokens::TOKEN_LIFE_MAX;
 use holdfast_server_config::flags::{DATA, DevArgs, Keep, OPERATOR, RecoverArgs, ServerArgs, storage_class};
 use std::{path::PathBuf, time::Duration};
 
+pub fn version() -> &'static str {
+    tools::VERSION.as_str()
+}
+
 fn token_life(text: &str) -> Result<Duration, String> {
     let life = holdfast_server_config::values::duration_flag(text)?;
     if life <= TOKEN_LIFE_MAX {
@@ -184,6 +188,34 @@ pub enum OperatorCommand {
     },
     #[command(flatten)]
     Health(HealthCommand),
+    /// Show requests live, with their callers, waits and the reasons of denials
+    #[command(
+        after_help = "Examples:\n  holdfast trace --errors\n  holdfast trace --slower-than 500ms --for 1m\n  holdfast trace --recent --user ann"
+    )]
+    Trace(crate::operator::trace::TraceArgs),
+    /// Show the busiest buckets, users, keys and addresses of the last minute
+    Top(crate::operator::trace::TopArgs),
+    /// Write versions, configuration, health and metrics to one file, for a bug report
+    ///
+    /// The file has no secrets and no names of files. It has the names and addresses of hosts, and health messages can
+    /// name buckets and users.
+    Report {
+        /// File to create [default: holdfast-report-TIME.json]
+        #[arg(long, value_name = "FILE")]
+        output: Option<PathBuf>,
+    },
+    /// List, create and delete buckets and spaces
+    #[command(
+        subcommand,
+        after_help = "Examples:\n  holdfast bucket create photos --versioning\n  holdfast bucket create drawings --owner group:design"
+    )]
+    Bucket(crate::operator::buckets::BucketCommand),
+    /// Manage groups of users
+    #[command(
+        subcommand,
+        after_help = "Examples:\n  holdfast group create design\n  holdfast group add design ann"
+    )]
+    Group(crate::operator::buckets::GroupCommand),
     /// List, pause, resume and throttle background jobs
     #[command(subcommand, after_help = examples::JOB)]
     Job(JobCommand),

@@ -2,16 +2,20 @@
 
 mod apply;
 mod audit;
+pub mod buckets;
 mod health;
 pub mod limits;
 pub mod protection;
 mod purging;
 mod quotas;
+mod report;
 mod rotation;
 mod sharing;
 mod show;
 mod sign_on;
 pub mod teams;
+pub mod trace;
+pub mod usage;
 pub mod users;
 
 pub use health::check;
@@ -66,6 +70,11 @@ impl Connection {
         match command {
             OperatorCommand::Status { check } => self.status(check).await,
             OperatorCommand::Health(command) => self.health_command(command).await,
+            OperatorCommand::Trace(args) => self.trace(args).await,
+            OperatorCommand::Top(args) => self.top(args).await,
+            OperatorCommand::Report { output } => self.report(output).await,
+            OperatorCommand::Bucket(command) => self.bucket_command(command).await,
+            OperatorCommand::Group(command) => self.group_command(command).await,
             OperatorCommand::Device(command) => self.device(command).await,
             OperatorCommand::Node(command) => self.node(command).await,
             OperatorCommand::Pool(command) => self.pool(command).await,

@@ -108,8 +108,11 @@ pub fn single_host(server: &ServerArgs) -> Result<Config, ConfigError> {
         }
         server.source.single_host()?
     } else {
-        let file = File::with_variables("the environment", "", Some(server.minio.settings()?));
-        Config::read(file).map(Checked::logged)?
+        let (settings, defaults) = server.minio.settings()?;
+        let mut config =
+            Config::read(File::with_variables("the environment", "", Some(settings))).map(Checked::logged)?;
+        config.door.minio_defaults = Some(defaults);
+        config
     };
     if server.join.is_some() {
         let text =

@@ -18,6 +18,7 @@ pub mod search;
 mod secrets;
 pub mod single;
 pub mod state;
+mod summary;
 pub mod values;
 pub mod vault;
 
@@ -25,6 +26,7 @@ use crate::flags::{DevArgs, class_pool};
 use file::{Checked, File};
 use holdfast_core::{profile::Profile, text, topology::Place};
 use holdfast_gateway_acme::Acme;
+use holdfast_gateway_bucket::minio_defaults::MinioDefaults;
 use holdfast_gateway_pipeline::engine::CLIENT_TIMEOUT;
 use holdfast_gateway_s3::Domains;
 use holdfast_gateway_server::{BasePath, DoorTls, Doorway, IDLE_TIMEOUT, Proxies, TlsError, TlsFiles};
@@ -107,6 +109,8 @@ pub struct DoorConfig {
     pub public_url: Option<String>,
     /// Whether buckets encrypt that say nothing of it.
     pub encrypt: bool,
+    /// Set by `holdfast server DIR`.
+    pub minio_defaults: Option<MinioDefaults>,
     /// How long a client may leave an upload silent or a download unread.
     pub client_timeout: Duration,
     pub idle_timeout: Duration,
@@ -197,6 +201,7 @@ impl File<'_> {
             acme: self.acme(serves),
             public_url: self.parsed("public_url", url),
             encrypt: self.boolean("encrypt").unwrap_or(false),
+            minio_defaults: None,
             client_timeout: self.parsed("client_timeout", client_timeout).unwrap_or(CLIENT_TIMEOUT),
             idle_timeout: self.parsed("idle_timeout", proxies::idle_timeout).unwrap_or(IDLE_TIMEOUT),
             proxies: self.proxies(),
@@ -321,6 +326,7 @@ impl Config {
                 acme: dev.acme.check().map_err(|error| ConfigError(vec![error]))?,
                 public_url: dev.public_url,
                 encrypt: dev.encrypt,
+                minio_defaults: None,
                 client_timeout: dev.client_timeout.unwrap_or(CLIENT_TIMEOUT),
                 idle_timeout: dev.proxy.idle_timeout.unwrap_or(IDLE_TIMEOUT),
                 proxies: dev.proxy.proxies(),

@@ -5,6 +5,9 @@ use crate::{
     environment::{self, Variables},
     secrets,
 };
+use holdfast_gateway_bucket::minio_defaults::{
+    CORS_VARIABLE, ENCRYPTION_VARIABLE, EXPIRY_VARIABLE, MinioDefaults,
+};
 use holdfast_storage_node_server::ask_disks;
 use std::{
     collections::BTreeMap,
@@ -181,18 +184,23 @@ impl MinioArgs {
             chosen.push((key, address));
         }
         free_ports(&mut settings, &chosen, &mut warnings);
+        unused.0.retain(|name, _| {
+            ![CORS_VARIABLE, ENCRYPTION_VARIABLE, EXPIRY_VARIABLE].contains(&name.as_str())
+        });
         warnings.extend(unused.0.keys().map(|name| format!("{name} is ignored: see {GUIDE}")));
         Ok((settings, warnings))
     }
 
-    /// The settings from these arguments and the environment. Warnings are logged.
-    pub(crate) fn settings(&self) -> Result<Variables, ConfigError> {
+    /// The settings from these arguments and the environment, and the defaults of new buckets. Warnings are logged.
+    pub(crate) fn settings(&self) -> Result<(Variables, MinioDefaults), ConfigError> {
         let all: Vec<_> = std::env::vars_os().collect();
         let (settings, warnings) = self.translate(&all).map_err(|error| ConfigError(vec![error]))?;
         for warning in warnings {
             tracing::warn!("{warning}");
         }
-        Ok(settings)
+        let defaults =
+            MinioDefaults::from_settings(|name| std::env::var(name).ok().filter(|value| !value.is_empty()));
+        Ok((settings, defaults.map_err(|error| ConfigError(vec![error]))?))
     }
 }
 

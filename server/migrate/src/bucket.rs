@@ -5,10 +5,11 @@ use crate::{
     endpoint::{Endpoint, Request},
     key::{self, Histories, Key},
     listing::Listing,
-    run::Tally,
+    run::{Product, Tally},
     settings::{self, AFTER_OBJECTS, BEFORE_OBJECTS},
 };
 use holdfast_boxed::boxed;
+use holdfast_gateway_common::MINIO_DEFAULTS_HEADER;
 use reqwest::Method;
 use std::sync::{
     Arc, PoisonError,
@@ -30,6 +31,8 @@ pub struct Bucket {
     pub is_versioned: bool,
     /// Copies that lack their original's checksum.
     pub without_checksum: AtomicU64,
+    /// Copies of encrypted versions whose ETag is no checksum of their content.
+    pub with_new_etag: AtomicU64,
     /// Keys that a quota has refused.
     pub over_quota: AtomicU32,
 }
@@ -49,8 +52,12 @@ pub async fn migrate(migration: &Arc<Migration>, name: &str, exists: bool) -> Re
         migration.check_name(name)?;
         migration.note_default_encryption(name, product).await?;
     }
+    let mut create = Request::new(target_name, "");
+    if product == Product::Minio && !exists {
+        create = create.header(MINIO_DEFAULTS_HEADER, migration.minio_defaults().await.document());
+    }
     if migration.writes() && !exists {
-        let created = migration.target.set(Method::PUT, Request::new(target_name, ""), Vec::new()).await;
+        let created = migration.target.set(Method::PUT, create, Vec::new()).await;
         created
             .map(drop)
             .or_else(|error| if error.code() == "BucketAlreadyOwnedByYou" { Ok(()) } else { Err(error) })?;
@@ -74,6 +81,7 @@ pub async fn migrate(migration: &Arc<Migration>, name: &str, exists: bool) -> Re
         name: name.to_owned(),
         is_versioned,
         without_checksum: AtomicU64::new(0),
+        with_new_etag: AtomicU64::new(0),
         over_quota: AtomicU32::new(0),
     });
     check_locks_are_readable(&migration.source, name).await?;
@@ -87,6 +95,7 @@ pub async fn migrate(migration: &Arc<Migration>, name: &str, exists: bool) -> Re
         );
         migration.report.problem(name, None, problem);
     }
+    migration.note_new_etags(name, bucket.with_new_etag.load(Ordering::Relaxed));
     let tally = copying.and(listing)?;
     for setting in AFTER_OBJECTS {
         if let Err(error) =

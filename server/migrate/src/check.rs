@@ -41,6 +41,9 @@ impl Run {
         let is_versioned = settings::is_versioned(&self.source, name).await?;
         let product = self.product(name).await?;
         self.note_default_encryption(name, product).await?;
+        if product == Product::Minio {
+            self.minio_defaults().await;
+        }
         let obstacles = [self.check_name(name), check_locks_are_readable(&self.source, name).await];
         for error in obstacles.into_iter().filter_map(Result::err) {
             self.report.problem(name, None, format!("the bucket cannot be migrated: {error}"));
@@ -58,7 +61,7 @@ impl Run {
 
     async fn check_versions(&self, bucket: &str, is_versioned: bool) -> Result<Tally, Error> {
         let (mut listing, mut tally) = (Listing::new(&self.source, bucket, is_versioned), Tally::default());
-        let mut running = FuturesUnordered::new();
+        let (mut running, mut new_etags) = (FuturesUnordered::new(), 0);
         while let Some(history) = listing.next().await? {
             tally.add(&history);
             for version in history.versions {
@@ -71,23 +74,27 @@ impl Run {
                     continue;
                 }
                 if running.len() >= self.options.transfers {
-                    running.next().await;
+                    new_etags += u64::from(running.next().await == Some(true));
                 }
                 running.push(self.check_version(bucket, history.key.clone(), version, is_versioned).boxed());
             }
         }
-        while running.next().await.is_some() {}
+        while let Some(has_new_etag) = running.next().await {
+            new_etags += u64::from(has_new_etag);
+        }
+        self.note_new_etags(bucket, new_etags);
         Ok(tally)
     }
 
-    async fn check_version(&self, bucket: &str, key: String, version: Version, is_versioned: bool) {
+    /// Returns whether the copy will have another ETag.
+    async fn check_version(&self, bucket: &str, key: String, version: Version, is_versioned: bool) -> bool {
         let mut request = with_checksum(Request::new(bucket, &key));
         if is_versioned {
             request = request.query("versionId", &version.id);
         }
         let problem = match self.source.head_with_cause(&request).await {
             // It was deleted after the listing.
-            Err(error) if error.status() == Some(404) => return,
+            Err(error) if error.status() == Some(404) => return false,
             Err(error) => format!("the version cannot be copied: {}", skip_reason(&error)),
             Ok(headers) => {
                 let is_archived = headers.contains_key("x-amz-archive-status")
@@ -97,14 +104,12 @@ impl Run {
                 let encryption = header(&headers, "x-amz-server-side-encryption").unwrap_or_default();
                 if is_archived && !is_restored {
                     "the version is archived: restore it before the first run, or it is skipped".to_owned()
-                } else if encryption.starts_with("aws:kms") {
-                    "SSE-KMS becomes SSE-S3, and the ETag may change: update applications that have stored it"
-                        .to_owned()
                 } else {
-                    return;
+                    return encryption.starts_with("aws:kms");
                 }
             }
         };
         self.report.problem(&format!("{bucket}/{key}"), Some(&version.id), problem);
+        false
     }
 }

@@ -18,7 +18,7 @@ use holdfast_boxed::boxed;
 use holdfast_gateway_common::IMPORT_HEADER;
 use holdfast_meta_raft_machine::records::Import;
 use reqwest::{Body, Method, Response, header::HeaderMap};
-use std::ops::Range;
+use std::{ops::Range, sync::atomic::Ordering};
 use xmltree::Element;
 
 /// The headers that describe an object, besides its `x-amz-meta-` headers.
@@ -123,7 +123,10 @@ pub async fn version(key: &Key, version: &Version, after: Option<String>) -> Res
                 key.problem(Some(version), format!("the tags are not copied: {error}"));
                 transfer.keeps_tags = false;
             }
-            result => return result.map(|etag| check_etag(key, version, etag.as_deref())),
+            result => {
+                check_etag(key, version, result?.as_deref()).await;
+                return Ok(());
+            }
         }
     }
 }
@@ -133,9 +136,18 @@ fn is_about_checksum(error: &Error) -> bool {
         || matches!(error, Error::Refused { status: 400, detail, .. } if detail.to_ascii_lowercase().contains("checksum"))
 }
 
-pub fn check_etag(key: &Key, original: &Version, of_copy: Option<&str>) {
-    if original.etag.as_deref() != of_copy {
-        let reason = "the source encrypts it, hides its parts, or holds damaged data";
+/// The ETag of an encrypted version need not be its MD5. With SSE-S3 it is, except for MinIO's empty objects.
+pub async fn check_etag(key: &Key, original: &Version, of_copy: Option<&str>) {
+    if original.etag.as_deref() == of_copy {
+        return;
+    }
+    let headers = key.migration().source.head(&key.in_source(original)).await.unwrap_or_default();
+    if original.bytes == 0
+        || header(&headers, ENCRYPTION).is_some_and(|algorithm| algorithm.starts_with("aws:kms"))
+    {
+        key.bucket.with_new_etag.fetch_add(1, Ordering::Relaxed);
+    } else {
+        let reason = "the source hides its parts, or holds damaged data";
         key.problem(Some(original), format!("the version is copied, but has a different ETag: {reason}"));
     }
 }
@@ -150,9 +162,15 @@ impl Transfer<'_> {
         }
     }
 
-    /// The ETag guards against a null version that has been replaced since the listing.
+    /// The ETag guards against a null version that has been replaced since the listing. For an empty one the size does:
+    /// MinIO lists encrypted folder markers with an ETag that it does not accept.
     fn read(&self) -> Request<'_> {
-        self.key.in_source(self.version).header("if-match", format!("\"{}\"", self.etag))
+        let request = self.key.in_source(self.version);
+        if self.version.bytes == 0 {
+            request
+        } else {
+            request.header("if-match", format!("\"{}\"", self.etag))
+        }
     }
 
     /// The source's checksum, if the copy can have it. `fits` says whether this kind of upload can.

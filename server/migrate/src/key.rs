@@ -151,7 +151,7 @@ async fn attempt(
         "A client has written this key in Holdfast, so keep its versions there"
     };
     for (original, copy) in plan.copied.iter().map(|(original, copy)| (&source[*original], *copy)) {
-        copy::check_etag(key, original, target[copy].etag.as_deref());
+        copy::check_etag(key, original, target[copy].etag.as_deref()).await;
         if original.etag.is_some() && !migration.options.quick {
             match attributes::compare(key, original, (&target[copy], &heads[copy]), advice).await {
                 Err(error) if error.code() == ARCHIVED => {

@@ -8,6 +8,7 @@ mod attributes;
 mod bucket;
 mod check;
 mod checksum;
+pub mod cipher;
 mod copy;
 mod endpoint;
 pub mod iam;
@@ -18,6 +19,7 @@ mod plan;
 mod renames;
 mod report;
 mod run;
+mod server_settings;
 mod settings;
 
 pub use endpoint::{Connection, Error};

@@ -6,7 +6,10 @@ use crate::{
     listing::History,
 };
 use holdfast_boxed::boxed;
-use holdfast_gateway_bucket::buckets::{is_reserved, is_valid_name};
+use holdfast_gateway_bucket::{
+    buckets::{is_reserved, is_valid_name},
+    minio_defaults::MinioDefaults,
+};
 use serde_json::Value;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -32,6 +35,9 @@ pub struct Run {
     pub report: Report,
     /// MinIO's usage report, if the source sends one.
     usage: OnceCell<Option<Value>>,
+    pub(crate) defaults: OnceCell<MinioDefaults>,
+    /// MinIO encrypts its configuration with it.
+    pub(crate) source_secret: String,
     /// Whether the source has sent an IAM export, which only MinIO does.
     has_sent_export: AtomicBool,
     has_reported_missing_usage: AtomicBool,
@@ -69,6 +75,8 @@ impl Run {
             options,
             report,
             usage: OnceCell::new(),
+            defaults: OnceCell::new(),
+            source_secret: connection.secret_key.clone(),
             has_sent_export: AtomicBool::new(false),
             has_reported_missing_usage: AtomicBool::new(false),
         })
@@ -164,6 +172,17 @@ impl Run {
         Ok(())
     }
 
+    /// One line for all versions whose ETag changes because the source encrypts them.
+    pub(crate) fn note_new_etags(&self, bucket: &str, versions: u64) {
+        if versions > 0 {
+            let note = format!(
+                "the source's encryption becomes SSE-S3, and the ETags change (versions: {versions}). Update applications \
+                 that have stored them; --verify compares the content"
+            );
+            self.report.note(bucket, note);
+        }
+    }
+
     /// Whether data under the source's encryption `algorithm` is encrypted in Holdfast.
     pub(crate) fn keeps_encryption(&self, algorithm: &str) -> bool {
         algorithm != "AES256" || self.options.sse_s3 != Some(SseS3::Drop)
@@ -210,7 +229,7 @@ impl Run {
         self.usage.get_or_init(|| self.admin_document(&request)).await.as_ref()
     }
 
-    async fn admin_document(&self, request: &Request<'_>) -> Option<Value> {
+    pub(crate) async fn admin_document(&self, request: &Request<'_>) -> Option<Value> {
         serde_json::from_slice(&self.source.document(request).await.ok()?).ok()
     }
 

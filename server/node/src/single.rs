@@ -3,6 +3,7 @@
 //! This module only prepares the data directory and applies the settings that a cluster host does not have. The
 //! server then runs as any cluster host does.
 
+mod directory_buckets;
 mod setup;
 
 use crate::{
@@ -125,7 +126,7 @@ impl SingleHost {
         self.config.accept_lost
     }
 
-    /// Applies the root key and the pools of the configuration.
+    /// Applies the root key and the pools of the configuration, and creates the buckets of empty directories.
     ///
     /// # Errors
     /// If the metadata service fails or refuses.
@@ -162,7 +163,9 @@ impl SingleHost {
                 credentials::save(&self.config.data, &keys).map_err(io_at(&self.config.data))?;
             }
         }
-        self.apply_pools(meta).await
+        self.apply_pools(meta).await?;
+        directory_buckets::create(&self.config, meta).await;
+        Ok(())
     }
 
     async fn apply_pools(&self, meta: &Meta) -> Result<(), SystemError> {

@@ -3,7 +3,10 @@
 use crate::{Device, Flush, RemoteDevice};
 use bytes::Bytes;
 use holdfast_core::ids::PartitionId;
-use holdfast_net::trace::{Span, SpanKind};
+use holdfast_net::{
+    timing::Wait,
+    trace::{Span, SpanKind},
+};
 use holdfast_storage_node_store::{Inventory, PutShard, ReadOptions, ShardError, ShardId};
 use std::sync::Arc;
 
@@ -15,12 +18,20 @@ pub enum DeviceAccess {
 }
 
 impl DeviceAccess {
+    fn span(&self, name: &'static str) -> Span {
+        let id = match self {
+            Self::Local(device) => device.slot,
+            Self::Remote(device) => device.id,
+        };
+        Span::child(name, SpanKind::Client).waiting_for(Wait::Disk(id.0))
+    }
+
     /// Stores a shard; durable when this returns.
     ///
     /// # Errors
     /// As the shard store's, and where the device cannot be reached.
     pub async fn put(&self, shard: PutShard, flush: Flush) -> Result<(), ShardError> {
-        let span = Span::child("shard write", SpanKind::Client);
+        let span = self.span("shard write");
         span.set("holdfast.bytes", shard.payload.len() as i64);
         match self {
             Self::Local(device) => span.wrap(device.put(shard, flush)).await,
@@ -47,7 +58,7 @@ impl DeviceAccess {
         len: u32,
         options: ReadOptions,
     ) -> Result<Bytes, ShardError> {
-        let span = Span::child("shard read", SpanKind::Client);
+        let span = self.span("shard read");
         span.set("holdfast.bytes", i64::from(len));
         match self {
             Self::Local(device) => {

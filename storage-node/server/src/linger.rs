@@ -26,12 +26,11 @@ const PROBES: usize = 4;
 pub struct Linger(Option<(Instant, Duration)>);
 
 impl Linger {
-    /// Call this only while no written shard waits for a flush.
-    pub fn of(&mut self, dir: &Path) -> Duration {
+    /// Call this only while no written shard waits for a flush. A failed flush goes to `failed`.
+    pub fn of(&mut self, dir: &Path, failed: impl FnOnce(io::Error)) -> Duration {
         self.0.take_if(|(measured, _)| measured.elapsed() > VALID_FOR);
         let measure = || {
-            // The shards' own writes report a full or broken disk.
-            let is_slow = flushes_slowly(dir).unwrap_or(false);
+            let is_slow = flushes_slowly(dir).map_err(failed).unwrap_or(false);
             (Instant::now(), if is_slow { LINGER } else { Duration::ZERO })
         };
         self.0.get_or_insert_with(measure).1
@@ -39,7 +38,8 @@ impl Linger {
 }
 
 fn flushes_slowly(dir: &Path) -> io::Result<bool> {
-    let file = tempfile::tempfile_in(dir)?;
+    // Without a probe file, the shards' own writes report a full or broken disk.
+    let Ok(file) = tempfile::tempfile_in(dir) else { return Ok(false) };
     for _ in 0..PROBES {
         let start = Instant::now();
         file.write_all_at(&[1; 4096], 0)?;

@@ -30,7 +30,7 @@ const BACKED_UP: u8 = 4;
 /// A device of another process. Cheap to clone.
 #[derive(Clone)]
 pub struct RemoteDevice {
-    id: DeviceId,
+    pub(crate) id: DeviceId,
     host: Remote,
     /// What the metadata last heard of it.
     condition: Arc<AtomicU8>,

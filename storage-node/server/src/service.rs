@@ -59,6 +59,7 @@ impl ShardService {
             Method::ReadRoot(_) | Method::ListDevices(_) => from.has(Role::Meta) || from.has(Role::Operator),
             Method::AddDisk(_)
             | Method::Admin(_)
+            | Method::Inspect(_)
             | Method::ReplaceIdentity(_)
             | Method::Submit(_)
             | Method::Ask(_)
@@ -172,6 +173,7 @@ impl ShardService {
             }
             Method::AddDisk(_)
             | Method::Admin(_)
+            | Method::Inspect(_)
             | Method::ReplaceIdentity(_)
             | Method::Submit(_)
             | Method::Ask(_)

@@ -112,8 +112,13 @@ pub(crate) fn write_batches(
     let _failed = FailsOnPanic(&health.failed);
     let mut linger = Linger::default();
     while let Ok(first) = queue.recv() {
+        let probe_failed = |error: std::io::Error| {
+            if let error @ ShardError::Disk(_) = error.into() {
+                health.take_out_of_service(&error);
+            }
+        };
         let wait = match first.flush {
-            Flush::Deferred => metrics.monitor.track(|| linger.of(&health.dir)),
+            Flush::Deferred => metrics.monitor.track(|| linger.of(&health.dir, probe_failed)),
             Flush::Now => Duration::ZERO,
         };
         let (start, mut batch) = (Instant::now(), Batch::new(first, queue, wait));

@@ -13,6 +13,7 @@ mod cluster;
 mod config;
 mod crash;
 mod damage;
+mod diagnosis;
 mod disk_errors;
 mod durability;
 mod formation;

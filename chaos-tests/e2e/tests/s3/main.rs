@@ -8,6 +8,7 @@ mod federation;
 mod hostile;
 mod identity_cache;
 mod migrate;
+mod minio;
 mod notifications;
 mod outbound;
 mod policy_actions;

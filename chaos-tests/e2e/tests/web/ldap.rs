@@ -38,7 +38,7 @@ fn self_signed(is_ca: rcgen::IsCa) -> (String, String) {
 }
 
 impl Slapd {
-    /// With the users dana, erin and admin. dana and erin are in the group `designers`, and erin is in the POSIX group `Sales, North`.
+    /// With the users dana, erin, admin and kim@example.net. dana and erin are in the group `designers`, and erin is in the POSIX group `Sales, North`.
     fn start((certificate, key): (String, String)) -> Self {
         let dir = tempfile::tempdir().expect("a temporary directory");
         let path = dir.path().display();
@@ -56,6 +56,10 @@ impl Slapd {
                  userPassword: {DIRECTORY_PASSWORD}\n\n"
             );
         }
+        entries += &format!(
+            "dn: uid=kim@example.net,{BASE}\nobjectClass: person\nobjectClass: uidObject\ncn: Kim\nsn: Kim\n\
+             userPassword: {DIRECTORY_PASSWORD}\n\n"
+        );
         entries += &format!(
             "dn: cn=designers,{BASE}\nobjectClass: groupOfNames\nmember: uid=dana,{BASE}\nmember: uid=erin,{BASE}\n"
         );
@@ -226,4 +230,21 @@ fn a_check_of_the_directory_removes_leavers_and_a_fault_removes_nobody() {
         refused(sign_in("dana", "wrong"), 401);
     }
     refused(sign_in("\u{ff44}ana", DIRECTORY_PASSWORD), 429);
+}
+
+#[test]
+fn a_guest_with_the_name_of_a_directory_user_does_not_lock_that_user_out() {
+    let Some(smtp) = holdfast_e2e::possible("aiosmtpd", holdfast_e2e::smtp::Smtp::start()) else { return };
+    let (world, slapd) = (World::new(), Slapd::start(certificate()));
+    let (admin, alice, stranger) =
+        (Web::administrator(&world), Web::alice(&world), Web::stranger(world.web()));
+    crate::teams::allow_guests(&admin, &smtp);
+    let share = json!({ "space": "docs", "path": "", "user": "kim@example.net", "role": "viewer" });
+    let guest = crate::teams::invite(&alice, &smtp, share);
+    ok(admin.admin("PUT", "/sign-on", settings(&slapd.ldaps, &slapd.certificate, json!([]))));
+    let sign_in = json!({ "user": "kim@example.net", "password": DIRECTORY_PASSWORD });
+    let kim = stranger.with_cookie_of(stranger.json("POST", "/session", sign_in));
+    let name = |web: &Web| ok(web.get("/session", &[]))["user"]["name"].take();
+    assert_ne!(name(&kim), name(&guest));
+    refused(kim.get("/files", &[("space", "docs"), ("path", "")]), 404);
 }

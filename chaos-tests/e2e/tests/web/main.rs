@@ -35,6 +35,7 @@ mod notifications;
 mod people;
 mod previews;
 mod protection;
+mod requests;
 mod revocation;
 mod safeguards;
 mod scim;

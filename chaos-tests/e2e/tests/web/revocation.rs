@@ -5,6 +5,7 @@
 mod credentials;
 mod device;
 mod events;
+mod guests;
 mod person;
 mod provider;
 mod s3_key;

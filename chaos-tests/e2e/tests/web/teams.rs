@@ -319,3 +319,45 @@ fn a_follower_hears_of_new_files_that_others_add() {
     eventually("the others are reported", || heard() >= 3);
     assert_eq!(heard(), 3);
 }
+
+#[test]
+fn a_listed_manager_gets_the_alerts_and_a_restore_does_not_promote_the_lowered_group() {
+    let world = World::new();
+    let ((_, alice), bob, s3) = (team(&world), Web::new_user(&world, "bob"), world.client());
+    ok(set_member(&alice, "bob", "manager"));
+    ok(set_member(&bob, "group:design", "viewer"));
+    let server = world.server.as_ref().expect("it runs");
+    holdfast_e2e::backup::enable(server, &world.dir.path().join("target"), &[]);
+    let then = holdfast_e2e::backup::now(server);
+    holdfast_e2e::backup::order(server, &["restore", "plans", "--at", &then, "--to", "copy"]);
+    assert!(
+        server
+            .order(&["bucket", "list", "--owner", "group:design"])
+            .lines()
+            .all(|line| !line.contains("copy"))
+    );
+    refused(alice.get("/files", &[("space", "copy"), ("path", "")]), 404);
+    assert_eq!(s3.get("/copy/open/harbour.txt"), b"a lighthouse");
+
+    world.operate(&["quota", "bucket", "plans", "--size", "1000"]);
+    s3.put("/plans/large", &[0; 900]);
+    (0..60).for_each(|number| s3.put(&format!("/plans/all/{number}"), b"w"));
+    (0..60).for_each(|number| s3.delete(&format!("/plans/all/{number}")));
+    let kinds = |web: &Web| each(&ok(web.get("/notifications", &[]))["notifications"], "kind");
+    let alerts = |web: &Web| ["quota", "unusual_changes"].map(|kind| kinds(web).contains(&kind.to_owned()));
+    eventually("the manager has both alerts", || alerts(&bob) == [true; 2]);
+    assert_eq!(alerts(&alice), [false; 2]);
+}
+
+#[test]
+fn an_app_can_name_its_user_by_address_or_in_another_case() {
+    let world = World::new();
+    let (alice, _) = (Web::alice(&world), Web::new_user(&world, "bob"));
+    world.operate(&["user", "edit", "alice", "--email", "alice@example.org"]);
+    alice.put("docs", "a.txt", b"text");
+    let program = alice.program("alice");
+    for (name, is_hers) in [("alice", true), ("Alice", true), ("ALICE@example.org", true), ("bob", false)] {
+        let status = program.raw("GET", &format!("/remote.php/dav/files/{name}/docs/a.txt"), b"").status;
+        assert_eq!(status == 200, is_hers, "{name}: {status}");
+    }
+}

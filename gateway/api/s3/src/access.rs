@@ -34,7 +34,7 @@ use holdfast_gateway_bucket::{
     encryption::Told,
     versions::show,
 };
-use holdfast_gateway_common::Peer;
+use holdfast_gateway_common::{Peer, facts::set_once, meter::Meter};
 use holdfast_gateway_identity::Who;
 use holdfast_meta_raft_machine::{
     ask::{LookedUp, Object},
@@ -243,6 +243,10 @@ impl Scene {
         &self.facts.headers
     }
 
+    pub fn query(&self) -> &Query {
+        &self.facts.query
+    }
+
     /// The same request with other headers.
     pub fn with_headers(&self, headers: HeaderMap) -> Self {
         Self { object: self.object.clone(), ..self.with(Facts { headers, ..Facts::clone(&self.facts) }) }
@@ -418,6 +422,10 @@ impl S3Door {
         };
         let who = self.sender(credentials, &facts.headers).await?;
         let credentials = credentials.cloned().map(Arc::new);
+        Meter::note(|facts| {
+            set_once(&mut facts.bucket, bucket.as_ref().map_or("", |view| &view.bucket.name));
+            set_once(&mut facts.object, key.as_deref().unwrap_or_default());
+        });
         self.charge_user(&who).await?;
         if let (true, Some(view), Some(key), Some(id)) = (reads_version, &bucket, &key, old_id) {
             // Policies and operations see Holdfast's id.
@@ -466,7 +474,11 @@ impl S3Door {
         let same = [holdfast_gateway_identity::shown(owner), &self.account_of(owner)]
             .iter()
             .any(|id| !id.is_empty() && wanted.as_bytes() == id.as_bytes());
-        if same { Ok(()) } else { Err(error::denied()) }
+        if same {
+            Ok(())
+        } else {
+            Err(error::denied_by("the bucket has another owner than the request expects"))
+        }
     }
 }
 
@@ -532,10 +544,11 @@ impl Scene {
         }
         // Whether a key exists is known to whoever may list.
         let listing = self.as_listing(key.unwrap_or_default());
-        // A website tells everybody who may read the page, were it there.
-        let told = (self.visit || self.has_minio_rules())
-            && self.is_allowed(action, rule.grant(names_version), key, None);
-        if told || listing.is_allowed(Action::ListBucket, Grant::Read, None, None) {
+        let may_list = || listing.is_allowed(Action::ListBucket, Grant::Read, None, None);
+        let may_read = || self.is_allowed(action, rule.grant(names_version), key, None);
+        // A website tells everybody who may read the page, were it there. The denial names the last decision, and one about
+        // listing would tell a caller who may not read that the key is missing.
+        if may_list() || (may_read() && (self.visit || self.has_minio_rules() || may_list())) {
             Ok(())
         } else {
             Err(error::denied())

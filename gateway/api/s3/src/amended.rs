@@ -8,7 +8,10 @@ use super::{
     Query, XML_BYTES_MAX, attributes::METADATA, control::Control, digest::refuse_sections,
     documents::plain_xml, error, newer_checksums::pack_document,
 };
-use crate::http::{RawBody, read_whole, sender};
+use crate::{
+    http::{RawBody, read_whole, sender},
+    minio::leading_slash::TrimmedPath,
+};
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use hyper::{
     HeaderMap, Method, Request, Uri,
@@ -43,7 +46,8 @@ impl Original {
         amend(&mut headers);
         headers.remove(header::AUTHORIZATION);
         let mut again = Request::new(body);
-        *again.uri_mut() = unsigned(&self.uri).unwrap_or_else(|| self.uri.clone());
+        let uri = unsigned(&self.uri).unwrap_or_else(|| self.uri.clone());
+        *again.uri_mut() = extensions.get::<TrimmedPath>().and_then(|path| path.apply(&uri)).unwrap_or(uri);
         extensions.insert(Arc::new(self));
         (*again.method_mut(), *again.headers_mut(), *again.extensions_mut()) = (method, headers, extensions);
         again
@@ -232,6 +236,7 @@ impl S3Route for Routes {
             || is_completion(method, uri)
             || says_nothing(uri)
             || needs_normalizing(extensions)
+            || extensions.get::<TrimmedPath>().is_some()
     }
 
     /// Whatever is asked for is judged where it is carried out; S3 Control is for nobody in particular.

@@ -7,6 +7,7 @@ use super::{
     documents::{ownership_text, to_xml},
     error::{self, argument},
     extras::{BUCKET_TAGS_MAX, header, tags_of},
+    minio::force_delete,
     objects::refuse_unknown,
 };
 use crate::http::RawBody;
@@ -16,10 +17,13 @@ use holdfast_gateway_bucket::{
     acl::{ACL, Acl, Of},
     buckets::{LOCATION, is_hidden, is_reserved, is_valid_name, region_of, remove},
     create::{self, CreateError, NewBucket},
+    minio_defaults::{MINIO_DEFAULTS, MinioDefaults},
     xml::{from_xml, tag_set},
 };
-use holdfast_gateway_common::REGION;
+use holdfast_gateway_common::{MINIO_DEFAULTS_HEADER, REGION};
+use holdfast_gateway_pipeline::EngineError;
 use holdfast_meta_raft_machine::{
+    cluster_version,
     command::Rejection,
     records::{BucketConfig, Versioning},
 };
@@ -153,6 +157,9 @@ pub async fn create_bucket(
     if scene.has_minio_rules() {
         config.documents.insert("public-access-block".to_owned(), IGNORE_PUBLIC_ACLS.to_owned());
     }
+    if let Some(defaults) = minio_defaults(door, &request.headers).await? {
+        config.documents.insert(MINIO_DEFAULTS.to_owned(), defaults.document());
+    }
     let new = NewBucket { name: name.clone(), chunker: wanted_chunker.unwrap_or(ChunkerProfile::V1), config };
     let request_id = door.engine.new_request_id().await.map_err(error::engine)?;
     let acl = new.config.documents.get(ACL).cloned();
@@ -186,6 +193,21 @@ pub async fn create_bucket(
         Err(failed @ CreateError::NeedsUpgrade) => Err(s3_error!(NotImplemented, "{failed}")),
         Err(CreateError::Engine(failed)) => Err(error::engine(failed)),
     }
+}
+
+/// The defaults that a migration asks for, or else those of a server that was started in MinIO's way.
+async fn minio_defaults(door: &S3Door, headers: &HeaderMap) -> S3Result<Option<MinioDefaults>> {
+    let malformed = || argument(MINIO_DEFAULTS_HEADER, "The header's JSON is malformed");
+    let asked =
+        header(headers, MINIO_DEFAULTS_HEADER)?.map(|text| MinioDefaults::parse(text).ok_or_else(malformed));
+    let defaults = asked.transpose()?.or_else(|| door.minio_defaults.clone());
+    if defaults.is_some() && door.is_before(cluster_version::MINIO_DEFAULTS).await? {
+        return Err(s3_error!(
+            ServiceUnavailable,
+            "The cluster is being upgraded: try again when every host runs the new release"
+        ));
+    }
+    Ok(defaults)
 }
 
 fn created(name: &str) -> S3Response<CreateBucketOutput> {
@@ -259,7 +281,18 @@ pub async fn delete_bucket(
         ". You must delete all versions in the bucket."
     };
     let not_empty = s3_error!(BucketNotEmpty, "The bucket you tried to delete is not empty{more}");
-    let removed = remove(&door.engine, bucket).await;
+    let is_forced = force_delete::is_wanted(&scene)?;
+    let mut removed = remove(&door.engine, bucket).await;
+    if is_forced && matches!(removed, Err(EngineError::Rejected(Rejection::BucketNotEmpty))) {
+        if !bucket.replication.is_empty() {
+            return Err(s3_error!(
+                InvalidRequest,
+                "Forced deletion is not possible in a bucket with replication: remove its rules first"
+            ));
+        }
+        Box::pin(force_delete::delete(door, &scene, None)).await?;
+        removed = remove(&door.engine, bucket).await;
+    }
     removed.map_err(error::expecting(&Rejection::BucketNotEmpty, not_empty))?;
     Ok(S3Response::new(DeleteBucketOutput::default()))
 }

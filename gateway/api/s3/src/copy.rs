@@ -68,6 +68,7 @@ impl Source {
         let CopySource::Bucket { bucket, key, version_id } = copied else {
             return Err(s3_error!(NotImplemented, "Copies from access points are not implemented"));
         };
+        let key = door.meant_key(bucket, key).await?;
         let name = match version_id.as_deref() {
             Some(id) if is_foreign(id) => {
                 let view = door.look(bucket, None).await?.0;

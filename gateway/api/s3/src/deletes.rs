@@ -6,6 +6,7 @@ use super::{
     conditions::{check_demand, write_condition},
     documents::malformed,
     error,
+    minio::force_delete,
     objects::{check_key, refuse_unknown, refuse_version},
     versions::{is_foreign, parse_version},
 };
@@ -13,6 +14,7 @@ use holdfast_core::limits::LIST_KEYS_MAX;
 use holdfast_gateway_bucket::{
     BucketView,
     access_log::{Deleted, Note},
+    minio_defaults::without_leading_slashes,
     versions::show,
     xml::unix_ms_of,
 };
@@ -61,7 +63,7 @@ async fn author_of(
     Ok(is_recorded.then(|| scene.author().to_document()))
 }
 
-fn command(
+pub fn command(
     scene: &Scene,
     bucket: &BucketView,
     key: &str,
@@ -107,6 +109,19 @@ pub async fn delete_object(
     refuse_unknown(&request.uri, &request.headers)?;
     let input = request.input;
     check_key(&input.key)?;
+    if force_delete::is_wanted(&scene)? {
+        let has_condition = input.if_match.is_some()
+            || input.if_match_size.is_some()
+            || input.if_match_last_modified_time.is_some();
+        if has_condition || input.version_id.is_some() {
+            return Err(s3_error!(
+                InvalidRequest,
+                "Forced deletion removes all versions, so it takes no version id and no condition"
+            ));
+        }
+        Box::pin(force_delete::delete(door, &scene, Some(&input.key))).await?;
+        return Ok(S3Response::new(DeleteObjectOutput::default()));
+    }
     let version = match input.version_id.as_deref() {
         Some(id) if is_foreign(id) => door.resolve_deleted(&scene, &input.key, id).await?,
         id => id.map(parse_version).transpose()?,
@@ -205,7 +220,10 @@ pub async fn delete_objects(
     let (mut requests, mut asked) = (Vec::with_capacity(objects.len()), Vec::with_capacity(objects.len()));
     let (mut deleted, mut errors) = (Vec::new(), Vec::new());
     let engine = door.engine.of(bucket.bucket.id);
-    for object in objects {
+    for mut object in objects {
+        if bucket.has_minio_defaults {
+            object.key = without_leading_slashes(&object.key).to_owned();
+        }
         match one(door, &scene, bucket, &object, bypass).await {
             Ok(command) => {
                 let id = engine.new_request_id().await.map_err(error::engine)?;

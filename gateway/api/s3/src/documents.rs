@@ -94,7 +94,7 @@ pub async fn put_bucket_policy(
         refused
     })?;
     if bucket.block.block_public_policy && parsed.is_public() {
-        return Err(error::denied());
+        return Err(error::denied_by("the public access block forbids a public policy"));
     }
     set_document(door, &scene, "policy", Some(text)).await?;
     Ok(S3Response::new(PutBucketPolicyOutput::default()))

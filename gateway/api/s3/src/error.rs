@@ -2,6 +2,7 @@
 
 use holdfast_core::{kv::KvError, limits::PART_BYTES_MIN};
 use holdfast_gateway_bucket::{ErrorKind, GatewayError};
+use holdfast_gateway_common::meter::Meter;
 use holdfast_gateway_identity::keyring::KeyringError;
 use holdfast_gateway_pipeline::engine::EngineError;
 use holdfast_meta_raft_machine::command::Rejection;
@@ -35,8 +36,17 @@ impl Detailed for S3Error {
     }
 }
 
-/// The caller may not.
+/// Fails the request for its latest authorization decision. A caller in the resource's account is told the cause, as by AWS.
 pub fn denied() -> S3Error {
+    match Meter::note(|facts| facts.confirm_denial()?.message.clone()).flatten() {
+        Some(message) => s3_error!(AccessDenied, "Access Denied. {message}"),
+        None => s3_error!(AccessDenied, "Access Denied"),
+    }
+}
+
+/// A denial by a rule that is no policy. Only the request's record names it.
+pub fn denied_by(rule: &str) -> S3Error {
+    Meter::note(|facts| (facts.refusal, facts.error) = (None, format!("AccessDenied: {rule}")));
     s3_error!(AccessDenied, "Access Denied")
 }
 

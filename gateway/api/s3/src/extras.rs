@@ -163,7 +163,7 @@ fn grants(
         Ownership::BucketOwnerPreferred if full_control => Ok((owner.clone(), None)),
         Ownership::BucketOwnerPreferred | Ownership::ObjectWriter => {
             if bucket.block.block_public_acls && acl.as_ref().is_some_and(Acl::is_public) {
-                return Err(error::denied());
+                return Err(error::denied_by("the public access block forbids a public ACL"));
             }
             // MinIO ignores ACLs, so its applications may send `public-read` without meaning it.
             let is_ignored =

@@ -145,6 +145,9 @@ pub async fn upload(
     }
     let path = format!("/{bucket}/{}", utf8_percent_encode(key, PATH));
     let uri: Uri = path.parse().map_err(|_| s3_error!(KeyTooLongError, "Your key is too long"))?;
+    if let Some(trimmed) = door.trimmed_path(bucket, &format!("/{bucket}/{key}"), key).await? {
+        head.extensions.insert(trimmed);
+    }
     head.extensions.insert(Posted {
         bytes: policy.map_or(0..=PUT_BYTES_MAX, |policy| policy.bytes()),
         by_version_2: signer.as_ref().is_some_and(|signer| signer.by_version_2),

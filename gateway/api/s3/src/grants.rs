@@ -65,7 +65,7 @@ fn check(bucket: &BucketView, acl: &Acl) -> S3Result<()> {
         return Err(lists_unsupported());
     }
     if bucket.block.block_public_acls && acl.is_public() {
-        return Err(error::denied());
+        return Err(error::denied_by("the public access block forbids a public ACL"));
     }
     Ok(())
 }

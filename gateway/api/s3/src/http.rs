@@ -22,7 +22,7 @@ use crate::{
     Query, S3Door,
     addressing::{self, Domains, Named, host_name},
     buckets::add_region,
-    error, newer_checksums,
+    error, minio, newer_checksums,
 };
 use bodies::bounded;
 use details::Failed;
@@ -32,13 +32,21 @@ use hoisted::hoist;
 use holdfast_boxed::boxed;
 use holdfast_core::seats::{Seats, address_of};
 use holdfast_gateway_bucket::{BucketView, Gateway, access_log::AccessLog};
-use holdfast_gateway_common::{LINK_PREFIX, Operation, Peer, RequestIds};
+use holdfast_gateway_common::{
+    Endless, LINK_PREFIX, Operation, Peer, RequestIds,
+    facts::{request_id, set_once},
+    meter::Meter,
+};
 use holdfast_gateway_pipeline::metrics::GatewayMetrics;
 use hyper::{HeaderMap, Method, Request, Response, StatusCode, body::Incoming, header};
 use percent_encoding::percent_decode_str;
 use refusals::{not_allowed, refusal_of, refused_at_once, rewritten, with_references};
 use s3s::{S3Result, s3_error, service::S3Service};
-use std::{net::IpAddr, sync::Arc, time::Duration};
+use std::{
+    net::IpAddr,
+    sync::{Arc, Mutex},
+    time::Duration,
+};
 use tokio::sync::Semaphore;
 use tracing::Instrument;
 pub use website::Visited;
@@ -68,6 +76,24 @@ pub struct Status(pub StatusCode);
 /// A body that an operation writes itself, where s3s would not write it as S3 does.
 #[derive(Debug, Clone)]
 pub struct Document(pub String);
+
+/// An endless body of events, which replaces the one that s3s writes.
+#[derive(Clone)]
+pub struct Streamed(Arc<Mutex<s3s::Body>>);
+
+impl Streamed {
+    pub fn new(body: s3s::Body) -> Self {
+        Self(Arc::new(Mutex::new(body)))
+    }
+
+    fn replace_body(&self, response: &mut Response<s3s::Body>) {
+        *response.body_mut() = self.0.lock().map(|mut body| std::mem::take(&mut *body)).unwrap_or_default();
+        response.extensions_mut().insert(Endless);
+        let headers = response.headers_mut();
+        headers.insert(header::CONTENT_TYPE, header::HeaderValue::from_static("text/event-stream"));
+        headers.insert("x-accel-buffering", header::HeaderValue::from_static("no"));
+    }
+}
 
 /// The other front ends on the S3 port. The server crate supplies them, so that this crate imports none.
 #[async_trait::async_trait]
@@ -229,7 +255,7 @@ impl Front {
         // Who has a link's path has the link: no log has it.
         let path = request.uri().path();
         let path = if path.starts_with(LINK_PREFIX) { LINK_PREFIX } else { path }.to_owned();
-        let id = format!("{:016X}", rand::random::<u64>());
+        let id = request_id(Meter::note(|facts| facts.id).unwrap_or_else(rand::random));
         let origin = request.headers().get(header::ORIGIN).cloned();
         let wanted_method = request.headers().get(header::ACCESS_CONTROL_REQUEST_METHOD);
         let wanted_method = wanted_method.and_then(|method| Method::from_bytes(method.as_bytes()).ok());
@@ -294,6 +320,19 @@ impl Front {
             {
                 (response, code) = details::complete(slow_down(), &failed).await;
             }
+            // The key exists, so it is no secret that was sent in its place.
+            let signer = code
+                .as_ref()
+                .filter(|code| *code == "SignatureDoesNotMatch")
+                .and_then(|_| heard.access_key());
+            let of_signer = signer.map(|signer| format!(" for the access key {signer}")).unwrap_or_default();
+            Meter::note(|facts| {
+                set_once(&mut facts.error, &format!("{}{of_signer}", code.as_deref().unwrap_or_default()));
+                if path != LINK_PREFIX {
+                    set_once(&mut facts.named_bucket, &bucket);
+                    set_once(&mut facts.object, &percent_decode_str(key).decode_utf8_lossy());
+                }
+            });
         }
         let (code, took, status) = (code.as_deref(), start.elapsed(), response.status());
         let answered = Answered { visits, status, id: &id, code, took, sent: &response };
@@ -391,6 +430,19 @@ impl Front {
         if let Some(refused) = refused_at_once(&request, &query, of_object) {
             return Ok(refused);
         }
+        if let Some(refused) = minio::refused(
+            request.method(),
+            request.headers(),
+            &query,
+            !of_object && !place.bucket.is_empty(),
+        ) {
+            return Ok(refusal_of(&refused));
+        }
+        match self.door.trimmed_path(&place.bucket, &path, key_of(&path, place.by_host)).await {
+            Ok(Some(trimmed)) => drop(request.extensions_mut().insert(trimmed)),
+            Ok(None) => {}
+            Err(failed) => return Ok(refusal_of(&failed)),
+        }
         if !place.by_host
             && !of_object
             && let Some(refused) = self.misaddressed((request.method(), request.headers()), &query).await
@@ -416,6 +468,9 @@ impl Front {
         let (head, body) = request.into_parts();
         let spare_head = (raw.is_some() && !hyper::body::Body::is_end_stream(&body)).then(|| head.clone());
         let mut response = self.service.call(Request::from_parts(head, body)).await?;
+        if let Some(refused) = raw.as_ref().and_then(RawBody::refusal) {
+            return Ok(refusal_of(refused));
+        }
         // A body is read only once its request is authorized, so its form was unknown until now. Nothing has changed yet.
         let withheld =
             raw.as_ref().filter(|raw| raw.needs_normalizing() || raw.is_late()).and_then(RawBody::bytes);
@@ -434,6 +489,9 @@ impl Front {
         }
         if let Some(Document(text)) = response.extensions_mut().remove() {
             *response.body_mut() = text.into();
+        }
+        if let Some(events) = response.extensions_mut().remove::<Streamed>() {
+            events.replace_body(&mut response);
         }
         newer_checksums::unpack_header(response.headers_mut());
         if names_checksums && response.status() == StatusCode::OK {

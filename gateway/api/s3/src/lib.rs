@@ -33,6 +33,7 @@ mod lifecycle;
 mod listing;
 mod locks;
 mod logging;
+mod minio;
 mod multipart;
 mod newer_checksums;
 mod notification;
@@ -71,6 +72,7 @@ use holdfast_meta_raft_machine::{
     command::{Command, Outcome},
     records::{Extra, IMPORT, VersionName},
 };
+use minio::snowball;
 use s3s::{
     S3, S3Request, S3Response, S3Result,
     config::{S3Config, StaticConfigProvider},
@@ -249,7 +251,7 @@ operations! {
     locks::put_object_lock_configuration: PutObjectLockConfigurationInput => PutObjectLockConfigurationOutput;
     locks::put_object_retention: PutObjectRetentionInput => PutObjectRetentionOutput;
     locks::put_object_legal_hold: PutObjectLegalHoldInput => PutObjectLegalHoldOutput;
-    objects::put_object: PutObjectInput => PutObjectOutput;
+    snowball::put_object: PutObjectInput => PutObjectOutput;
     objects::get_object: GetObjectInput => GetObjectOutput;
     objects::head_object: HeadObjectInput => HeadObjectOutput;
     restores::restore_object: RestoreObjectInput => RestoreObjectOutput;

@@ -230,7 +230,9 @@ fn check(rule: &LifecycleRule) -> S3Result<()> {
         positive(wanted.noncurrent_days, "NoncurrentDays for NoncurrentVersionExpiration action")?;
         positive(wanted.newer_noncurrent_versions, "NewerNoncurrentVersions")?;
         if wanted.noncurrent_days.is_none() {
-            return Err(malformed());
+            let text =
+                "NoncurrentVersionExpiration needs NoncurrentDays: with mc, add --noncurrent-expire-days 1";
+            return Err(s3s::s3_error!(MalformedXML, "{text}"));
         }
     }
     if let Some(wanted) = &rule.abort_incomplete_multipart_upload {

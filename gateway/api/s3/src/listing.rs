@@ -6,7 +6,13 @@ use super::{
     attributes::{algorithm_name, checksum_type, etag, second},
     buckets::add_region,
     classes::classes_of,
+    documents::to_xml,
     error::{Detailed, argument},
+    http::Document,
+    minio::{
+        self, listen,
+        listing::{Described, DescribedPage, details_of},
+    },
     owners::owners_of,
     restores::restores_of,
 };
@@ -17,6 +23,7 @@ use holdfast_gateway_identity::Who;
 use holdfast_meta_raft_machine::{
     ask::Listing,
     list::{Item, ListRequest, Page},
+    records::VersionName,
 };
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use s3s::{
@@ -78,6 +85,13 @@ pub fn page_size(name: &str, max: Option<i32>) -> S3Result<usize> {
     }
 }
 
+fn keys_of(page: &Page) -> impl Iterator<Item = (Vec<u8>, Option<VersionName>)> + Clone {
+    page.items.iter().filter_map(|item| match item {
+        Item::Object { key, .. } => Some((key.clone(), None)),
+        Item::CommonPrefix(_) => None,
+    })
+}
+
 async fn objects(
     door: &S3Door,
     bucket: &BucketView,
@@ -86,10 +100,7 @@ async fn objects(
     with_owners: bool,
     also: Option<&OptionalObjectAttributesList>,
 ) -> S3Result<(Vec<Object>, Vec<CommonPrefix>)> {
-    let keys = page.items.iter().filter_map(|item| match item {
-        Item::Object { key, .. } => Some((key.clone(), None)),
-        Item::CommonPrefix(_) => None,
-    });
+    let keys = keys_of(page);
     let mut classes = classes_of(door, bucket, keys.clone()).await?;
     let mut owners = match with_owners {
         true => Some(owners_of(door, bucket, keys.clone().map(|(key, _)| key)).await?),
@@ -123,6 +134,9 @@ pub async fn list_objects(
     request: S3Request<ListObjectsInput>,
 ) -> S3Result<S3Response<ListObjectsOutput>> {
     let scene = scene(&request)?;
+    if listen::is_wanted(scene.query()) {
+        return Box::pin(listen::listen(door, scene)).await;
+    }
     let bucket = scene.bucket()?;
     let input = request.input;
     let encoding = Encoding::new(input.encoding_type.as_ref())?;
@@ -196,6 +210,14 @@ pub async fn list_objects_v2(
         encoding_type: input.encoding_type,
         ..Default::default()
     });
+    if minio::listing::is_wanted(scene.query()) {
+        let details = Box::pin(details_of(door, &scene, keys_of(&page))).await?;
+        let mut head = std::mem::take(&mut response.output);
+        let objects = head.contents.take().into_iter().flatten().zip(details);
+        let objects = objects.map(|(object, details)| Described(object, details)).collect();
+        let prefixes = head.common_prefixes.take().unwrap_or_default();
+        response.extensions.insert(Document(to_xml(&DescribedPage { head, objects, prefixes })?));
+    }
     add_region(&mut response.headers, &bucket.config);
     Ok(response)
 }

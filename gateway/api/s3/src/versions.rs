@@ -8,6 +8,7 @@ use super::{
     documents::{malformed, to_xml},
     error::{self, Detailed, argument},
     listing::{Encoding, page_size},
+    minio::listing::{Described, details_of},
     restores::restores_of,
 };
 use crate::http::Document;
@@ -163,7 +164,7 @@ struct VersionsPage {
 }
 
 enum Entry {
-    Version(ObjectVersion),
+    Version(Described<ObjectVersion>),
     Marker(DeleteMarkerEntry),
 }
 
@@ -213,6 +214,7 @@ pub async fn list_object_versions(
     });
     let mut classes = classes_of(door, bucket, shown.clone()).await?;
     let also = input.optional_object_attributes.as_ref();
+    let mut details = Box::pin(details_of(door, &scene, shown.clone())).await?;
     let mut restores = restores_of(door, bucket, also, shown).await?;
     let (mut entries, mut prefixes) = (Vec::new(), Vec::new());
     let mut next = (None, None);
@@ -226,6 +228,7 @@ pub async fn list_object_versions(
                 next = (Some(encoding.bytes(&version.key)), Some(show(version.name)));
                 let owner = Some(door.shown_owner(&version.owner));
                 let (class, restore_status) = (classes.take(), restores.next().flatten());
+                let details = details.next().unwrap_or_default();
                 if version.marker {
                     entries.push(Entry::Marker(DeleteMarkerEntry {
                         is_latest: Some(version.latest),
@@ -236,7 +239,7 @@ pub async fn list_object_versions(
                     }));
                     continue;
                 }
-                entries.push(Entry::Version(ObjectVersion {
+                let described = ObjectVersion {
                     checksum_algorithm: version
                         .checksum
                         .map(|(algorithm, _)| vec![algorithm_name(algorithm)]),
@@ -250,7 +253,8 @@ pub async fn list_object_versions(
                     size: Some(version.bytes as i64),
                     storage_class: Some(class.into()),
                     version_id: Some(show(version.name)),
-                }));
+                };
+                entries.push(Entry::Version(Described(described, details)));
             }
         }
     }

@@ -15,6 +15,7 @@ mod matching;
 mod parked;
 mod read;
 mod receipts;
+mod record;
 mod search;
 mod sent;
 mod sharing;
@@ -43,6 +44,7 @@ use holdfast_gateway_bucket::{
     rates::Payer,
 };
 use holdfast_gateway_common::{
+    Operation,
     meter::Meter,
     priority::prioritized,
     proxy::{Proxies, read_proxy_header},
@@ -53,6 +55,7 @@ use holdfast_gateway_pipeline::engine::EngineError;
 use holdfast_gateway_search::Search;
 use holdfast_meta_raft_machine::command::{Changed, Rejection};
 use holdfast_meta_raft_server::{Meta, MetaError};
+use holdfast_net::trace::Span;
 use holdfast_proto::sync::{
     Call, Committed, Done, Failure, Outcome, Reply, VersionOf, call::Call as Asked, failure::Code, reply,
 };
@@ -388,16 +391,26 @@ impl SyncDoor {
 impl Session {
     #[boxed]
     async fn stream(self: Arc<Self>, mut stream: Stream) {
-        let meter = Meter::default();
-        let pace = meter.clone();
+        let mut request = self.door.gateway().requests.begin(Operation::named("Sync"), "", self.address.ip());
+        let pace = request.meter.clone();
         stream.set_pace(move |bytes| pace.delay(bytes));
-        let ended = meter.scope(self.call(&mut stream)).await;
-        if let Err(Ended::Refused(Refused(mut failure))) = ended {
-            if failure.code() == Code::NotSignedIn {
-                self.add_life(&mut failure);
+        let call = request.meter.scope(self.call(&mut stream));
+        match request.timed(Span::default()).wrap(call).await {
+            Ok(()) => request.set_status(200),
+            Err(Ended::Gone) => {}
+            Err(Ended::Refused(Refused(mut failure))) => {
+                request.set_status(record::status(failure.code()));
+                request.meter.facts(|facts| facts.error = format!("{:?}", failure.code()));
+                if failure.code() == Code::NotSignedIn {
+                    self.add_life(&mut failure);
+                }
+                let _unheard = stream.send(&Reply { reply: Some(reply::Reply::Failure(failure)) }).await;
             }
-            let _unheard = stream.send(&Reply { reply: Some(reply::Reply::Failure(failure)) }).await;
         }
+        let (received, sent) = stream.transferred();
+        request.meter.facts(|facts| facts.bytes_in = received);
+        request.bytes_out = sent;
+        drop(request);
         let _gone = stream.finish().await;
     }
 
@@ -420,6 +433,7 @@ impl Session {
                 "the request is empty or unknown to this server",
             ))));
         };
+        Meter::note(|facts| facts.operation = record::operation(&asked).to_owned());
         if let Some(signed) = self.signed.load_full() {
             let gateway = self.door.gateway();
             gateway.charge_within(Payer::User(&signed.user), LIMIT_PATIENCE).await?;

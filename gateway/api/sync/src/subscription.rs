@@ -38,7 +38,7 @@ impl Session {
             );
             return Err(Ended::Refused(Refused(failure(Code::Invalid, text))));
         }
-        Meter::current().set_idle();
+        Meter::current().set_waiting();
         stream.set_idle();
         say_done(stream).await?;
         // Each watch is a task: polled from here, it could hold a shared lock while a slow client blocks the stream.

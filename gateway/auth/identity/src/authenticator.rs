@@ -6,7 +6,7 @@ use crate::{
     session::{self, BadToken},
 };
 use holdfast_boxed::boxed;
-use holdfast_gateway_common::clock::unix_ms;
+use holdfast_gateway_common::{clock::unix_ms, meter::Meter};
 use holdfast_meta_raft_server::{Meta, MetaError};
 use s3s::auth::SecretKey;
 use std::sync::Arc;
@@ -58,7 +58,7 @@ impl Authenticator {
         secret: &SecretKey,
         token: Option<&str>,
     ) -> Result<Who, AuthenticationError> {
-        match (access.starts_with(session::PREFIX), token) {
+        let who = match (access.starts_with(session::PREFIX), token) {
             (false, None) => self.directory.holder(access, secret).ok_or(AuthenticationError::UnknownKey),
             (false, Some(_)) | (true, None) => Err(AuthenticationError::InvalidToken),
             (true, Some(token)) => {
@@ -69,6 +69,12 @@ impl Authenticator {
                     BadToken::Expired => AuthenticationError::ExpiredToken,
                 })
             }
-        }
+        }?;
+        Meter::note(|facts| {
+            if facts.user.is_empty() {
+                (facts.user, facts.access_key) = (who.label(), access.to_owned());
+            }
+        });
+        Ok(who)
     }
 }

@@ -273,7 +273,11 @@ impl Account {
         let mut account = Self {
             canonical: owner.map(|owner| owner.canonical.clone()).unwrap_or_default(),
             number: number.to_owned(),
-            owner_policies: owner.map(|owner| owner.policies.clone()).unwrap_or_default(),
+            owner_policies: owner
+                .iter()
+                .flat_map(|owner| &owner.policies)
+                .map(|read| read.of("the account"))
+                .collect(),
             managed: BUILT_IN_POLICIES.clone(),
             ..Self::default()
         };
@@ -324,12 +328,15 @@ impl Account {
     }
 
     fn policies_of(&self, entity: &Entity) -> Vec<Read> {
-        let own = entity.policies.values().map(|text| read_policy(text));
-        own.chain(entity.attached.iter().map(|arn| self.managed.get(arn).cloned().flatten())).collect()
+        let attached = entity.attached.iter().map(|arn| Read::managed(arn, self.managed.get(arn)));
+        entity.policies.iter().map(Read::inline).chain(attached).collect()
     }
 
     fn limits_of(&self, entity: &Entity) -> Vec<Vec<Read>> {
-        let boundary = entity.boundary.iter().map(|arn| vec![self.managed.get(arn).cloned().flatten()]);
+        let boundary = entity
+            .boundary
+            .iter()
+            .map(|arn| vec![Read::managed(arn, self.managed.get(arn)).of("the permissions boundary")]);
         boundary.chain((!self.owner_policies.is_empty()).then(|| self.owner_policies.clone())).collect()
     }
 
@@ -422,7 +429,8 @@ impl Account {
             .is_some_and(|(old, new)| old.policies == new.policies && old.attached == new.attached);
         self.groups.remove_mut(name);
         if let Some(entity) = new {
-            let policies = self.policies_of(&entity);
+            let of_group = |read: &Read| read.of(format_args!("group {}", entity.name));
+            let policies = self.policies_of(&entity).iter().map(of_group).collect();
             self.groups.insert_mut(name.to_owned(), Group { entity, policies });
         }
         match has_same_policies {

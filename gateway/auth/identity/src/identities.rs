@@ -15,7 +15,6 @@ use crate::{
     logins::{Login, LoginKind},
     paged::PagedMap,
     rate_limits::RateLimit,
-    read_policy,
     record::Record,
     records::Map,
     root_key::RootKey,
@@ -127,8 +126,8 @@ impl Identities {
         let Some(user) = self.records.parse::<User>(&format!("user/{name}")) else {
             return (None, PARSED_USER_BYTES);
         };
-        let own = user.policies.values().map(|text| read_policy(text));
-        let attached = user.attached.iter().map(|name| self.shared_policies.get(name).cloned().flatten());
+        let own = user.policies.iter().map(Read::inline);
+        let attached = user.attached.iter().map(|name| Read::managed(name, self.shared_policies.get(name)));
         let mut principal = Principal::account(name, &user.account, own.chain(attached).collect());
         principal.groups = self.stored_groups(name).map(|group| groups::subject(&group)).collect();
         principal.teams = teams::memberships(&self.records, principal.groups.iter().chain([&user.name]));
@@ -189,13 +188,15 @@ impl Identities {
     /// A principal by the name that keys have of it: an account's, or `ACCOUNT:NAME` of a user in one.
     pub fn principal(&self, holder: &str) -> Option<Arc<Principal>> {
         let Some((account, name)) = holder.split_once(':') else {
-            return self
-                .user(holder)
-                .filter(|known| !known.user.disabled && !status::is_suspended(self, known))
-                .map(|known| known.principal.clone());
+            return self.active_user(holder).map(|known| known.principal.clone());
         };
         let account = self.accounts.get(account).filter(|account| self.is_enabled(&account.canonical))?;
         account.user(name).cloned()
+    }
+
+    /// A user who is neither disabled nor suspended.
+    fn active_user(&self, name: &str) -> Option<Arc<Known>> {
+        self.user(name).filter(|known| !known.user.disabled && !status::is_suspended(self, known))
     }
 
     /// Users in the order of their names.
@@ -363,7 +364,7 @@ impl Identities {
     /// yields to an equal address.
     pub fn resolve_password_holder(&self, text: &str) -> String {
         let login = self.resolve_sign_in(text);
-        let has_password = self.principal(&login).and(self.user(&login)).is_some_and(|known| {
+        let has_password = self.active_user(&login).is_some_and(|known| {
             known.user.password.is_some()
                 || known.user.external.as_ref().is_some_and(|id| id.issuer == sign_on::LDAP)
         });
@@ -379,7 +380,7 @@ impl Identities {
     /// The user who now has `login` as an address, if the user with that login has no access or has another address.
     pub fn successor(&self, login: &str) -> Option<String> {
         let holder = self.by_email(login).filter(|known| known.user.name != login)?;
-        let user = self.principal(login).and(self.user(login));
+        let user = self.active_user(login);
         user.is_none_or(|known| known.user.email.is_some()).then(|| holder.user.name.clone())
     }
 
@@ -390,8 +391,7 @@ impl Identities {
     pub fn resolve_recipient(&self, text: &str) -> Result<String, IdentityError> {
         let subject = self.resolve_subject(text);
         let Some(holder) = self.successor(&subject).filter(|_| subject == text) else { return Ok(subject) };
-        let address =
-            self.principal(&subject).and(self.user(&subject)).and_then(|known| known.user.email.clone());
+        let address = self.active_user(&subject).and_then(|known| known.user.email.clone());
         // A guest is known only by the address.
         if address.is_none() && self.is_guest(&holder) {
             return Ok(holder);
@@ -451,7 +451,7 @@ mod tests {
             states.push((identities.clone(), expected));
             for (state, expected) in &states {
                 assert_eq!(
-                    state.principal("ann").map(|ann| (ann.groups.len(), ann.policies[0].is_some())),
+                    state.principal("ann").map(|ann| (ann.groups.len(), ann.policies[0].policy.is_some())),
                     *expected
                 );
             }
@@ -513,7 +513,7 @@ mod tests {
             vec![change("policy/p", r#"{"Statement":{"Effect":"Allow","Action":"*","Resource":"*"}}"#)],
         );
         let limit = |identities: &Identities| {
-            identities.principal("1:bot").expect("it exists").limits[0][0].is_some()
+            identities.principal("1:bot").expect("it exists").limits[0][0].policy.is_some()
         };
         assert_eq!([limit(&before), limit(&identities)], [false, true]);
         assert_eq!(identities.principal("ada").expect("it exists").groups, ["group:g".to_owned()].into());

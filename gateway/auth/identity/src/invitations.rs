@@ -55,6 +55,20 @@ pub async fn create(meta: &Meta, name: &str, issuer: &str, until_ms: u64) -> Res
     .await
 }
 
+/// Ends a link that its user never received, so that the next invitation has one.
+///
+/// # Errors
+/// If the metadata service does not answer.
+pub async fn withdraw(meta: &Meta, token: &str, now_ms: u64) -> Result<(), IdentityError> {
+    change(meta, |records| {
+        if let Some(name) = user_of(records, token, now_ms) {
+            records.remove(&key_of(name));
+        }
+        Ok(())
+    })
+    .await
+}
+
 pub(crate) fn insert(
     records: &mut Records,
     name: &str,

@@ -42,6 +42,11 @@ impl MinioUser {
             json!({"Statement": {"Effect": "Allow", "Action": "*", "Resource": "*", "Condition": condition}})
                 .to_string()
         });
-        service.limit.iter().chain(&until).map(|text| vec![read_policy(text)]).collect()
+        let limits =
+            [(&service.limit, "the service account's own policy"), (&until, "the service account's expiry")];
+        limits
+            .into_iter()
+            .filter_map(|(text, name)| Some(vec![read_policy(text.as_ref()?).named(name)]))
+            .collect()
     }
 }

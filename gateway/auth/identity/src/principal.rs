@@ -3,25 +3,59 @@
 use holdfast_gateway_policy::{Caller, Effect, Policy, Request};
 use std::{
     collections::{BTreeMap, BTreeSet},
+    fmt::Display,
     sync::Arc,
 };
 
 /// The account of the system's owner.
 pub const OWNER_ACCOUNT: &str = "000000000000";
 
-/// A policy as it was read. One that cannot be read denies everything.
-pub type Read = Option<Arc<Policy>>;
+/// A policy as it was read.
+#[derive(Debug, Clone, Default)]
+pub struct Read {
+    /// `None` if it is missing or cannot be parsed. It then denies everything.
+    pub policy: Option<Arc<Policy>>,
+    /// How a denial names it, such as `policy readonly of group staff`.
+    pub name: Arc<str>,
+}
+
+impl Read {
+    #[must_use]
+    pub fn named(self, name: impl Display) -> Self {
+        Self { name: name.to_string().into(), ..self }
+    }
+
+    /// The managed policy with this name or ARN, if it was `found`.
+    pub(crate) fn managed(name: &str, found: Option<&Self>) -> Self {
+        let name = name.rsplit('/').next().unwrap_or(name);
+        found.cloned().unwrap_or_default().named(format_args!("policy {name}"))
+    }
+
+    pub(crate) fn inline((name, text): (&String, &String)) -> Self {
+        read_policy(text).named(format_args!("inline policy {name}"))
+    }
+
+    /// The same policy, named with its holder, such as `group staff`.
+    #[must_use]
+    pub(crate) fn of(&self, holder: impl Display) -> Self {
+        self.clone().named(format_args!("{} of {holder}", self.name))
+    }
+
+    pub fn effect(&self, request: &impl Request) -> Option<Effect> {
+        self.policy.as_ref().map_or(Some(Effect::Deny), |policy| policy.effect(request))
+    }
+}
 
 /// Reads a policy of an identity.
 pub fn read_policy(text: &str) -> Read {
-    Policy::of_identity(text).ok().map(Arc::new)
+    Read { policy: Policy::of_identity(text).ok().map(Arc::new), name: Arc::default() }
 }
 
 /// What policies say of a request together: a denial is final.
 fn together(policies: &[Read], request: &impl Request) -> Option<Effect> {
     let mut allowed = None;
     for policy in policies {
-        match policy.as_ref().map_or(Some(Effect::Deny), |policy| policy.effect(request)) {
+        match policy.effect(request) {
             Some(Effect::Deny) => return Some(Effect::Deny),
             Some(Effect::Allow) => allowed = Some(Effect::Allow),
             None => {}
@@ -123,8 +157,9 @@ impl Principal {
 
     /// As [`Policy::tells_apart`], of its own policies and limits. Of one that cannot be read nobody knows.
     pub fn tells_apart(&self, request: &impl Request, actions: &[&str], prefix: &str) -> bool {
-        let apart =
-            |read: &Read| read.as_ref().is_none_or(|policy| policy.tells_apart(request, actions, prefix));
+        let apart = |read: &Read| {
+            read.policy.as_ref().is_none_or(|policy| policy.tells_apart(request, actions, prefix))
+        };
         self.policies.iter().chain(self.limits.iter().flatten()).any(apart)
     }
 
@@ -162,6 +197,26 @@ impl Who {
         match self.caller() {
             Caller::User { arn, .. } => Some(arn),
             Caller::Anonymous | Caller::Federated(_) => None,
+        }
+    }
+
+    /// The name in request records: a user, `OWNER:NAME` for an IAM user or a role's session, or only `NAME` in the root account.
+    /// A service account has its parent's name.
+    pub fn label(&self) -> String {
+        let principal = match self {
+            Self::Anonymous => return String::new(),
+            Self::Owner => return super::OWNER.to_owned(),
+            Self::User(principal) => principal,
+        };
+        let name = match principal.kind {
+            PrincipalKind::Account => return super::shown(&principal.canonical).to_owned(),
+            PrincipalKind::User => principal.minio_name.as_deref().unwrap_or(&principal.name),
+            PrincipalKind::AssumedRole => principal.arn.rsplit(':').next().unwrap_or_default(),
+        };
+        if principal.canonical.is_empty() {
+            name.to_owned()
+        } else {
+            format!("{}:{name}", principal.canonical)
         }
     }
 

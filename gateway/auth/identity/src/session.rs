@@ -57,11 +57,14 @@ pub enum Limit {
 impl Limit {
     /// The policies of which one must allow what is done; `None` where there is no limit.
     fn read(&self, identities: &Identities, account: &str) -> Option<Vec<Read>> {
+        let read = |text: &str| read_policy(text).named("the session policy");
         match self {
-            Self::Own(own) => own.as_deref().map(|text| vec![read_policy(text)]),
+            Self::Own(own) => own.as_deref().map(|text| vec![read(text)]),
             Self::Managed { own, managed } => {
-                let managed = managed.iter().map(|arn| identities.managed(account, arn).flatten());
-                Some(own.as_deref().map(read_policy).into_iter().chain(managed).collect())
+                let managed = managed.iter().map(|arn| {
+                    Read::managed(arn, identities.managed(account, arn).as_ref()).of("the session")
+                });
+                Some(own.as_deref().map(read).into_iter().chain(managed).collect())
             }
         }
     }

@@ -224,6 +224,21 @@ impl Policy {
         allowed
     }
 
+    /// Describes the statement that denies a request.
+    pub fn denying_statement(&self, request: &impl Request) -> Option<String> {
+        let denies = |statement: &&Statement| statement.effect == Effect::Deny && statement.applies(request);
+        self.statements.iter().find(denies).map(|statement| statement.describe(request))
+    }
+
+    /// Describes a statement that would allow a request but for a condition, and returns that condition's key.
+    pub fn failed_condition(&self, request: &impl Request) -> Option<(String, &str)> {
+        let allowing = self.statements.iter().filter(|statement| statement.effect == Effect::Allow);
+        allowing.filter(|statement| statement.covers(request)).find_map(|statement| {
+            let failed = statement.conditions.iter().find(|test| !test.holds(request))?;
+            Some((statement.describe(request), failed.key.as_str()))
+        })
+    }
+
     /// Whether any statement about the caller and one of some actions is about a part of the resources whose names begin
     /// with `prefix`, or might be: then what is true of one of them is not known to be true of the others.
     pub fn tells_apart(&self, request: &impl Request, actions: &[&str], prefix: &str) -> bool {
@@ -263,13 +278,26 @@ impl Statement {
         self.principals.as_ref().is_none_or(|listed| listed.is_about(caller))
     }
 
+    /// By its `Sid`, or else by a resource. Its position would mislead in a policy that was translated.
+    fn describe(&self, request: &impl Request) -> String {
+        let matching =
+            self.resources.items.iter().find(|pattern| pattern.matches(request.resource(), request));
+        match matching {
+            _ if !self.id.is_empty() => format!("statement {}", self.id),
+            Some(pattern) => format!("the statement on {}", pattern.text()),
+            None => "a statement with NotResource".to_owned(),
+        }
+    }
+
     fn applies(&self, request: &impl Request) -> bool {
+        self.covers(request) && self.conditions.iter().all(|test| test.holds(request))
+    }
+
+    /// Whether it applies, apart from its conditions.
+    fn covers(&self, request: &impl Request) -> bool {
         let action = |pattern: &Pattern| pattern.matches_ignoring_case(request.action());
         let resource = |pattern: &Pattern| pattern.matches(request.resource(), request);
-        self.actions.has(action)
-            && self.resources.has(resource)
-            && self.is_about(request.caller())
-            && self.conditions.iter().all(|test| test.holds(request))
+        self.actions.has(action) && self.resources.has(resource) && self.is_about(request.caller())
     }
 }
 

@@ -14,6 +14,8 @@ pub struct GatewayMetrics {
     pub operations: IntCounterVec,
     pub operation_seconds: HistogramVec,
     pub throttled: IntCounterVec,
+    pub bucket_requests: IntCounterVec,
+    pub bucket_bytes: IntCounterVec,
     pub in_flight: IntGauge,
     pub body_bytes_in: IntCounter,
     pub body_bytes_out: IntCounter,
@@ -52,6 +54,10 @@ impl GatewayMetrics {
         let gauge = |name: &str, help: &str| {
             let gauge = IntGauge::with_opts(Opts::new(name, help))?;
             registry.register(Box::new(gauge.clone())).map(|()| gauge)
+        };
+        let by_bucket = |name: &str, help: &str, label: &str| {
+            let counters = IntCounterVec::new(Opts::new(name, help), &["bucket", label])?;
+            registry.register(Box::new(counters.clone())).map(|()| counters)
         };
         let requests = Opts::new("holdfast_s3_requests_total", "S3 requests by method and status");
         let requests = IntCounterVec::new(requests, &["method", "status"])?;
@@ -97,6 +103,16 @@ impl GatewayMetrics {
             operations,
             operation_seconds,
             throttled,
+            bucket_requests: by_bucket(
+                "holdfast_bucket_requests_total",
+                "Requests of all protocols by bucket",
+                "status",
+            )?,
+            bucket_bytes: by_bucket(
+                "holdfast_bucket_traffic_bytes_total",
+                "Bytes of requests and responses by bucket",
+                "direction",
+            )?,
             in_flight: gauge("holdfast_s3_requests_in_flight", "S3 requests being served")?,
             body_bytes_in: counter("holdfast_s3_body_bytes_in_total", "Bytes of object bodies received")?,
             body_bytes_out: counter("holdfast_s3_body_bytes_out_total", "Bytes of object bodies sent")?,

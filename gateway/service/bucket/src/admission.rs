@@ -7,6 +7,7 @@ use holdfast_core::seats::address_of;
 use holdfast_gateway_common::{
     Peer, SMALL_BODY,
     budget::{Budget, Reservation},
+    facts::set_once,
     meter::Meter,
 };
 use holdfast_gateway_pipeline::engine::EngineConfig;
@@ -196,6 +197,7 @@ impl Gateway {
 
     pub(crate) fn throttled(&self, limit: &str, message: String) -> Throttled {
         self.engine.metrics().throttled.with_label_values(&[limit]).inc();
+        Meter::note(|facts| set_once(&mut facts.throttled_by, &format!("the budget for {limit}")));
         Throttled(message)
     }
 }

@@ -4,6 +4,7 @@
 
 mod action;
 mod decision;
+mod denial;
 mod minio;
 mod policy_request;
 
@@ -12,7 +13,8 @@ pub use policy_request::RequestAttributes;
 
 use crate::{BucketView, author::Author, encryption, settings::Ownership};
 use decision::{allowed, own_policies, says};
-use holdfast_gateway_common::{Peer, clock::unix_ms};
+use denial::{Cause, explain};
+use holdfast_gateway_common::{Peer, clock::unix_ms, facts::Denial, meter::Meter};
 use holdfast_gateway_identity::{Who, teams::TeamRole};
 use holdfast_gateway_policy::{Caller, Effect};
 use holdfast_meta_raft_machine::records::Extra;
@@ -139,12 +141,18 @@ impl AuthContext {
         object: Option<&Extra>,
     ) -> bool {
         // An access key says nothing of its user's role in the console, so only the root key counts as an administrator's.
-        let is_reserved = action == Action::DeleteObjectVersion
-            && !matches!(self.who, Who::Owner)
-            && self.bucket.as_ref().is_some_and(|bucket| {
-                bucket.config.documents.contains_key(holdfast_meta_raft_machine::trash::PURGE_RESERVED)
-            });
-        !is_reserved && self.decide(action, grant, key, object, false)
+        let reserving = self.bucket.as_deref().filter(|bucket| {
+            action == Action::DeleteObjectVersion
+                && !matches!(self.who, Who::Owner)
+                && bucket.config.documents.contains_key(holdfast_meta_raft_machine::trash::PURGE_RESERVED)
+        });
+        let Some(bucket) = reserving else { return self.decide(action, grant, key, object, false) };
+        let reason =
+            (Cause::ResourceDeny, "the purge policy reserves permanent deletion for administrators".into());
+        let resource = bucket.resource(key);
+        noted(false, || {
+            denial::denial(&PolicyRequest::new(self, action, &resource, object), Some(bucket), reason)
+        })
     }
 
     /// [`is_allowed`](Self::is_allowed) for file operations. If `shared`, a share covers the action, which counts like
@@ -168,12 +176,14 @@ impl AuthContext {
 
     /// Whether the caller may perform `action` on a resource that is no existing bucket, such as a key or a new bucket.
     pub fn is_allowed_on(&self, action: Action, resource: &str) -> bool {
-        match own_policies(&PolicyRequest::new(self, action, resource, None)) {
+        let request = PolicyRequest::new(self, action, resource, None);
+        let is_allowed = match own_policies(&request) {
             _ if action == Action::CreateBucket && self.is_guest() => false,
             Some(Effect::Deny) => false,
             Some(Effect::Allow) => true,
             None => !self.is_restricted(),
-        }
+        };
+        noted(is_allowed, || explain(&request, None))
     }
 
     /// Whether a policy explicitly denies `action` on `key`.
@@ -186,7 +196,8 @@ impl AuthContext {
         let Some(bucket) = &self.bucket else { return true };
         let resource = bucket.resource(key);
         let request = PolicyRequest::new(self, action, &resource, object);
-        [own_policies(&request), says(&request, bucket)].contains(&Some(Effect::Deny))
+        let is_denied = [own_policies(&request), says(&request, bucket)].contains(&Some(Effect::Deny));
+        !noted(!is_denied, || explain(&request, Some(bucket)))
     }
 
     /// Whether the decision for one of `actions` can differ between two keys that begin with `prefix`.
@@ -218,11 +229,16 @@ impl AuthContext {
         let Some(bucket) = &self.bucket else { return false };
         let resource = bucket.resource(key);
         let shared = shared || action.least_team_role().is_some_and(|least| self.team_role() >= Some(least));
-        if self.is_guest() && !shared {
-            return false;
-        }
-        allowed(&PolicyRequest::new(self, action, &resource, object), bucket, grant, object, shared)
+        let request = PolicyRequest::new(self, action, &resource, object);
+        let is_allowed = (shared || !self.is_guest()) && allowed(&request, bucket, grant, object, shared);
+        noted(is_allowed, || explain(&request, Some(bucket)))
     }
+}
+
+/// Keeps a decision as the running request's latest, and returns it.
+fn noted(is_allowed: bool, explain: impl FnOnce() -> Denial) -> bool {
+    Meter::note(|facts| facts.refusal = (!is_allowed).then(explain));
+    is_allowed
 }
 
 /// The caller as access logs and events name it: a canonical id or an ARN. Empty for anonymous callers.

@@ -1,8 +1,8 @@
 //! The context that all front ends of one gateway process share.
 
 use crate::{
-    BucketView, GatewayError, Result, admission::Budgets, buckets::is_hidden, encryption, rates::Rates,
-    settings::Buckets,
+    BucketView, GatewayError, Result, admission::Budgets, buckets::is_hidden, encryption,
+    minio_defaults::MinioDefaults, rates::Rates, requests::Requests, settings::Buckets,
 };
 use holdfast_boxed::boxed;
 use holdfast_gateway_common::priority::Callers;
@@ -49,6 +49,9 @@ pub struct GatewayState {
     pub(crate) budgets: Arc<Budgets>,
     pub(crate) rates: Arc<Rates>,
     pub callers: Arc<Callers>,
+    pub requests: Arc<Requests>,
+    /// For the buckets that S3 clients create, on a server that was started in MinIO's way.
+    pub minio_defaults: Option<MinioDefaults>,
     /// Whether buckets without an encryption setting encrypt with the system's key.
     encrypts_by_default: bool,
     /// The highest cluster version seen so far. The version never falls.
@@ -63,6 +66,8 @@ impl Gateway {
             budgets: Arc::new(Budgets::new(engine.config())),
             rates: Arc::default(),
             callers: Arc::default(),
+            requests: Arc::new(Requests::new(engine.metrics())),
+            minio_defaults: None,
             engine,
             buckets: Arc::default(),
             encrypts_by_default: false,
@@ -74,6 +79,11 @@ impl Gateway {
     #[must_use]
     pub fn encrypting(self, encrypts_by_default: bool) -> Self {
         Self(Arc::new(GatewayState { encrypts_by_default, ..Arc::unwrap_or_clone(self.0) }))
+    }
+
+    #[must_use]
+    pub fn with_minio_defaults(self, minio_defaults: Option<MinioDefaults>) -> Self {
+        Self(Arc::new(GatewayState { minio_defaults, ..Arc::unwrap_or_clone(self.0) }))
     }
 
     pub fn meta(&self) -> &Meta {

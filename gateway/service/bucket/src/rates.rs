@@ -1,7 +1,7 @@
 //! Enforces the limits on requests and bandwidth. Each gateway counts by itself.
 
 use crate::{Gateway, admission::Throttled};
-use holdfast_gateway_common::meter::Meter;
+use holdfast_gateway_common::{facts::set_once, meter::Meter};
 use holdfast_gateway_identity::{Identities, rate_limits::LimitKind};
 use std::{
     collections::HashMap,
@@ -36,6 +36,13 @@ struct Applied {
     /// The key of the setting, and the key under which its use is counted.
     setting: String,
     counter: String,
+}
+
+impl Applied {
+    /// Such as `the request limit of user ann`.
+    fn title(&self, rate: &str) -> String {
+        format!("the {rate} limit of {}", self.setting.replacen('/', " ", 1))
+    }
 }
 
 fn limits_of(identities: &Identities, payer: Payer<'_>) -> Vec<Applied> {
@@ -122,10 +129,20 @@ impl Gateway {
     /// # Errors
     /// If a request limit is still reached then.
     pub async fn charge_within(&self, payer: Payer<'_>, patience: Duration) -> Result<(), Throttled> {
+        let meter = Meter::current();
         match payer {
-            Payer::User(user) => Meter::current().set_caller(Some(user)),
-            Payer::Visitors(_) => Meter::current().set_caller(None),
-            Payer::IamUser { .. } | Payer::Bucket(_) | Payer::PublicBucket(_) => {}
+            Payer::User(user) => {
+                meter.set_caller(Some(user));
+                meter.facts(|facts| set_once(&mut facts.user, user));
+            }
+            Payer::Visitors(user) => {
+                meter.set_caller(None);
+                meter.facts(|facts| set_once(&mut facts.user, &format!("(link of {user})")));
+            }
+            Payer::Bucket(name) | Payer::PublicBucket(name) => {
+                meter.facts(|facts| set_once(&mut facts.bucket, name))
+            }
+            Payer::IamUser { .. } => {}
         }
         if !matches!(payer, Payer::Bucket(_)) {
             self.callers.enter(payer).await;
@@ -134,7 +151,7 @@ impl Gateway {
         if identities.rate_limits.is_empty() {
             return Ok(());
         }
-        let (meter, mut limits) = (Meter::current(), limits_of(&identities, payer));
+        let mut limits = limits_of(&identities, payer);
         limits.retain(|limit| meter.is_first(&limit.counter));
         let rate_of = |limit: &Applied| identities.rate_limits.get(&limit.setting)?.requests_per_second;
         let rates: Vec<_> = limits.iter().filter_map(|limit| Some((limit, rate_of(limit)?))).collect();
@@ -149,13 +166,23 @@ impl Gateway {
                 let message = format!(
                     "the request limit of {whose} is reached: send fewer requests, or ask an administrator to raise it"
                 );
+                let reached = rates
+                    .iter()
+                    .filter(|(limit, _)| limit.kind == kind)
+                    .map(|(limit, _)| limit.title("request"));
+                meter.facts(|facts| facts.throttled_by = reached.collect::<Vec<_>>().join(", "));
                 return Err(self.throttled(kind.as_str(), message));
             }
+            meter.facts(|facts| {
+                facts.rate_limit_wait += wait;
+                facts.paced_by = rates.iter().map(|(limit, _)| limit.title("request")).collect();
+            });
             tokio::time::sleep(wait).await;
         }
         for limit in limits {
             if identities.rate_limits.get(&limit.setting).is_some_and(|set| set.bytes_per_second.is_some()) {
                 let gateway = self.clone();
+                meter.facts(|facts| facts.paced_by.push(limit.title("bandwidth")));
                 meter.add_pacer(Box::new(move |bytes| gateway.take_bytes(&limit, bytes)));
             }
         }

@@ -4,7 +4,7 @@ use super::{
     acl::{ACL, Acl},
     encryption, replication,
 };
-use crate::{lifecycle::rules::Rule, logging, xml::from_xml};
+use crate::{lifecycle::rules::Rule, logging, minio_defaults::MinioDefaults, xml::from_xml};
 use holdfast_gateway_policy::Policy;
 use holdfast_meta_raft_machine::records::{Bucket, BucketConfig, ENCRYPTION};
 use s3s::dto::{
@@ -60,6 +60,8 @@ pub struct BucketView {
     pub notifies: bool,
     /// What is encrypted of which nobody says how. One that cannot be read lets nothing be written.
     pub encryption: Option<Result<encryption::Default, ()>>,
+    /// `cors` and `encryption` include them.
+    pub has_minio_defaults: bool,
 }
 
 fn ownership(text: &str) -> Ownership {
@@ -96,13 +98,18 @@ impl BucketView {
                 tracing::error!(bucket = bucket.name, %error, "invalid bucket policy, denying access");
             })
         });
+        let defaults = MinioDefaults::of(&config);
+        let by_default =
+            defaults.as_ref().filter(|defaults| defaults.encrypt).map(|_| Ok(encryption::Default::System));
         Self {
+            has_minio_defaults: defaults.is_some(),
             account: String::new(),
             policy,
             acl: Acl::kept(document(ACL), &config.owner),
             block: document("public-access-block").map_or(Block::default(), |text| block(text)),
             ownership: document("ownership").map_or(Ownership::ObjectWriter, |text| ownership(text)),
-            cors: document("cors").and_then(|text| from_xml(text)),
+            cors: document("cors")
+                .map_or_else(|| defaults.as_ref().map(MinioDefaults::cors), |text| from_xml(text)),
             lifecycle: super::lifecycle::lifecycle_of(&config),
             logging: logging::Target::of(&bucket.name, &config),
             notifies: document("notification").is_some(),
@@ -110,7 +117,7 @@ impl BucketView {
             replication: document(replication::DOCUMENT)
                 .map(|text| replication::rules(text))
                 .unwrap_or_default(),
-            encryption: document(ENCRYPTION).map(|text| encryption::Default::read(text)),
+            encryption: document(ENCRYPTION).map(|text| encryption::Default::read(text)).or(by_default),
             bucket,
             config,
         }

@@ -10,7 +10,10 @@ pub(crate) mod sharing_counts;
 
 use crate::{
     Files, Space, fail,
-    share::{invitation::Invitation, issuer::is_active},
+    share::{
+        invitation::{GuestMail, Invitation, Recipient},
+        issuer::is_active,
+    },
     tree::paths::{Node, not_found},
 };
 use holdfast_boxed::boxed;
@@ -19,7 +22,8 @@ use holdfast_core::{
     limits::KEY_BYTES_MAX,
 };
 use holdfast_gateway_bucket::{ErrorKind, GatewayError, Result, settings::Ownership};
-use holdfast_gateway_identity::shown;
+use holdfast_gateway_common::clock::unix_ms;
+use holdfast_gateway_identity::{invitations, shown};
 use holdfast_gateway_pipeline::EngineError;
 use holdfast_meta_raft_machine::{
     cluster_version::{FILE_SHARES, SHARE_ISSUERS},
@@ -138,31 +142,40 @@ impl Space {
         let work = async {
             self.check_grant(user, role)?;
             let recipient = self.recipient(path, user, invitation).await?;
-            let (user, writes) = (recipient.subject.as_str(), role == Role::Editor);
-            let node = if may_be_file { self.node_at(path).await? } else { None };
-            let is_file = matches!(node, Some(Node::File(_)));
-            if may_be_file && node.is_none() && !path.is_empty() {
-                return Err(not_found(path));
+            let token = recipient.guest.as_ref().and_then(GuestMail::token);
+            let given = self.give_to(path, may_be_file, recipient, role).await;
+            if let Some(token) = token.filter(|_| given.is_err()) {
+                invitations::withdraw(self.gateway().meta(), &token, unix_ms()).await?;
             }
-            let key = if is_file { self.checked_key(path)? } else { self.share_key(path, user)? };
-            if !writes {
-                self.check_no_editor_above(&key, user).await?;
-            }
-            let target = self.target_to_announce(path, &key, &recipient).await?;
-            if is_file {
-                self.files.require_cluster_version(FILE_SHARES).await?;
-                self.set_file_share(key, user, Some(writes)).await?;
-            } else {
-                self.set_share(key, user, Some(writes)).await?;
-            }
-            match (target, recipient.guest) {
-                (Some(target), Some(guest)) => self.mail_guest(user, guest, target).await?,
-                (Some(target), None) => self.notify_of_share(target, user, role).await,
-                (None, _) => {}
-            }
-            Ok(())
+            given
         };
         self.audited("share.set", details, work).await
+    }
+
+    async fn give_to(&self, path: &[u8], may_be_file: bool, recipient: Recipient, role: Role) -> Result<()> {
+        let (user, writes) = (recipient.subject.as_str(), role == Role::Editor);
+        let node = if may_be_file { self.node_at(path).await? } else { None };
+        let is_file = matches!(node, Some(Node::File(_)));
+        if may_be_file && node.is_none() && !path.is_empty() {
+            return Err(not_found(path));
+        }
+        let key = if is_file { self.checked_key(path)? } else { self.share_key(path, user)? };
+        if !writes {
+            self.check_no_editor_above(&key, user).await?;
+        }
+        let target = self.target_to_announce(path, &key, &recipient).await?;
+        if is_file {
+            self.files.require_cluster_version(FILE_SHARES).await?;
+            self.set_file_share(key, user, Some(writes)).await?;
+        } else {
+            self.set_share(key, user, Some(writes)).await?;
+        }
+        match (target, recipient.guest) {
+            (Some(target), Some(guest)) => self.mail_guest(user, guest, target).await?,
+            (Some(target), None) => self.notify_of_share(target, user, role).await,
+            (None, _) => {}
+        }
+        Ok(())
     }
 
     fn check_grant(&self, user: &str, role: Role) -> Result<()> {

@@ -17,7 +17,7 @@ use holdfast_core::{
 use holdfast_gateway_bucket::{
     Action, AuthContext, BucketView, ErrorKind, Gateway, GatewayError, Result, recheck::Recheck,
 };
-use holdfast_gateway_common::clock::unix_ms;
+use holdfast_gateway_common::{clock::unix_ms, facts::set_once, meter::Meter};
 use holdfast_gateway_identity::teams::{self, TeamRole};
 use holdfast_gateway_pipeline::Engine;
 use holdfast_meta_raft_machine::{
@@ -65,6 +65,11 @@ pub struct Space {
     pub(crate) action: Option<u64>,
 }
 
+/// A request's record names the first file that it needs.
+fn note_object(key: &[u8]) {
+    Meter::note(|facts| set_once(&mut facts.object, &String::from_utf8_lossy(key)));
+}
+
 impl Files {
     /// Opens `BUCKET`, `BUCKET/DIRECTORY`, or `BUCKET/NAME@NODE`, which follows a shared directory wherever it moves.
     /// `BUCKET/@NODE` opens any directory by its id, with the permissions of its present path.
@@ -106,6 +111,7 @@ impl Files {
         let identities = self.gateway().identities.directory.now();
         let device =
             caller.device.as_ref().and_then(|id| identities.device_name(&caller.user, id, unix_ms()));
+        Meter::note(|facts| set_once(&mut facts.device, device.as_deref().unwrap_or_default()));
         let auth =
             AuthContext::for_files(who, bucket.clone(), caller.peer).on_device(&device.unwrap_or_default());
         // Shares stop while their owner is disabled, and when the owner is deleted.
@@ -152,7 +158,12 @@ impl Files {
             lock_tokens: Vec::new(),
             action: (!self.gateway().is_before(RESTORABLE_DELETES).await?).then(rand::random::<u64>),
         };
-        if is_visible(&space) { Ok(space) } else { Err(missing()) }
+        if is_visible(&space) {
+            return Ok(space);
+        }
+        // The caller is told that the space is missing, and the operator why.
+        Meter::note(|facts| facts.confirm_denial().is_some());
+        Err(missing())
     }
 
     /// Whether the caller is the owner, a member or a guest of a space that [`open`](Self::open) may refuse for now, for a
@@ -415,10 +426,12 @@ impl Space {
     /// # Errors
     /// `Denied` unless the caller may perform `operation` on `key`, or on the bucket.
     pub fn require(&self, operation: Operation, key: Option<&[u8]>) -> Result<()> {
+        note_object(key.unwrap_or_default());
         if self.is_allowed(operation, key) { Ok(()) } else { self.deny_on(operation, key) }
     }
 
     pub(crate) fn require_on_object(&self, operation: Operation, key: &[u8], object: &Extra) -> Result<()> {
+        note_object(key);
         if self.is_allowed_on_object(operation, Some(key), Some(object)) {
             Ok(())
         } else {

@@ -3,7 +3,10 @@
 use super::{Answer, Problem};
 use crate::{
     Admin,
-    buckets::{BucketRename, BucketSetting, BucketShown, NewBucket, OfOwner, PolicyDraft, PolicyVerdict},
+    buckets::{
+        BucketRename, BucketSetting, BucketShown, MinioDefaultsChange, NewBucket, OfOwner, PolicyDraft,
+        PolicyVerdict,
+    },
     hand_over::{BucketHandOver, HandOverEffects, HandedOver},
     users::Search,
 };
@@ -19,6 +22,7 @@ pub fn routes() -> OpenApiRouter<Admin> {
         .routes(routes!(bucket, rename_bucket, delete_bucket))
         .routes(routes!(preview_hand_over, hand_bucket_over))
         .routes(routes!(bucket_setting, set_bucket_setting))
+        .routes(routes!(set_minio_defaults))
         .routes(routes!(check_policy_text))
 }
 
@@ -106,6 +110,17 @@ async fn set_bucket_setting(
     Json(new): Json<BucketSetting>,
 ) -> Answer<BucketSetting> {
     admin.set_bucket_setting(which, new).await.map(Json)
+}
+
+/// Gives a bucket MinIO's standard behavior, or takes it away.
+#[utoipa::path(put, path = "/v1/buckets/{bucket}/minio-defaults", params(("bucket" = String, Path)), request_body = MinioDefaultsChange,
+    responses((status = 200, body = BucketShown), (status = 404, body = Problem), (status = 409, body = Problem)))]
+async fn set_minio_defaults(
+    State(admin): State<Admin>,
+    Path(name): Path<String>,
+    Json(change): Json<MinioDefaultsChange>,
+) -> Answer<BucketShown> {
+    admin.set_minio_defaults(&name, change).await.map(Json)
 }
 
 /// Checks a policy without storing it. Read-only administrators may call this, and it is not audited.

@@ -20,7 +20,11 @@ use serde_json::{Value, json};
 use std::net::SocketAddr;
 
 /// Reads a route of the admin API. A gateway that is no metadata member forwards the request to one.
-async fn get<T: DeserializeOwned>(console: &AdminApi, client: SocketAddr, path: &str) -> Result<T, Error> {
+pub(super) async fn get<T: DeserializeOwned>(
+    console: &AdminApi,
+    client: SocketAddr,
+    path: &str,
+) -> Result<T, Error> {
     let (path, user) = (path.to_owned(), OWNER.to_owned());
     let call = AdminCall { method: Method::GET, path, body: Bytes::new(), user, client, read_only: true };
     let (status, body) = (console.call)(call).await;

@@ -21,8 +21,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) const VERSION: &str = "2012-10-17";
 
-/// The S3 actions of MinIO's built-in policies. Each becomes a record when it is first attached. Their `admin:` actions
-/// are left out, because they would allow nothing.
+/// The S3 actions of MinIO's built-in policies. Each becomes a record when it is first attached. `rights` knows their
+/// `admin:` actions.
 const BUILT_IN: [(&str, &[&str]); 5] = [
     ("consoleAdmin", &["s3:*"]),
     ("diagnostics", &[]),
@@ -31,7 +31,7 @@ const BUILT_IN: [(&str, &[&str]); 5] = [
     ("writeonly", &["s3:PutObject"]),
 ];
 
-/// Beginnings of the actions that MinIO accepts and Holdfast ignores. Any other unknown action is a typing error.
+/// Beginnings of the actions that MinIO accepts and the S3 API ignores. Any other unknown action is a typing error.
 const IGNORED_ACTIONS: [&str; 9] = [
     "admin:",
     "kms:",

@@ -1,6 +1,6 @@
 //! Reads and writes the root account's IAM records. MinIO's names differ by case, and the keys of records do not.
 
-use super::{Call, ROOT, error::Error};
+use super::{Call, error::Error};
 use holdfast_gateway_identity::{
     Key, OWNER_ACCOUNT, Records,
     change::check_name,
@@ -144,7 +144,7 @@ pub(super) fn set_secret(
         secret: secret.to_owned(),
         created_ms: call.now_ms,
         disabled: old.is_some_and(|old| old.disabled),
-        issuer: Some(ROOT.to_owned()),
+        issuer: Some(call.actor().to_owned()),
     };
     write(records, format!("key/{}", user.name), &key)
 }

@@ -87,15 +87,24 @@ fn expiration(service: &Service) -> String {
     rfc3339_s(service.expires_ms.unwrap_or(0))
 }
 
+/// The user for whom a call creates a service account.
+pub(super) fn target(call: &Call) -> Result<String, Error> {
+    Ok(Some(call.json::<Fields>()?.target_user)
+        .filter(|name| !name.is_empty())
+        .unwrap_or_else(|| call.own_name().to_owned()))
+}
+
 pub(super) fn add(call: &Call, records: &mut Records) -> Outcome {
     let (given, random) = (call.json::<Fields>()?, Pair::random());
     let access = if given.access_key.is_empty() { &random.access } else { &given.access_key };
     let secret = if given.secret_key.is_empty() { &random.secret } else { &given.secret_key };
-    let target = if given.target_user.is_empty() { &call.root } else { &given.target_user };
+    let target = &target(call)?;
     check_access_key(access)?;
     add_detail("user", target);
     add_detail("accessKey", access);
-    let parent = if call.is_root(target) { None } else { Some(user(records, target)?) };
+    // A user can have the name of a replaced root key.
+    let is_own = call.user.is_some() && target == call.own_name();
+    let parent = if call.is_root(target) && !is_own { None } else { Some(user(records, target)?) };
     // A service account has MinIO's implied rights, and must not have more than its parent.
     if parent.as_ref().is_some_and(|parent| parent.minio.is_none()) {
         let text = format!(
@@ -209,7 +218,7 @@ pub(super) fn info(call: &Call, records: &Records) -> Outcome {
 }
 
 pub(super) fn list(call: &Call, records: &Records) -> Outcome {
-    let parent = call.optional("user").unwrap_or(&call.root);
+    let parent = call.optional("user").unwrap_or(call.own_name());
     let accounts =
         all::<Entity>(records, "user").filter(|account| parent_name(call, account) == Some(parent));
     let accounts = listed(accounts.map(|account| shown(call, records, &account)))?;
@@ -222,7 +231,7 @@ pub(super) fn list_by_user(call: &Call, records: &Records) -> Outcome {
         (call.optional("all") == Some("true"), call.optional("listType").unwrap_or("all"));
     let mut given = call.values("users");
     if given.is_empty() {
-        given.push(&call.root);
+        given.push(call.own_name());
     }
     given.retain(|name| call.is_root(name) || user(records, name).is_ok());
     let mut found: BTreeMap<String, Vec<Value>> =

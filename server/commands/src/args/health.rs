@@ -25,8 +25,11 @@ pub enum HealthCommand {
     /// Find objects that cannot be read
     #[command(subcommand)]
     Object(ObjectCommand),
-    /// Show the number and size of the objects in each bucket
-    Usage(PageArgs),
+    /// Show the size of each bucket, or what fills one
+    #[command(
+        after_help = "Examples:\n  holdfast usage\n  holdfast usage photos\n  holdfast usage photos/2026"
+    )]
+    Usage(crate::operator::usage::UsageArgs),
     /// Confirm the time after a clock jump or a long stop
     #[command(subcommand)]
     Time(TimeCommand),

@@ -4,6 +4,17 @@ use super::{Args, OperatorArgs, OperatorCommand, UsersCommand};
 use clap::{ArgMatches, Args as _, CommandFactory, FromArgMatches, Subcommand};
 use std::{ffi::OsString, path::PathBuf};
 
+const GROUPS: [holdfast_help::Group; 8] = [
+    ("Everyday", "dev server status user key bucket usage"),
+    ("Find problems", "trace top audit object report"),
+    ("People and access", "group team guest share link policy sign-on mail admin"),
+    ("Buckets", "quota limit protection purge-policy kms search webhook remote"),
+    ("Set up and move in", "config cluster apply migrate"),
+    ("Back up and recover", "backup recover durability time resume-collection"),
+    ("Disks and hosts", "device node pool maintenance ok-to-stop what-if job scrub"),
+    ("Cluster internals", "meta partition pg repair"),
+];
+
 #[derive(Debug, Default, clap::Args)]
 pub struct ServerOptions {
     /// Data directory of a single-host server or metadata member that is running on this host
@@ -43,7 +54,7 @@ fn add_server_options(command: clap::Command, words: &[&str]) -> clap::Command {
 
 /// The whole command line.
 pub fn command_line() -> clap::Command {
-    add_server_options(Args::command(), &[])
+    holdfast_help::with_groups(add_server_options(Args::command(), &[]), &GROUPS)
 }
 
 /// Moves server options from before the command to after it, where the parser expects them.

@@ -8,7 +8,7 @@ use crate::args::{HealthCommand, MaintenanceCommand, ObjectCommand, PageArgs, Ti
 use holdfast_core::text::in_one_line;
 use holdfast_server_admin::{
     client::{TargetOptions, encoded, with_query},
-    health::{DamagedPage, UsagePage},
+    health::DamagedPage,
 };
 use holdfast_server_health::{Health, Level, figures::DurabilityReport, impact::Impact};
 use holdfast_server_node::system::SystemError;
@@ -138,16 +138,12 @@ impl Connection {
             HealthCommand::Time(TimeCommand::Confirm) => {
                 self.change(Method::POST, "/v1/time/confirm", &()).await?;
             }
-            HealthCommand::Usage(page) => {
-                let found: UsagePage = self.client.get(&page_path("/v1/usage", None, &page)).await?;
-                let columns = ["bucket", "objects", "size", "uploads"];
-                self.show_page(&found, &columns, &found.buckets, found.next.as_deref());
-            }
+            HealthCommand::Usage(args) => self.usage(args).await?,
         }
         Ok(())
     }
 
-    fn show_page(
+    pub(super) fn show_page(
         &self,
         page: &impl Serialize,
         columns: &[&str],

@@ -21,8 +21,8 @@ use std::path::Path;
 const USER_COLUMNS: [&str; 10] =
     ["name", "account", "display_name", "email", "disabled", "policies", "attached", "used", "quota", "role"];
 
-const KEY_COLUMNS: [&str; 8] =
-    ["user", "access_key", "created_ms", "root", "expires", "iam_user", "disabled", "issuer"];
+const KEY_COLUMNS: [&str; 9] =
+    ["user", "access_key", "created_ms", "root", "expires", "iam_user", "disabled", "issuer", "last_used_ms"];
 
 const IAM_USER_COLUMNS: [&str; 5] = ["id", "disabled", "groups", "attached", "access_keys"];
 

@@ -157,9 +157,12 @@ impl<'a> Planner<'a> {
     }
 
     fn report_dropped(&self, kind: &str, name: &str, dropped: &[String]) {
+        // The admin API reads these from the original policy.
+        let dropped =
+            Vec::from_iter(dropped.iter().map(String::as_str).filter(|action| !action.starts_with("admin:")));
         if !dropped.is_empty() {
             let actions = dropped.join(", ");
-            self.problem(kind, name, format!("Holdfast does not have these actions: {actions}. Use an administrator's account or the root key for administration"));
+            self.problem(kind, name, format!("Holdfast does not have these actions: {actions}"));
         }
     }
 

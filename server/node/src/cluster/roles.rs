@@ -42,7 +42,7 @@ use holdfast_meta_raft_machine::{
 use holdfast_meta_raft_server::{Beats, Meta, MetaError, MetaNode, MetaService, NetPeers, RemoteMeta};
 use holdfast_net::Listener;
 use holdfast_net_timers::Ticker;
-use holdfast_server_admin::{Admin, apply, http as admin, http::local};
+use holdfast_server_admin::{Admin, apply, http as admin, http::local, inspect::Inspector};
 use holdfast_server_config::{host::HostConfig, host_identity::HostIdentity, resources::Budgets};
 use holdfast_storage_node_maintenance::{Maintenance, OpenDevice};
 use holdfast_storage_node_server::{Foreground, ShardService};
@@ -94,6 +94,7 @@ struct Host {
     /// The admin API, on a metadata member.
     admin: Arc<OnceLock<axum::Router>>,
     local_s3: Arc<OnceLock<LocalS3>>,
+    inspector: Arc<Inspector>,
     backup_browser: Browser,
     /// Set when a shutdown begins, which is `shutdown_delay` before `stopped`.
     closing: Arc<AtomicBool>,
@@ -177,8 +178,7 @@ pub async fn run(
     let mut ready = ready;
     if let (Some(listener), Some(gateway)) = (s3, gateway) {
         let listeners = gateway::Listeners { s3: listener, sync, web, acme_http, metrics_address };
-        serving =
-            Some(gateway::start(&host, gateway, &engine, listeners, &mut ready, &mut running.duties).await?);
+        serving = Some(gateway::start(&host, gateway, listeners, &mut ready, &mut running.duties).await?);
     }
     readiness::start(&host, &mut running.duties);
     host.watch.monitor.set_phase(Phase::Serving);
@@ -274,6 +274,7 @@ async fn start(
         shelf: shelf.clone(),
         admission: admission.clone(),
         admin: admin.clone(),
+        inspector: Arc::new(Inspector::new(registry.clone(), config.summary())),
     });
     let served = holdfast_net::serve(listener, handler.clone(), BufferPool::for_shards(IDLE_BUFFERS));
     duties.spawn(async move {
@@ -356,6 +357,7 @@ async fn start(
         watch,
         admin,
         local_s3,
+        inspector: handler.inspector.clone(),
         closing: Arc::default(),
         stopped,
         started,
@@ -550,6 +552,8 @@ impl Host {
         let key =
             key.ok_or_else(|| SystemError::Cluster("the cluster's metadata has no S3 root key".to_owned()))?;
         let gateway = Gateway::new(engine.clone(), Credentials::new(key.access, key.secret));
-        Ok(gateway.encrypting(self.config.door.encrypt))
+        Ok(gateway
+            .encrypting(self.config.door.encrypt)
+            .with_minio_defaults(self.config.door.minio_defaults.clone()))
     }
 }

@@ -68,7 +68,7 @@ pub struct Credentials<'a> {
 }
 
 /// Whether a request was accepted or refused. A response that is neither is an error.
-fn accepted(response: &Response) -> Result<bool, String> {
+pub fn accepted(response: &Response) -> Result<bool, String> {
     match response.status {
         200..=299 => Ok(true),
         401 | 403 | 404 | 410 => Ok(false),

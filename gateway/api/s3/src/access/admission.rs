@@ -1,7 +1,7 @@
 //! Charges a request to its rate limits, and queues its heavy work.
 
 use super::{Scene, Target};
-use crate::S3Door;
+use crate::{S3Door, minio::listen};
 use holdfast_gateway_bucket::{
     admission::{Party, Throttled, Work},
     rates::Payer,
@@ -45,6 +45,8 @@ fn work_of(scene: &Scene, operation: &str) -> Option<Work> {
             let length = text(header::CONTENT_LENGTH).and_then(|length| length.parse().ok());
             Some(Work::Upload(length.unwrap_or(u64::MAX)))
         }
+        // A listener keeps its connection as a transfer does, and must not keep a turn at listing.
+        "ListObjects" if listen::is_wanted(scene.query()) => Some(Work::Download(u64::MAX)),
         "ListObjects" | "ListObjectsV2" | "ListObjectVersions" | "ListMultipartUploads" => {
             Some(Work::Listing)
         }
@@ -86,10 +88,21 @@ impl S3Door {
     /// Waits for the caller's share. The root key has one only for downloads, because each slow one briefly blocks its memory.
     pub(super) async fn admit_work(&self, scene: &Scene, operation: &str) -> S3Result<()> {
         let Some(work) = work_of(scene, operation) else { return Ok(()) };
+        self.admit(scene, work).await
+    }
+
+    /// Waits for room to keep a request's whole body.
+    pub async fn admit_memory(&self, scene: &Scene, bytes: u64) -> S3Result<()> {
+        self.admit(scene, Work::Memory(bytes)).await
+    }
+
+    async fn admit(&self, scene: &Scene, work: Work) -> S3Result<()> {
         let party = match (&scene.who, scene.peer()) {
             (Who::User(principal), _) => party_of(principal),
             (Who::Anonymous, Some(peer)) => Party::anonymous(peer),
-            (Who::Owner, _) if matches!(work, Work::Download(_)) => Party::User(ROOT_KEY.to_owned()),
+            (Who::Owner, _) if matches!(work, Work::Download(_) | Work::Memory(_)) => {
+                Party::User(ROOT_KEY.to_owned())
+            }
             (Who::Anonymous, None) | (Who::Owner, _) => return Ok(()),
         };
         self.gateway.admit(&party, work).await.map_err(slow_down)

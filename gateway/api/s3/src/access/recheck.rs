@@ -1,10 +1,13 @@
 //! Authorizes a long download, upload or copy again, so that a revoked key, a disabled user or a new policy ends it.
 
-use super::{Scene, actions::rule_of};
+use super::{Scene, actions::rule_of, facts::Facts};
 use crate::{S3Door, error};
 use bytes::Bytes;
 use futures::{FutureExt, Stream};
-use holdfast_gateway_bucket::recheck::{Authorization, Guarded, Recheck};
+use holdfast_gateway_bucket::{
+    BucketView,
+    recheck::{Authorization, Guarded, Recheck},
+};
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_identity::{Who, session};
 use s3s::{S3Error, S3ErrorCode, S3Result};
@@ -52,11 +55,26 @@ where
 }
 
 impl S3Door {
-    async fn reauthorize(&self, scene: &Scene, key: &str, transfer: Transfer) -> S3Result<()> {
+    async fn current_bucket(&self, scene: &Scene) -> S3Result<Arc<BucketView>> {
         let before = scene.bucket()?;
         let (bucket, _) = self.look(&before.bucket.name, None).await?;
-        let bucket =
-            bucket.filter(|bucket| bucket.bucket.id == before.bucket.id).ok_or_else(error::no_such_bucket)?;
+        bucket.filter(|bucket| bucket.bucket.id == before.bucket.id).ok_or_else(error::no_such_bucket)
+    }
+
+    /// The same request with the present time, caller and bucket, for the next step of one that takes many.
+    ///
+    /// # Errors
+    /// If the bucket is gone, or the key or the session is no longer valid.
+    pub async fn refreshed(&self, scene: &Scene) -> S3Result<Scene> {
+        let bucket = self.current_bucket(scene).await?;
+        let who = self.sender(scene.credentials.as_deref(), &scene.facts.headers).await?;
+        let facts = Arc::new(Facts { now_ms: unix_ms(), ..Facts::clone(&scene.facts) });
+        let now = Scene::new(who, Some(bucket), scene.object.clone(), scene.visit, facts);
+        Ok(Scene { credentials: scene.credentials.clone(), ..now })
+    }
+
+    async fn reauthorize(&self, scene: &Scene, key: &str, transfer: Transfer) -> S3Result<()> {
+        let bucket = self.current_bucket(scene).await?;
         let who = match self.sender(scene.credentials.as_deref(), &scene.facts.headers).await {
             // As in S3, a transfer may outlast the session that began it.
             Err(failed) if *failed.code() == S3ErrorCode::ExpiredToken => {

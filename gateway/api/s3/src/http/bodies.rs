@@ -1,7 +1,7 @@
 //! Bodies of requests on their way to s3s.
 
 use super::{asked::RequestBody, refusals::brings_document, unsigned};
-use crate::{Query, XML_BYTES_MAX, aws_chunked::Bounded};
+use crate::{Query, XML_BYTES_MAX, aws_chunked::Bounded, minio::refused_element};
 use bytes::{Bytes, BytesMut};
 use futures::{TryStreamExt, stream};
 use holdfast_core::seats::address_of;
@@ -13,6 +13,7 @@ use hyper::{
     body::{Body, Frame},
     http::Extensions,
 };
+use s3s::S3Error;
 use sha2::{Digest, Sha256};
 use std::{
     net::IpAddr,
@@ -42,6 +43,7 @@ pub struct RawBody {
     is_xml: bool,
     needs_normalizing: Arc<AtomicBool>,
     is_late: Arc<AtomicBool>,
+    refusal: Arc<OnceLock<S3Error>>,
 }
 
 impl RawBody {
@@ -57,6 +59,11 @@ impl RawBody {
     /// Whether it was withheld from s3s because it came after the request was authorized. The request then runs again.
     pub fn is_late(&self) -> bool {
         self.is_late.load(Ordering::Acquire)
+    }
+
+    /// The refusal of a document with an element that s3s would drop.
+    pub fn refusal(&self) -> Option<&S3Error> {
+        self.refusal.get()
     }
 
     /// Whether its client stopped sending it.
@@ -78,10 +85,12 @@ impl RawBody {
         let kept = self.read.get_or_init(|| whole.as_ref().ok().cloned());
         debug_assert_eq!(kept.is_some(), whole.is_ok(), "a body is read once");
         let whole = whole?;
-        if self.is_xml
-            && whole.len() <= XML_BYTES_MAX
-            && normalize(&whole).ok().is_none_or(|plain| plain.differs)
-        {
+        let plain = (self.is_xml && whole.len() <= XML_BYTES_MAX).then(|| normalize(&whole).ok());
+        if let Some(refused) = plain.iter().flatten().find_map(|plain| refused_element(&plain.text)) {
+            self.refusal.get_or_init(|| refused);
+            return Err("the request's XML body has an element that is not supported".into());
+        }
+        if plain.is_some_and(|plain| plain.is_none_or(|plain| plain.differs)) {
             self.needs_normalizing.store(true, Ordering::Release);
             return Err(
                 "the request's XML body must be converted to standard form before it is parsed".into()

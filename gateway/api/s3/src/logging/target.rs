@@ -89,7 +89,9 @@ async fn check(door: &S3Door, scene: &Scene, bucket: &BucketView, wanted: &Loggi
     let is_public = crate::acl::of_log(grants, &door.identities.directory.now())?.is_public();
     match target.ownership {
         Ownership::BucketOwnerEnforced => Err(lists_unsupported()),
-        _ if is_public && target.block.block_public_acls => Err(error::denied()),
+        _ if is_public && target.block.block_public_acls => {
+            Err(error::denied_by("the public access block forbids a public ACL"))
+        }
         Ownership::ObjectWriter | Ownership::BucketOwnerPreferred => Ok(()),
     }
 }

@@ -11,7 +11,7 @@ use axum::{
 };
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use holdfast_gateway_bucket::rates::Payer;
-use holdfast_gateway_common::{BasePath, Peer};
+use holdfast_gateway_common::{BasePath, Peer, meter::Meter};
 use holdfast_gateway_files::{Caller, Files, SESSION_SECONDS};
 
 pub(super) const COOKIE: &str = "holdfast_session";
@@ -71,6 +71,9 @@ pub(super) async fn require_user(
     mut request: Request,
     next: Next,
 ) -> ApiResult<Response> {
+    if let Some(route) = request.extensions().get::<axum::extract::MatchedPath>() {
+        Meter::note(|facts| facts.operation = format!("{} {}", request.method(), route.as_str()));
+    }
     let caller = authenticate(&app.files, request.headers(), peer).await?;
     // Signing out must work at any limit.
     if !["/session", "/account/sign-out-everywhere"]

@@ -28,5 +28,9 @@ pub(super) fn effect(principal: &Principal, asked: &PolicyRequest<'_>) -> Option
             asked.action == Action::ListBucketVersions && of(Action::ListBucket) == Some(Effect::Allow);
         return if is_implied { Some(Effect::Allow) } else { own };
     }
-    ALSO_NEEDS.iter().find(|(action, _)| *action == asked.action).map_or(own, |(_, other)| of(*other))
+    also_needs(asked.action).map_or(own, of)
+}
+
+pub(super) fn also_needs(action: Action) -> Option<Action> {
+    ALSO_NEEDS.iter().find(|(listed, _)| *listed == action).map(|(_, other)| *other)
 }

@@ -40,6 +40,10 @@ pub(crate) struct GuestMail {
 }
 
 impl GuestMail {
+    pub fn token(&self) -> Option<String> {
+        self.token.clone()
+    }
+
     /// Whether the guest must get a mail even if the share is not new.
     pub fn has_news(&self) -> bool {
         self.message.is_some() || self.token.is_some()

@@ -155,7 +155,7 @@ impl Space {
 
     /// Waits until the journal no longer ends at `cursor`, for 30 seconds at most. Reopen the space afterwards.
     pub async fn wait_for_change(&self, cursor: u64, wait: Duration) {
-        Meter::current().set_idle();
+        Meter::current().set_waiting();
         let mut head = self.files.0.heads.follow(self.bucket.bucket.id);
         let has_moved = |head: &Option<u64>| head.is_some_and(|head| head != cursor);
         let _timed_out = timeout(wait.min(WAIT_MAX), head.wait_for(has_moved)).await.is_err();

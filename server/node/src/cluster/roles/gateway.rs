@@ -9,7 +9,6 @@ use futures::FutureExt;
 use holdfast_client_link::{Bound, Listener as SyncListener, TunnelSender};
 use holdfast_gateway_bucket::Gateway;
 use holdfast_gateway_files::Files;
-use holdfast_gateway_pipeline::Engine;
 use holdfast_gateway_search::Search;
 use holdfast_gateway_server::{Endpoints, MinioRoutes, Nextcloud, Services, WebApp, serve};
 use holdfast_gateway_sync::{ConnectionLimit, SyncDoor};
@@ -30,7 +29,6 @@ pub(super) struct Listeners {
 pub(super) async fn start(
     host: &Host,
     gateway: Gateway,
-    engine: &Engine,
     listeners: Listeners,
     ready: &mut String,
     duties: &mut Duties,
@@ -52,7 +50,8 @@ pub(super) async fn start(
     let health = monitor.health_source();
     duties.spawn(holdfast_gateway_inbox::mail::run_sender(meta.clone(), until(host.stopped.clone())).map(Ok));
     duties.spawn(monitor.clone().watch_mail(meta.clone()));
-    let recording = recorder::run(meta, host.id, engine.metrics().clone(), move || monitor.raw_stored());
+    let requests = host.inspector.requests.get_or_init(|| gateway.requests.clone()).clone();
+    let recording = recorder::run(meta, host.id, requests, move || monitor.raw_stored());
     duties.spawn(recording.map(Ok));
     let console = console::admin_api(host.admin.get().cloned(), host.remote.clone(), health, &gateway);
     let availability = host.watch.monitor.availability();

@@ -15,7 +15,7 @@ use holdfast_meta_raft_server::{MetaService, check_caller};
 use holdfast_net::{Answer, Caller, Handler, at_once};
 use holdfast_proto as proto;
 use holdfast_proto::{Failure, call::Method, failure::Code, reply};
-use holdfast_server_admin::http::console;
+use holdfast_server_admin::{http::console, inspect::Inspector};
 use holdfast_storage_node_server::ShardService;
 use std::sync::{Arc, OnceLock};
 
@@ -32,6 +32,7 @@ pub(super) struct Services {
     pub admission: Arc<OnceLock<Admission>>,
     /// Set once a metadata member runs.
     pub admin: Arc<OnceLock<axum::Router>>,
+    pub inspector: Arc<Inspector>,
 }
 
 impl Handler for Services {
@@ -49,6 +50,9 @@ impl Handler for Services {
         }
         if let Method::ReplaceIdentity(new) = method {
             return self.replace_identity(from, new).unwrap_or_else(|refused| at_once(Err(refused)));
+        }
+        if let Method::Inspect(_) = method {
+            return self.inspect(from, payload).unwrap_or_else(|refused| at_once(Err(refused)));
         }
         let for_shards = matches!(
             method,
@@ -86,16 +90,31 @@ impl Handler for Services {
 }
 
 impl Services {
+    fn check(&self, from: Caller) -> Result<Caller, Failure> {
+        self.meta.as_ref().map_or_else(|| check_caller(&self.callers.load(), from), |meta| meta.check(from))
+    }
+
+    fn inspect(&self, from: Caller, payload: Bytes) -> Result<BoxFuture<'static, Answer>, Failure> {
+        let from = self.check(from)?;
+        if !from.has(Role::Operator) && !from.has(Role::Meta) {
+            return Err(Failure::new(
+                Code::Denied,
+                "only an operator or a metadata member may inspect a host",
+            ));
+        }
+        let inspector = self.inspector.clone();
+        let answer = tokio::task::spawn_blocking(move || inspector.answer(&payload));
+        Ok(Box::pin(
+            async move { answer.await.map_err(|error| Failure::new(Code::Internal, error.to_string()))? },
+        ))
+    }
+
     fn replace_identity(
         &self,
         from: Caller,
         new: proto::ReplaceIdentity,
     ) -> Result<BoxFuture<'static, Answer>, Failure> {
-        let from = self
-            .meta
-            .as_ref()
-            .map_or_else(|| check_caller(&self.callers.load(), from), |meta| meta.check(from))?;
-        if !from.has(Role::Operator) {
+        if !self.check(from)?.has(Role::Operator) {
             return Err(Failure::new(Code::Denied, "only an operator may replace a host's identity"));
         }
         let own = self
@@ -182,6 +201,7 @@ dir = "{0}/disk"
             shelf,
             admission: Arc::default(),
             identity: OnceLock::new(),
+            inspector: Arc::default(),
             admin: Arc::new(OnceLock::from(axum::Router::new())),
         };
         (node, services)
@@ -222,6 +242,12 @@ dir = "{0}/disk"
             }
         }
         assert!(is_denied(&services, 1003, &roles, &admin).await);
+        let inspect = Method::Inspect(proto::Inspect {});
+        assert!(
+            is_denied(&services, 1002, &roles, &inspect).await
+                && is_denied(&services, 2, &roles, &inspect).await
+        );
+        assert!(!is_denied(&services, 0, &[Role::Operator], &inspect).await);
         let replace = Method::ReplaceIdentity(proto::ReplaceIdentity::default());
         assert!(is_denied(&services, 1004, &roles, &replace).await);
         assert!(is_denied(&services, 2, &[Role::Operator], &replace).await);

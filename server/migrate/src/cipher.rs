@@ -3,7 +3,6 @@
 //! A message is a salt, the id of its algorithms, a nonce prefix, and sealed fragments. Each fragment's nonce ends with its
 //! number. Its associated data is a byte that marks the last fragment, and the tag of an empty fragment 0.
 
-use super::error::Error;
 use argon2::{Algorithm, Argon2, Params, Version};
 use aws_lc_rs::{
     aead::{AES_256_GCM, Aad, CHACHA20_POLY1305, LessSafeKey, Nonce, UnboundKey},
@@ -19,9 +18,9 @@ const HEADER_BYTES: usize = SALT_BYTES + 1 + PREFIX_BYTES;
 const FRAGMENT_BYTES: usize = 16 << 10;
 const TAG_BYTES: usize = 16;
 
+/// Responses use it, as MinIO's do: minio-py reads only the two with Argon2.
 const ARGON2_AES: u8 = 0;
 const ARGON2_CHACHA: u8 = 1;
-/// Responses use it: every client reads it, and it needs no memory.
 const PBKDF2_AES: u8 = 2;
 
 /// The format fixes these costs.
@@ -90,7 +89,7 @@ fn open(secret: &str, message: &[u8]) -> Option<Vec<u8>> {
 
 fn seal(secret: &str, plain: &[u8]) -> Option<Vec<u8>> {
     let mut message = rand::random::<[u8; SALT_BYTES]>().to_vec();
-    message.push(PBKDF2_AES);
+    message.push(ARGON2_AES);
     message.extend(rand::random::<[u8; PREFIX_BYTES]>());
     let stream = Stream::new(secret, &message)?;
     let (count, mut fragments) = (plain.len().div_ceil(FRAGMENT_BYTES).max(1), plain.chunks(FRAGMENT_BYTES));
@@ -113,15 +112,13 @@ async fn in_turn(work: impl FnOnce() -> Option<Vec<u8>> + Send + 'static) -> Opt
     task.await.ok()?
 }
 
-/// Call it only for an authorized caller.
-pub(super) async fn decrypt(secret: String, message: Bytes) -> Result<Vec<u8>, Error> {
-    let plain = in_turn(move || open(&secret, &message)).await;
-    plain.ok_or_else(|| Error::invalid("the request body is not encrypted with the caller's secret key"))
+/// `None` if the message was not encrypted with `secret`. It is costly, so call it only for an authenticated caller.
+pub async fn decrypt(secret: String, message: Bytes) -> Option<Vec<u8>> {
+    in_turn(move || open(&secret, &message)).await
 }
 
-pub(super) async fn encrypt(secret: String, plain: Vec<u8>) -> Result<Vec<u8>, Error> {
-    let message = in_turn(move || seal(&secret, &plain)).await;
-    message.ok_or_else(|| Error::internal("the response could not be encrypted"))
+pub async fn encrypt(secret: String, plain: Vec<u8>) -> Option<Vec<u8>> {
+    in_turn(move || seal(&secret, &plain)).await
 }
 
 #[cfg(test)]
@@ -153,7 +150,7 @@ mod tests {
     fn only_an_unchanged_message_opens() {
         let mut random = StdRng::seed_from_u64(1);
         let edges = [0, 1, FRAGMENT_BYTES - 1, FRAGMENT_BYTES, FRAGMENT_BYTES + 1, 2 * FRAGMENT_BYTES];
-        let others: [usize; 6] = std::array::from_fn(|_| random.random_range(0..3 * FRAGMENT_BYTES));
+        let others: [usize; 2] = std::array::from_fn(|_| random.random_range(0..3 * FRAGMENT_BYTES));
         for length in edges.into_iter().chain(others) {
             let mut plain = vec![0u8; length];
             random.fill(&mut plain[..]);

@@ -12,7 +12,8 @@ fn header_name(name: &str) -> String {
     header
 }
 
-fn user_metadata(attributes: &Attributes) -> Map<String, Value> {
+/// An object's headers under the names that MinIO gives them in events and listings.
+pub fn user_metadata(attributes: &Attributes) -> Map<String, Value> {
     let standard = [
         ("content-type", &attributes.content_type),
         ("cache-control", &attributes.cache_control),
