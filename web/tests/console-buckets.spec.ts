@@ -48,13 +48,16 @@ test(
     );
     await confirm(page, 'Save');
     await button(page, 'New S3 key').click();
+    const accessKey = await field(dialog, 'Access key').inputValue();
     const aws = awsCli(
       await admin.s3Url(),
       server.directory,
-      await field(dialog, 'Access key').inputValue(),
+      accessKey,
       await field(dialog, 'Secret key').inputValue(),
     );
     await confirm(page, 'Done');
+    const keyRow = page.getByRole('row', { name: accessKey });
+    await expect(keyRow).toContainText('No use recorded');
 
     await goTo(page, 'Buckets');
     await button(page, 'New bucket').click();
@@ -69,6 +72,64 @@ test(
       await aws('s3', 'cp', file, 's3://nightly/db/<b>dump.sql');
     }
     await expect(aws('s3', 'rm', 's3://nightly/db/<b>dump.sql')).rejects.toThrow('AccessDenied');
+
+    const bucketUrl = page.url();
+
+    await test.step('the overview names the busiest bucket, user and key', async () => {
+      await goTo(page, 'Overview');
+      const busiest = (list: string, name: string) =>
+        page.getByRole('table', { name: `Busiest ${list}` }).getByRole('row', { name });
+      await expect(busiest('buckets', 'nightly')).toBeVisible();
+      await expect(busiest('users', 'backup')).toBeVisible();
+      await Promise.all([
+        page.waitForResponse(/\/top\?by=bytes/),
+        field(page, 'Sort by').selectOption('bytes'),
+      ]);
+      // The refused deletion is the error.
+      await expect(busiest('access keys', accessKey).getByRole('cell')).toHaveText([
+        `${accessKey}backup`,
+        /^[1-3]$/,
+        '1',
+        '0',
+        /B$/,
+        /B$/,
+      ]);
+      await checkScreen(page, 'console-busiest');
+    });
+
+    await test.step('the usage is split, and a large bucket is scanned only on request', async () => {
+      const contents = card(page, 'What fills this bucket');
+      await page.goto(bucketUrl);
+      await expect(contents).toContainText(
+        'Current data7 BOld versions6 BTrash0 BUnfinished uploads0 BTotal13 B',
+      );
+      await expect(contents).not.toContainText('lifecycle rule');
+
+      await page.route('**/v1/buckets/nightly', async (route) => {
+        const bucket = (await (await route.fetch()).json()) as object;
+        await route.fulfill({ json: { ...bucket, objects: 100_001, minio_defaults: true } });
+      });
+      const cursors: (string | null)[] = [];
+      await page.route('**/v1/buckets/nightly/usage*', (route) => {
+        const after = new URL(route.request().url()).searchParams.get('after');
+        cursors.push(after);
+        const versions = { current: 1, old_versions: 2, trash: 3 };
+        const totals = { unfinished: 5, total: 17, old_uploads: 2 };
+        return route.fulfill({ json: { versions, folders: {}, totals, next: after ? null : 'second' } });
+      });
+      await page.reload();
+      await expect(card(page, 'Usage')).toContainText('MinIO’s defaults');
+      await expect(contents).toContainText('This scans all versions');
+      expect(cursors).toEqual([]);
+      await button(contents, 'Scan the bucket').click();
+      await expect(contents).toContainText(
+        'Current data2 BOld versions4 BTrash6 BUnfinished uploads5 BTotal17 B',
+      );
+      await expect(contents).toContainText('Add a lifecycle rule');
+      expect(cursors).toEqual([null, 'second']);
+      await page.unrouteAll({ behavior: 'wait' });
+      await page.reload();
+    });
 
     await test.step('an old version downloads through a presigned link', async () => {
       await openTab(page, 'Objects');
@@ -121,6 +182,16 @@ test(
       ]);
       const lines = (await readFile(await download.path(), 'utf8')).trim().split('\r\n');
       expect(lines).toEqual([expect.stringContaining('"actor"'), expect.stringContaining('"bucket.delete"')]);
+    });
+
+    await test.step('the key has a last use', async () => {
+      // A gateway writes it every 15 seconds.
+      await expect(async () => {
+        await page.goto('/console/keys');
+        await expect(keyRow.getByRole('cell').nth(4)).toHaveText(/Just now|Today|Yesterday/, {
+          timeout: 2000,
+        });
+      }).toPass({ timeout: 20_000 });
     });
   },
 );

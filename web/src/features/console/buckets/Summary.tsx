@@ -19,6 +19,7 @@ import {
 } from '../shared';
 import { ROOT_OWNER, type Bucket } from './bucket';
 import { BucketQuota } from './BucketQuota';
+import { Contents } from './Contents';
 import { ContentSearch } from './ContentSearch';
 import { DisplayName } from './DisplayName';
 import { HandOverDialog } from './HandOverDialog';
@@ -111,6 +112,11 @@ export function Summary({ bucket }: { bucket: Bucket }) {
             [t('Created'), formatDateTime(bucket.created_ms)],
           ]}
         />
+        {bucket.minio_defaults && (
+          <p className="muted small">
+            {t('This bucket has MinIO’s defaults for CORS, unfinished uploads and leading slashes in keys.')}
+          </p>
+        )}
         <div className="row card-actions">
           <ChangeButton onPress={() => setDialog('delete')}>{t('Delete bucket')}</ChangeButton>
         </div>
@@ -135,6 +141,7 @@ export function Summary({ bucket }: { bucket: Bucket }) {
           )}
         </div>
       </Section>
+      <Contents bucket={bucket} />
       <BucketQuota bucket={bucket} />
       <DisplayName bucket={bucket} />
       <ContentSearch bucket={bucket} />

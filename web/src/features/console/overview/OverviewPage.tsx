@@ -4,6 +4,7 @@ import { useHealth, useOutage } from '../health/health';
 import { HealthCard } from '../health/HealthCard';
 import { Loaded, Section } from '../shared';
 import { BackupLine } from './BackupLine';
+import { Busiest } from './Busiest';
 import { CapacityCards } from './CapacityCards';
 import { DurabilityCard } from './DurabilityCard';
 import { TrafficCharts } from './TrafficCharts';
@@ -43,6 +44,7 @@ export function OverviewPage() {
           </div>
           <BackupLine />
           <TrafficCharts />
+          <Busiest />
         </>
       )}
     </Page>

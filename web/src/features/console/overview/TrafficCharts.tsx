@@ -3,7 +3,7 @@ import type { AdminSchemas } from '../../../api';
 import { formatBytes } from '../../../lib/format';
 import { t } from '../../../lib/i18n';
 import { Select } from '../../../ui';
-import { formatLatency, twoDigits } from '../figures';
+import { direction, formatLatency, twoDigits } from '../figures';
 import { Loaded, useAdminQuery } from '../shared';
 import { Chart } from './Chart';
 
@@ -15,9 +15,6 @@ const PERIODS = [
   { value: '6', label: t('Last 6 hours') },
   { value: '1', label: t('Last hour') },
 ];
-
-/** One message, because t('Out') alone is the state of a disk. */
-const direction = (way: 'in' | 'out') => t('{way, select, in {In} other {Out}}', { way });
 
 function Charts({ history: { step_seconds: seconds, points } }: { history: History }) {
   const times = points.map((point) => point.time_ms);
@@ -67,7 +64,7 @@ export function TrafficCharts() {
     <>
       <div className="row">
         <div className="row wrap grow traffic-title">
-          <h2>{t('S3 traffic')}</h2>
+          <h2>{t('Traffic of all protocols')}</h2>
           {requests !== undefined && (
             <span className="muted">
               {t('{count, plural, one {# request} other {# requests}}', { count: requests })}

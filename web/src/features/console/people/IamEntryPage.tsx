@@ -124,7 +124,9 @@ function Keys({ entry }: { entry: IamEntry }) {
   return (
     <Section title={t('S3 keys')}>
       <Loaded query={query} rows={1}>
-        {(keys) => <KeyTable label={t('S3 keys')} keys={keys} empty={t('This IAM user has no keys.')} />}
+        {(keys) => (
+          <KeyTable label={t('S3 keys')} keys={keys} empty={t('This IAM user has no keys.')} showLastUse />
+        )}
       </Loaded>
     </Section>
   );

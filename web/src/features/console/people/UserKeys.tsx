@@ -20,7 +20,9 @@ export function UserKeys({ name: user }: { name: string }) {
       }
     >
       <Loaded query={keys} rows={1}>
-        {(rows) => <KeyTable label={t('S3 keys')} keys={rows} empty={t('This user has no S3 keys.')} />}
+        {(rows) => (
+          <KeyTable label={t('S3 keys')} keys={rows} empty={t('This user has no S3 keys.')} showLastUse />
+        )}
       </Loaded>
       {create.data?.secret_key && (
         <SecretDialog title={t('S3 key of {user}', { user })} onClose={create.reset}>

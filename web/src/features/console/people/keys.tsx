@@ -91,6 +91,13 @@ const ACCOUNT: Column<Key> = {
   desktopOnly: true,
 };
 
+const LAST_USED: Column<Key> = {
+  title: t('Last used'),
+  cell: ({ last_used_ms }) =>
+    last_used_ms == null ? <span className="muted">{t('No use recorded')}</span> : formatWhen(last_used_ms),
+  desktopOnly: true,
+};
+
 const COLUMNS: Column<Key>[] = [
   { title: t('Access key'), cell: (key) => <KeyName accessKey={key} /> },
   ACCOUNT,
@@ -100,6 +107,7 @@ const COLUMNS: Column<Key>[] = [
     cell: ({ created_ms }) => created_ms > 0 && formatWhen(created_ms),
     desktopOnly: true,
   },
+  LAST_USED,
   { title: t('Actions'), kind: 'actions', cell: (key) => !key.root && <Actions accessKey={key} /> },
 ];
 
@@ -114,14 +122,18 @@ interface KeyTableProps {
   empty: string;
   /** For keys of several accounts. */
   showAccount?: boolean;
+  /** Only GET /v1/keys reports the last use. */
+  showLastUse?: boolean;
   searchable?: boolean;
 }
 
-export function KeyTable({ keys, showAccount, searchable, ...table }: KeyTableProps) {
+export function KeyTable({ keys, showAccount, showLastUse, searchable, ...table }: KeyTableProps) {
   return (
     <ListTable
       {...table}
-      columns={COLUMNS.filter((column) => showAccount || column !== ACCOUNT)}
+      columns={COLUMNS.filter(
+        (column) => (showAccount || column !== ACCOUNT) && (showLastUse || column !== LAST_USED),
+      )}
       rows={keys}
       rowKey={(key) => key.access_key}
       search={searchable ? SEARCH : undefined}
@@ -138,7 +150,14 @@ export function KeysPage() {
     >
       <Loaded query={query}>
         {(keys) => (
-          <KeyTable label={t('S3 keys')} keys={keys} empty={t('There are no keys.')} showAccount searchable />
+          <KeyTable
+            label={t('S3 keys')}
+            keys={keys}
+            empty={t('There are no keys.')}
+            showAccount
+            showLastUse
+            searchable
+          />
         )}
       </Loaded>
     </Page>
