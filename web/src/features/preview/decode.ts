@@ -39,6 +39,8 @@ const FALLBACK = 'windows-1252';
 const LANGUAGE_BONUS = 40;
 const FALLBACK_BONUS = 10;
 const SAMPLE_BYTES = 32_768;
+/** In UTF-16, far more of the bytes are NUL or invalid as UTF-8. */
+const MAX_DAMAGED_SHARE = 0.1;
 
 function decodeAs(bytes: Uint8Array, encoding: string, truncated: boolean): Decoded {
   const decode = (fatal: boolean) =>
@@ -68,6 +70,12 @@ function withoutBom(bytes: Uint8Array, truncated: boolean): Decoded | undefined 
     }))
     .sort((a, b) => b.ascii - a.ascii)
     .find(({ ascii }) => ascii > 0)?.decoded;
+}
+
+/** Whether this is 8-bit text with a few NUL bytes, as a crash leaves in a log. `text` is decoded as UTF-8. */
+function hasStrayNuls(text: string): boolean {
+  if (/[^\P{Cc}\0\t\n\r\f]/u.test(text)) return false;
+  return count(text, /[\0\ufffd]/g) <= text.length * MAX_DAMAGED_SHARE;
 }
 
 function standardName(name: string): string | undefined {
@@ -107,8 +115,8 @@ async function legacy(bytes: Uint8Array, truncated: boolean, languages: readonly
 async function detect(bytes: Uint8Array, truncated: boolean, languages: readonly string[]) {
   if (bytes[0] === 0xff && bytes[1] === 0xfe) return decodeAs(bytes, 'utf-16le', truncated);
   if (bytes[0] === 0xfe && bytes[1] === 0xff) return decodeAs(bytes, 'utf-16be', truncated);
-  if (bytes.includes(0)) return withoutBom(bytes, truncated);
   const utf8 = decodeAs(bytes, 'utf-8', truncated);
+  if (bytes.includes(0) && !hasStrayNuls(utf8.text)) return withoutBom(bytes, truncated);
   if (utf8.isClean || utf8.hasBom) return utf8;
   // Legacy text is seldom valid UTF-8 by chance, so this is UTF-8 with a few damaged bytes.
   if (count(utf8.text, /[\u0080-\ufffc]/g) > 2 * count(utf8.text, /\ufffd/g)) return utf8;
@@ -120,7 +128,8 @@ export async function decodeText(bytes: Uint8Array, options: Options = {}): Prom
   const { truncated = false, encoding, languages = navigator.languages } = options;
   if (encoding) return decodeAs(bytes, encoding, truncated);
   const decoded = await detect(bytes, truncated, languages);
-  return decoded?.text.includes('\0') ? undefined : decoded;
+  // UTF-32 and some binary formats start like UTF-16.
+  return decoded?.encoding.startsWith('utf-16') && decoded.text.includes('\0') ? undefined : decoded;
 }
 
 export function normalizeNewlines(text: string): string {

@@ -16,6 +16,24 @@ test('UTF-8 with a damaged byte is not taken for a legacy encoding', async () =>
 });
 
 test.each([
+  ['The meeting\0 is at noon.', 'utf8', 'utf-8'],
+  ['The meeting \0is at noon.', 'utf8', 'utf-8'],
+  ['The meeting is at noon.\0', 'utf8', 'utf-8'],
+  ['The meeting\0 is at the café at noon.', 'latin1', 'windows-1252'],
+  ['The meeting is at noon.', 'utf16le', 'utf-16le'],
+  ['我们的会议在明天上午开始，请大家准时参加。\n', 'utf16le', 'utf-16le'],
+] as const)('a NUL byte alone does not mean UTF-16: %j in %s', async (text, written, encoding) => {
+  const bytes = Uint8Array.from(
+    written === 'utf8'
+      ? new TextEncoder().encode(text)
+      : Array.from(text, (one) => one.charCodeAt(0)).flatMap((code) =>
+          written === 'latin1' ? [code] : [code & 0xff, code >> 8],
+        ),
+  );
+  expect(await decodeText(bytes, { languages: ['en'] })).toMatchObject({ text, encoding });
+});
+
+test.each([
   ['img/a%20b.png?raw#x', 'docs/img/a b.png'],
   ['../100%.png', '100%.png'],
   ['../../a.png', undefined],
