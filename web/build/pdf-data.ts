@@ -3,11 +3,11 @@ import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import type { Plugin } from 'vite';
 
-/** The other standard fonts come from the system. */
+/** The other standard fonts come from the system. QuickJS would run a PDF's scripts, so it is left out. */
 const WANTED = {
   cmaps: /./,
   standard_fonts: /^(FoxitSymbol|FoxitDingbats|LICENSE_FOXIT)/,
-  wasm: /\.wasm$|^LICENSE/,
+  wasm: /^(?!.*quickjs)(.*\.wasm$|LICENSE)/i,
 };
 
 /** Copies the character maps, symbol fonts and image decoders that PDF.js loads on demand. */

@@ -43,15 +43,20 @@ export function audio(): Buffer {
 
 /** A PDF with one line of text on each page. */
 export function pdf(...pages: string[]): string {
+  return pdfWith({}, ...pages);
+}
+
+/** `annotations` go on the first page. The pages are the objects 4, 6, 8 and so on. */
+export function pdfWith({ annotations = '', catalog = '', trailer = '' }, ...pages: string[]): string {
   const kids = pages.map((_, index) => `${4 + 2 * index} 0 R`).join(' ');
   const objects = [
-    '<</Type/Catalog/Pages 2 0 R>>',
+    `<</Type/Catalog/Pages 2 0 R${catalog}>>`,
     `<</Type/Pages/Kids[${kids}]/Count ${pages.length}>>`,
     '<</Type/Font/Subtype/Type1/BaseFont/Helvetica>>',
     ...pages.flatMap((text, index) => {
       const content = `BT /F1 24 Tf 72 760 Td (${text}) Tj ET`;
       return [
-        `<</Type/Page/Parent 2 0 R/MediaBox[0 0 595 842]/Contents ${5 + 2 * index} 0 R/Resources<</Font<</F1 3 0 R>>>>>>`,
+        `<</Type/Page/Parent 2 0 R/MediaBox[0 0 595 842]/Contents ${5 + 2 * index} 0 R/Resources<</Font<</F1 3 0 R>>>>/Annots[${index === 0 ? annotations : ''}]>>`,
         `<</Length ${content.length}>>\nstream\n${content}\nendstream`,
       ];
     }),
@@ -63,7 +68,7 @@ export function pdf(...pages: string[]): string {
     index += `${String(file.length).padStart(10, '0')} 00000 n \n`;
     file += `${number + 1} 0 obj\n${object}\nendobj\n`;
   }
-  return `${file}${index}trailer\n<</Size ${size}/Root 1 0 R>>\nstartxref\n${file.length}\n%%EOF\n`;
+  return `${file}${index}trailer\n<</Size ${size}/Root 1 0 R${trailer}>>\nstartxref\n${file.length}\n%%EOF\n`;
 }
 
 /** A text file for a file chooser. */
@@ -81,3 +86,14 @@ export const CHINESE = {
     'hex',
   ),
 };
+
+/** A PDF with the password "harbour". It has one blank page, because nothing here encrypts the page's text. */
+export const LOCKED_PDF = pdfWith(
+  {
+    trailer:
+      '/ID[(a)(a)]/Encrypt<</Filter/Standard/V 1/R 2/P -4' +
+      '/O<073e215b7d8643e6c9515f647d54eaf0f3c338f4ca26650da468adb0be8f30a6>' +
+      '/U<01ea5d8021193e627d0a7c0b508003f23231d2256d27d75224a1ce8c7f673110>>>',
+  },
+  '',
+);

@@ -3,6 +3,7 @@ import { TextLayer, type PDFDocumentProxy, type PDFPageProxy } from 'pdfjs-dist/
 import { memo, useEffect, useRef, useState } from 'react';
 import { t } from '../../lib/i18n';
 import { markMatches } from './find';
+import { renderAnnotations } from './pdf-annotations';
 import { pageText, type Hit } from './usePdfSearch';
 
 const MAX_CANVAS_PIXELS = 12_000_000;
@@ -17,9 +18,18 @@ interface Props {
   pattern: RegExp | undefined;
   /** The current match, if it is on this page. */
   hit: Hit | undefined;
+  goToPage: (number: number) => void;
 }
 
-export const PdfPage = memo(function PdfPage({ pdf, number, firstRatio, zoom, pattern, hit }: Props) {
+export const PdfPage = memo(function PdfPage({
+  pdf,
+  number,
+  firstRatio,
+  zoom,
+  pattern,
+  hit,
+  goToPage,
+}: Props) {
   const box = useRef<HTMLDivElement>(null);
   const revealed = useRef<Hit>(undefined);
   const [isNear, setNear] = useState(false);
@@ -70,6 +80,21 @@ export const PdfPage = memo(function PdfPage({ pdf, number, firstRatio, zoom, pa
   }, [pdf, number, isNear]);
 
   useEffect(() => {
+    const element = box.current;
+    if (!isNear || !element) return;
+    const controller = new AbortController();
+    pdf
+      .getPage(number)
+      .then((page) => {
+        const container = addLayer('preview-annotations', page, element, controller.signal);
+        return renderAnnotations(pdf, page, container, goToPage);
+      })
+      // The page is still of use without its links and notes.
+      .catch(() => undefined);
+    return () => controller.abort();
+  }, [pdf, number, isNear, goToPage]);
+
+  useEffect(() => {
     if (!layer) {
       if (hit && revealed.current !== hit) box.current?.scrollIntoView();
       return;
@@ -100,17 +125,23 @@ function removeCanvas(box: HTMLElement) {
   canvas.width = 0;
 }
 
-/** The previous picture stays until the new one is complete. */
-async function draw(page: PDFPageProxy, box: HTMLElement, signal: AbortSignal) {
-  signal.throwIfAborted();
+/** An empty canvas for the page. The scale is reduced if the canvas would be too large. */
+export function createCanvas(page: PDFPageProxy, scale: number) {
   const { width, height } = page.getViewport({ scale: 1 });
-  const sharp = (box.clientWidth * devicePixelRatio) / width;
   const viewport = page.getViewport({
-    scale: Math.min(sharp, Math.sqrt(MAX_CANVAS_PIXELS / (width * height))),
+    scale: Math.min(scale, Math.sqrt(MAX_CANVAS_PIXELS / (width * height))),
   });
   const canvas = document.createElement('canvas');
   canvas.width = viewport.width;
   canvas.height = viewport.height;
+  return { canvas, viewport };
+}
+
+/** The previous picture stays until the new one is complete. */
+async function draw(page: PDFPageProxy, box: HTMLElement, signal: AbortSignal) {
+  signal.throwIfAborted();
+  const { width } = page.getViewport({ scale: 1 });
+  const { canvas, viewport } = createCanvas(page, (box.clientWidth * devicePixelRatio) / width);
   const task = page.render({ canvas, viewport });
   signal.addEventListener('abort', () => {
     task.cancel();
@@ -122,13 +153,12 @@ async function draw(page: PDFPageProxy, box: HTMLElement, signal: AbortSignal) {
   box.append(canvas);
 }
 
-/** Lays invisible text over the picture, for selecting, finding and screen readers. */
-async function addText(page: PDFPageProxy, box: HTMLElement, signal: AbortSignal) {
-  const { content, pieces } = await pageText(page);
+/** Adds an element that covers the picture and follows its size, until `signal` aborts. */
+function addLayer(className: string, page: PDFPageProxy, box: HTMLElement, signal: AbortSignal) {
   signal.throwIfAborted();
   const viewport = page.getViewport({ scale: 1 });
   const container = document.createElement('div');
-  container.className = 'preview-text-layer';
+  container.className = `preview-layer ${className}`;
   const observer = new ResizeObserver(() => rescale());
   const rescale = () =>
     container.style.setProperty(
@@ -138,12 +168,20 @@ async function addText(page: PDFPageProxy, box: HTMLElement, signal: AbortSignal
   rescale();
   observer.observe(box);
   box.append(container);
-  const layer = new TextLayer({ textContentSource: content, container, viewport });
   signal.addEventListener('abort', () => {
-    layer.cancel();
     observer.disconnect();
     container.remove();
   });
+  return container;
+}
+
+/** Lays invisible text over the picture, for selecting, finding and screen readers. */
+async function addText(page: PDFPageProxy, box: HTMLElement, signal: AbortSignal) {
+  const { content, pieces } = await pageText(page);
+  const container = addLayer('preview-text-layer', page, box, signal);
+  const viewport = page.getViewport({ scale: 1 });
+  const layer = new TextLayer({ textContentSource: content, container, viewport });
+  signal.addEventListener('abort', () => layer.cancel());
   await layer.render();
   signal.throwIfAborted();
   return { elements: layer.textDivs, pieces };

@@ -1,14 +1,21 @@
-import { ChevronDown, ChevronUp, Search, X } from 'lucide-react';
-import { getDocument, GlobalWorkerOptions, version } from 'pdfjs-dist/legacy/build/pdf.mjs';
+import { ChevronDown, ChevronUp, Printer, Search, X } from 'lucide-react';
+import {
+  getDocument,
+  GlobalWorkerOptions,
+  PasswordResponses,
+  version,
+} from 'pdfjs-dist/legacy/build/pdf.mjs';
 import workerUrl from 'pdfjs-dist/legacy/build/pdf.worker.min.mjs?url';
-import { useCallback, useEffect, useRef, useState } from 'react';
+import { useCallback, useEffect, useEffectEvent, useRef, useState } from 'react';
 import { useDebounced } from '../../lib/hooks';
 import { t } from '../../lib/i18n';
-import { IconButton } from '../../ui';
+import { Button, IconButton } from '../../ui';
 import { PdfPage } from './PdfPage';
+import { PdfPassword, type PasswordRequest } from './PdfPassword';
 import type { Source } from './source';
 import { Loading, NoPreview, Region } from './states';
 import { useLoad } from './useLoad';
+import { usePdfPrint } from './usePdfPrint';
 import { usePdfSearch } from './usePdfSearch';
 import { isViewerKey, useZoom } from './useZoom';
 import { ZoomButtons } from './ZoomButtons';
@@ -21,12 +28,11 @@ const DATA_URL = new URL(`pdfjs-${version}`, WORKER_URL).href;
 /** Each page has an element, and browsers limit the height of their container. */
 const MAX_PAGES = 2000;
 
-async function open(content: Blob | string, signal: AbortSignal) {
+async function open(content: Blob | string, signal: AbortSignal, ask: (request?: PasswordRequest) => void) {
   const from = typeof content === 'string' ? { url: content } : { data: await content.arrayBuffer() };
   signal.throwIfAborted();
   const task = getDocument({
     ...from,
-    isEvalSupported: false,
     // Fetch ranges for the pages on screen, not the whole file.
     disableStream: true,
     disableAutoFetch: true,
@@ -35,6 +41,14 @@ async function open(content: Blob | string, signal: AbortSignal) {
     standardFontDataUrl: `${DATA_URL}/standard_fonts/`,
     wasmUrl: `${DATA_URL}/wasm/`,
   });
+  task.onPassword = (update: (password: string) => void, reason: number) =>
+    ask({
+      wasWrong: reason === PasswordResponses.INCORRECT_PASSWORD,
+      submit: (password) => {
+        ask(undefined);
+        update(password);
+      },
+    });
   signal.addEventListener('abort', () => void task.destroy());
   const pdf = await task.promise;
   const { width, height } = (await pdf.getPage(1)).getViewport({ scale: 1 });
@@ -69,8 +83,9 @@ function searchStatus(result: ReturnType<typeof usePdfSearch>['result']): string
 
 export function PdfView({ source }: { source: Source }) {
   const { url, blob } = source;
+  const [passwordRequest, setPasswordRequest] = useState<PasswordRequest>();
   const { data, error } = useLoad(
-    useCallback((signal: AbortSignal) => open(blob ?? url, signal), [url, blob]),
+    useCallback((signal: AbortSignal) => open(blob ?? url, signal, setPasswordRequest), [url, blob]),
   );
   const pages = Math.min(data?.pdf.numPages ?? 0, MAX_PAGES);
   const region = useRef<HTMLDivElement>(null);
@@ -82,13 +97,20 @@ export function PdfView({ source }: { source: Source }) {
   /** Undefined while the search field is closed. */
   const [query, setQuery] = useState<string>();
   const { pattern, result, step } = usePdfSearch(data?.pdf, pages, query ?? '', page);
+  const printing = usePdfPrint(data?.pdf);
+  const print = useEffectEvent(printing.start);
 
   useEffect(() => {
     if (!data) return;
     function onKeyDown(event: KeyboardEvent) {
-      if (!(event.ctrlKey || event.metaKey) || event.key.toLowerCase() !== 'f') return;
+      const key = event.key.toLowerCase();
+      if (!(event.ctrlKey || event.metaKey) || (key !== 'f' && key !== 'p')) return;
       if (!isViewerKey(event, region.current)) return;
       event.preventDefault();
+      if (key === 'p') {
+        print();
+        return;
+      }
       setQuery((last) => last ?? '');
       findField.current?.focus();
       findField.current?.select();
@@ -102,18 +124,22 @@ export function PdfView({ source }: { source: Source }) {
     setQuery(undefined);
   }
 
+  const goToPage = useCallback((number: number) => {
+    const element = region.current?.getElementsByClassName('preview-page')[number - 1];
+    if (!element) return;
+    // A link disappears when its page is far away, and would take the focus with it.
+    if (region.current?.contains(document.activeElement)) region.current.focus();
+    element.scrollIntoView();
+    setPage(number);
+  }, []);
+
   function goToTypedPage() {
     const number = Math.min(pages, Math.max(1, parseInt(typedPage ?? '', 10)));
     setTypedPage(undefined);
-    if (Number.isNaN(number)) return;
-    region.current?.getElementsByClassName('preview-page')[number - 1]?.scrollIntoView();
-    setPage(number);
+    if (!Number.isNaN(number)) goToPage(number);
   }
 
-  const reason =
-    error instanceof Error && error.name === 'PasswordException'
-      ? t('This PDF has a password.')
-      : t('The PDF could not be loaded, or it is damaged.');
+  const reason = t('The PDF could not be loaded, or it is damaged.');
   return (
     <>
       {query !== undefined && (
@@ -152,7 +178,8 @@ export function PdfView({ source }: { source: Source }) {
         className="preview-zoomable"
         onScroll={(event) => setPage(pageInView(event.currentTarget))}
       >
-        {!data && (error ? <NoPreview source={source} reason={reason} /> : <Loading />)}
+        {passwordRequest && <PdfPassword {...passwordRequest} />}
+        {!data && !passwordRequest && (error ? <NoPreview source={source} reason={reason} /> : <Loading />)}
         {data && (
           <div className="preview-pdf" style={{ width: `calc(min(100%, 880px) * ${zoom.value})` }}>
             {Array.from({ length: pages }, (_, index) => (
@@ -164,11 +191,24 @@ export function PdfView({ source }: { source: Source }) {
                 zoom={drawnZoom}
                 pattern={pattern}
                 hit={result?.current?.page === index + 1 ? result.current : undefined}
+                goToPage={goToPage}
               />
             ))}
           </div>
         )}
       </Region>
+      {(printing.page !== undefined || printing.failed) && (
+        <div className="preview-bar">
+          <span className="small" role="status">
+            {printing.page === undefined
+              ? t('The PDF could not be printed. Download it to print it in another app.')
+              : t('Preparing page {number, number} for printing…', { number: printing.page })}
+          </span>
+          <Button variant="ghost" onPress={printing.cancel}>
+            {printing.failed ? t('Close') : t('Cancel')}
+          </Button>
+        </div>
+      )}
       {data && (
         <div className="preview-bar">
           <div className="preview-group">
@@ -195,11 +235,14 @@ export function PdfView({ source }: { source: Source }) {
             </span>
           </div>
           <ZoomButtons zoom={zoom} />
-          <IconButton
-            label={t('Find text')}
-            icon={Search}
-            onPress={() => setQuery(query === undefined ? '' : undefined)}
-          />
+          <div className="preview-group">
+            <IconButton
+              label={t('Find text')}
+              icon={Search}
+              onPress={() => setQuery(query === undefined ? '' : undefined)}
+            />
+            <IconButton label={t('Print')} icon={Printer} onPress={printing.start} />
+          </div>
         </div>
       )}
     </>
