@@ -77,7 +77,8 @@ const STATES: [&str; 4] = ["draft", "final", "signed", "v2"];
 const TEXT_EXTENSIONS: [&str; 2] = ["txt", "md"];
 const OTHER_EXTENSIONS: [&str; 9] = ["pdf", "jpg", "docx", "xlsx", "jpg", "pdf", "png", "mp4", "zip"];
 
-const QUERY_KINDS: [&str; 6] = ["rare word", "common word", "phrase", "part of a name", "*.pdf", "filter"];
+const QUERY_KINDS: [&str; 7] =
+    ["rare word", "typo", "common word", "phrase", "part of a name", "*.pdf", "filter"];
 
 /// The word with this rank, from 1. Rarer words are longer.
 fn word(mut rank: usize) -> String {
@@ -146,15 +147,17 @@ impl Corpus {
     }
 
     /// One query of each of [`QUERY_KINDS`]. Each finds something in the guest's folder.
-    fn queries(&self, files: usize, sample: usize) -> [String; 6] {
+    fn queries(&self, files: usize, sample: usize) -> [String; 7] {
         let folder = sample % files.div_ceil(FOLDER_FILES * PROJECTS) * PROJECTS;
         let file = folder * FOLDER_FILES + sample * TEXT_EVERY % FOLDER_FILES;
         let text = self.text(file);
         let sentence = text.lines().nth(sample % TEXT_SENTENCES).expect("a sentence");
         let words: Vec<&str> = sentence.trim_end_matches('.').split(' ').collect();
         let topic: String = TOPICS[file % TOPICS.len()].chars().skip(1).take(5).collect();
+        let rare = *words.iter().max_by_key(|word| word.len()).expect("a word");
         [
-            (*words.iter().max_by_key(|word| word.len()).expect("a word")).to_owned(),
+            rare.to_owned(),
+            format!("{}x{}", &rare[..2], &rare[2..]),
             COMMON_WORDS[sample % COMMON_WORDS.len()].to_owned(),
             format!("\"{}\"", words[..3].join(" ")),
             if sample.is_multiple_of(2) { topic } else { format!("{:06}", file / 10) },
@@ -266,7 +269,7 @@ fn report_times(what: &str, times: &mut [f64]) {
     println!("{what:<47} {median:>10.1} {p95:>10.1} {:>9}", 200);
 }
 
-fn measure_queries(user: &str, web: &Web, queries: &[[String; 6]]) {
+fn measure_queries(user: &str, web: &Web, queries: &[[String; 7]]) {
     let mut all = Vec::new();
     for (index, kind) in QUERY_KINDS.into_iter().enumerate() {
         let mut times = Vec::new();
@@ -377,7 +380,7 @@ fn main() {
         report("filled and indexed after, s", start.elapsed().as_secs_f64(), "-");
         report_sizes(server);
         println!("{:<47} {:>10} {:>10} {:>9}", "first page, ms", "median", "p95", "budget");
-        let queries: Vec<[String; 6]> = (0..SAMPLES).map(|sample| corpus.queries(stage, sample)).collect();
+        let queries: Vec<[String; 7]> = (0..SAMPLES).map(|sample| corpus.queries(stage, sample)).collect();
         measure_queries("owner", &owner, &queries);
         measure_queries("guest", &guest, &queries);
         report("server memory, resident after the queries, MiB", memory_mib(server.pid(), "VmRSS"), "-");

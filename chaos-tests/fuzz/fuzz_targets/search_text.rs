@@ -5,7 +5,6 @@
 mod search {
     pub mod kind;
     pub mod passage;
-    #[expect(unused_imports, reason = "the target uses only some of its exports")]
     pub mod syntax;
     pub mod terms;
 }
@@ -29,9 +28,10 @@ libfuzzer_sys::fuzz_target!(|data: &[u8]| {
     let Ok(mut parsed) = syntax::parse(typed, clock) else { return };
     assert!(parsed.words.len() + parsed.excluded.len() <= syntax::PARTS_MAX);
     let name = syntax::Name::new(content);
+    parsed.words = syntax::near::widen(&parsed.words).iter().flat_map(syntax::Word::forms).cloned().collect();
     for word in &parsed.words {
         assert!(!word.text.is_empty() && (!word.in_content || !word.terms.is_empty()));
-        std::hint::black_box(word.matches(&name));
+        std::hint::black_box(word.matches_path(&[], &name) && word.reaches_content());
     }
     parsed.words.retain(|word| word.in_content);
     for part in passage::of(content, &parsed.words, std::time::Instant::now()) {

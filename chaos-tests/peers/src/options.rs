@@ -28,6 +28,9 @@ pub struct Options {
     /// Set a variable for the baseline's `hf` only, to compare two settings of one build; can be repeated
     #[arg(long, value_name = "NAME=VALUE", requires = "baseline", value_parser = parse_variable)]
     baseline_env: Vec<(String, String)>,
+    /// Run `holdfast trace` against this build during the S3 rows with one process
+    #[arg(long)]
+    trace: bool,
     /// Measure only this build, for profiling
     #[arg(long)]
     only_holdfast: bool,
@@ -80,6 +83,7 @@ pub struct Config {
     pub link: LinkSettings,
     /// Variables that only the baseline's `hf` gets.
     pub baseline_env: Vec<(String, String)>,
+    pub trace: bool,
 }
 
 /// `--quick` divides data sets by this.
@@ -125,6 +129,7 @@ impl Config {
             quick: options.quick,
             link: options.link.clone(),
             baseline_env: options.baseline_env.clone(),
+            trace: options.trace,
         })
     }
 

@@ -275,6 +275,9 @@ impl Report {
                 method += &format!(" {owner} has {name}={value}.");
             }
         }
+        if config.trace {
+            method += " A trace of all requests runs against Holdfast.";
+        }
         if config.quick {
             method += " This is a smoke test with data sets that are smaller than the rows say.";
         }

@@ -131,6 +131,7 @@ impl<'a> Runner<'a> {
         }
         let system = |side: usize| &self.systems[indexes[side]].1;
         let counters = system(0).cache_counters();
+        let _trace = self.config.trace.then(|| system(0).trace(&self.config.build)).transpose()?;
         let sides = alternate(self.config, specs.iter().map(Spec::label), |side| {
             process::flush_file_system(self.scratch)?;
             load.run(system(side), self.config.duration)

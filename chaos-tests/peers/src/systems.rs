@@ -199,6 +199,17 @@ impl System {
         self.metrics.as_ref().map_or(0.0, |address| sum_series(&client::fetch(address, "/metrics"), name))
     }
 
+    /// Starts `holdfast trace`, which prints every request to a file.
+    pub fn trace(&self, bin: &Path) -> io::Result<Daemon> {
+        let server = self
+            .processes
+            .server
+            .as_ref()
+            .ok_or_else(|| io::Error::other("--trace needs a row with one process"))?;
+        let mut command = Command::new(bin.join("holdfast"));
+        Daemon::spawn(command.arg("trace").arg("--data").arg(&server.data), self.dir.path().join("trace.log"))
+    }
+
     /// Both counters are zero for a peer, and for a build without a read cache.
     pub fn cache_counters(&self) -> CacheCounters {
         CacheCounters {

@@ -29,7 +29,7 @@ pub const LINK_PREFIX: &str = "/-/links/";
 /// The prefix `x-amz-` makes signatures cover it. See `docs/formats/import.md`.
 pub const IMPORT_HEADER: &str = "x-amz-holdfast-import";
 
-/// The header of CreateBucket that gives the bucket MinIO's defaults. See `docs/formats/import.md`.
+/// The header of CreateBucket that gives the bucket MinIO's defaults, or `none`. See `docs/formats/import.md`.
 pub const MINIO_DEFAULTS_HEADER: &str = "x-amz-holdfast-minio-defaults";
 
 /// A response body up to this size has its own buffer and holds none of the shared download memory.

@@ -39,14 +39,13 @@ pub(crate) fn permitted(command: &Command, caller: Caller) -> bool {
         | Command::SetQuota { .. }
         | Command::SetCaps { .. }
         | Command::MakeBucket { .. }
+        | Command::RemoveBucket { .. }
         | Command::ConfigureBucket { .. } => gateway || operator || meta,
         // Members restore files from the backup.
         Command::PutObject { .. }
         | Command::PutVersion { .. }
         | Command::ChangeTree { .. }
         | Command::ImportMarker { .. } => gateway || meta,
-        // Members serve the admin API.
-        Command::RemoveBucket { .. } => gateway || meta,
         Command::CommitUpload(commit) => {
             gateway && commit.command().is_ok_and(|command| permitted(&command, caller))
         }

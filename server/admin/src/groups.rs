@@ -109,6 +109,9 @@ impl Admin {
     pub async fn group_members(&self, group: String, page: Search) -> Result<Vec<GroupMember>, AdminError> {
         let meta = self.metadata();
         let (identities, matches) = (current(&meta).await?, page.matcher());
+        if !groups::exists(&identities.records, &group) {
+            return Err(IdentityError::Unknown("group").into());
+        }
         let users = identities
             .members_of(&group, page.after.as_deref())
             .filter_map(|name| Some(identities.user(&name)?.user.clone()));

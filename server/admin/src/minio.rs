@@ -56,6 +56,7 @@ enum Work {
     Read(fn(&Call, &Records) -> Outcome),
     Change(fn(&Call, &mut Records) -> Outcome),
     Info,
+    Usage,
     Quota,
     SetQuota,
     Trace,
@@ -76,6 +77,7 @@ fn route(method: &str, name: &str) -> Option<(Work, Form, Form)> {
     use Work::{Change, Read};
     Some(match (method, name) {
         ("GET", "info") => (Work::Info, Plain, Plain),
+        ("GET", "datausageinfo") => (Work::Usage, Plain, Plain),
         ("GET", "trace") => (Work::Trace, Plain, Plain),
         ("GET", "get-bucket-quota") => (Work::Quota, Plain, Plain),
         ("PUT", "set-bucket-quota") => (Work::SetQuota, Plain, Plain),
@@ -275,7 +277,7 @@ impl Service {
                 let run = self.run(work, call, client);
                 self.meta.audited(action, run, |error: &Error| error.code.to_owned()).await??
             }
-            Work::Read(_) | Work::Info | Work::Quota => self.run(work, call, client).await?,
+            Work::Read(_) | Work::Info | Work::Usage | Work::Quota => self.run(work, call, client).await?,
         };
         let plain = if value.is_null() { Vec::new() } else { value.to_string().into_bytes() };
         let failed = || Error::internal("the response could not be encrypted");
@@ -349,6 +351,7 @@ impl Service {
         match work {
             Work::Trace => Err(Error::internal("a trace has no single response")),
             Work::Info => cluster::info(&self.console, client).await,
+            Work::Usage => cluster::usage(&self.console, client).await,
             Work::Quota => cluster::quota(&self.meta, &call).await,
             Work::SetQuota => cluster::set_quota(&self.meta, &call).await,
             Work::Read(read) => {

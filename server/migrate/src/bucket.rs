@@ -52,10 +52,10 @@ pub async fn migrate(migration: &Arc<Migration>, name: &str, exists: bool) -> Re
         migration.check_name(name)?;
         migration.note_default_encryption(name, product).await?;
     }
-    let mut create = Request::new(target_name, "");
-    if product == Product::Minio && !exists {
-        create = create.header(MINIO_DEFAULTS_HEADER, migration.minio_defaults().await.document());
-    }
+    let is_from_minio = product == Product::Minio && !exists;
+    let defaults =
+        if is_from_minio { migration.minio_defaults().await.document() } else { "none".to_owned() };
+    let create = Request::new(target_name, "").header(MINIO_DEFAULTS_HEADER, defaults);
     if migration.writes() && !exists {
         let created = migration.target.set(Method::PUT, create, Vec::new()).await;
         created

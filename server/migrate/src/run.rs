@@ -276,22 +276,33 @@ impl Run {
                 tally.keys
             ));
         }
-        let request = Request::new(bucket, "").query("uploads", "").query("max-uploads", "1");
-        match self.source.document(&request).await {
-            Ok(listed) => {
-                let listed = Element::parse(&*listed).ok();
-                let first =
-                    listed.as_ref().and_then(|listed| children(listed).find(|child| child.name == "Upload"));
-                if let Some(key) = first.and_then(|upload| text_of(upload, "Key")) {
-                    report(format!(
-                        "unfinished uploads, such as that of {key}, are not carried over: complete or abort them \
-                         before the last run"
-                    ));
-                }
-            }
+        match self.unfinished_upload(bucket, product).await {
+            Ok(None) => {}
+            Ok(Some(key)) => report(format!(
+                "unfinished uploads, such as that of {key}, are not carried over: complete or abort them before the last run"
+            )),
             Err(error) if matches!(error.status(), Some(404 | 405 | 501)) => {}
             Err(error) => report(format!("the unfinished uploads cannot be listed: {error}")),
         }
+    }
+
+    async fn upload_keys(&self, request: Request<'_>) -> Result<BTreeSet<String>, Error> {
+        let listed = Element::parse(&*self.source.document(&request.query("uploads", "")).await?).ok();
+        let uploads = listed.iter().flat_map(children).filter(|child| child.name == "Upload");
+        Ok(uploads.filter_map(|upload| text_of(upload, "Key")).map(|key| key.to_string()).collect())
+    }
+
+    /// The key of one of the bucket's unfinished uploads.
+    async fn unfinished_upload(&self, bucket: &str, product: Product) -> Result<Option<String>, Error> {
+        for key in self.upload_keys(Request::new(bucket, "")).await? {
+            // Without a prefix, MinIO lists the uploads of all buckets.
+            if product != Product::Minio
+                || !self.upload_keys(Request::new(bucket, "").query("prefix", &key)).await?.is_empty()
+            {
+                return Ok(Some(key));
+            }
+        }
+        Ok(None)
     }
 }
 

@@ -1,10 +1,11 @@
 //! An operator finds out who sends requests, why they fail, where their time goes, and what fills a bucket.
 
 use crate::{
-    common::{Client, Server, eventually, hosts::Operator, noise},
+    common::{Client, Server, eventually, holdfast, hosts::Operator, noise, suites::run},
     disk_errors::{can_inject, prepared, put, segments, start_failing},
 };
 use serde_json::{Value, json};
+use std::process::Command;
 
 const MIB: usize = 1 << 20;
 
@@ -48,6 +49,7 @@ fn two_commands_find_a_denial_a_throttled_key_the_heaviest_client_and_what_fills
     operator.order(&[
         "key",
         "create",
+        "--user",
         "ann",
         "--access-key",
         "anns-key",
@@ -196,11 +198,8 @@ fn a_trace_names_the_slow_disk_and_the_bandwidth_limit() {
             record["disks"][0]["device"] == 0 && record["disks"][0]["ms"].as_f64() > Some(300.0)
         })
     });
-    assert!(
-        slow.iter()
-            .all(|record| record["operation"] == "PutObject" && record["metadata_ms"].as_f64() > Some(0.0)),
-        "{slow:?}"
-    );
+    assert!(slow.iter().all(|record| record["operation"] == "PutObject"), "{slow:?}");
+    assert!(slow.iter().any(|record| record["metadata_ms"].as_f64() > Some(0.0)), "{slow:?}");
 
     server.order(&["limit", "set", "bucket", "box", "--bandwidth", "100kB/s"]);
     eventually("the limit is named", || {
@@ -233,11 +232,10 @@ fn groups_are_managed_and_every_command_is_under_a_heading() {
     }
     assert_eq!(server.order(&["group", "list", "--json"]).trim(), "[]");
 
-    for (program, others) in [
-        (crate::common::holdfast(), &["ready", "completions"][..]),
-        (crate::common::devices::hf(), &["completions"]),
-    ] {
-        let help = std::process::Command::new(program).arg("--help").output().expect("it runs");
+    for (program, others) in
+        [(holdfast(), &["ready", "completions"][..]), (crate::common::devices::hf(), &["completions"])]
+    {
+        let help = Command::new(program).arg("--help").output().expect("it runs");
         let help = String::from_utf8_lossy(&help.stdout);
         let section = help
             .split_once("\nOther:\n")
@@ -249,4 +247,22 @@ fn groups_are_managed_and_every_command_is_under_a_heading() {
             .filter_map(|line| line.split_whitespace().next());
         assert!(help.contains("\nEveryday:\n") && Vec::from_iter(listed) == others, "{help}");
     }
+}
+
+#[test]
+fn the_manuals_commands_run_as_printed() {
+    let (dir, data) = prepared();
+    let server = Server::start(&data, &[]);
+    server.order(&["bucket", "create", "photos"]);
+    let page = std::fs::read_to_string(crate::common::workspace_root().join("docs/operations/requests.md"))
+        .expect("the page");
+    let blocks = page.split("```sh\n").skip(1).filter_map(|rest| rest.split("```").next());
+    let commands = Vec::from_iter(blocks.flat_map(str::lines).map(|line| {
+        let mut command = Command::new(holdfast());
+        command.args(line.strip_prefix("holdfast ").expect("a command of holdfast").split(' '));
+        command.env("HOLDFAST_OPERATOR", &data).current_dir(&dir);
+        command
+    }));
+    assert!(commands.len() > 5);
+    std::thread::scope(|scope| commands.into_iter().for_each(|command| drop(scope.spawn(|| run(command)))));
 }

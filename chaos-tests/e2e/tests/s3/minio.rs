@@ -193,6 +193,17 @@ fn each_extension_does_what_it_does_in_minio_or_is_refused_and_changes_nothing()
     }
 }
 
+fn migration(source: &str, options: &[&str]) -> Command {
+    let mut migrate = Command::new(holdfast());
+    migrate.args(["migrate", "--from", &format!("http://{source}")]).args(options);
+    for prefix in ["HOLDFAST", "HOLDFAST_SOURCE"] {
+        migrate
+            .env(format!("{prefix}_ACCESS_KEY"), ACCESS_KEY)
+            .env(format!("{prefix}_SECRET_KEY"), SECRET_KEY);
+    }
+    migrate
+}
+
 fn add_user(root: &Mc, name: &str, statements: &str) {
     let policy = format!(r#"{{"Version":"2012-10-17","Statement":[{statements}]}}"#);
     root.run(&format!(
@@ -224,7 +235,7 @@ fn extensions_get_around_no_lock_protection_or_policy() {
         (&root, "locked", &remove, "Object Lock"),
         (&root, "protected", &purge, "protection period"),
         (&root, "protected", &remove, "protection period"),
-        (&app, "plain", &Step::Raw("DELETE", "/dir", &[], &[FORCE], b""), "dir/sub/b"),
+        (&app, "plain", &Step::Raw("DELETE", "/dir", &[], &[FORCE], b""), "all that this request covers"),
         (&app, "plain", &remove, "AccessDenied"),
         (&app, "plain", &Step::Archive(&[UNPACK]), "plain/d/"),
         (&app, "plain", &Step::Archive(&[UNPACK, ("content-md5", "AAAAAAAAAAAAAAAAAAAAAA==")]), "BadDigest"),
@@ -235,11 +246,24 @@ fn extensions_get_around_no_lock_protection_or_policy() {
             &Step::Raw("GET", "", &[("list-type", "2"), ("metadata", "true")], &[], b""),
             "GetObjectTagging",
         ),
+        (
+            &app,
+            "plain",
+            &Step::Raw("GET", "", &[("events", "s3:*"), ("delimiter", "/")], &[], b""),
+            "listening",
+        ),
+        (
+            &app,
+            "plain",
+            &Step::Raw("PUT", "", &[], &[("x-amz-holdfast-minio-defaults", "none")], b""),
+            "defaults",
+        ),
+        (&root, "plain", &put("//doc", &[("x-amz-replication-status", "REPLICA")]), "leading slash"),
         (&root, "plain", &Step::Raw("DELETE", "//", &[], &[("if-match", "\"0\"")], b""), "Error"),
     ] {
         let before = root.state(bucket);
         let said = store.take(step, bucket).expect_err(refusal);
-        assert!(said.contains(refusal), "{refusal}: {said}");
+        assert!(said.contains(refusal) && !said.contains("dir/sub/b"), "{refusal}: {said}");
         assert_eq!(root.state(bucket), before, "{refusal}");
     }
 
@@ -248,6 +272,75 @@ fn extensions_get_around_no_lock_protection_or_policy() {
     assert_eq!(root.take(&Step::Raw("DELETE", "/dir", &[], &[FORCE], b""), "plain"), Ok(String::new()));
     let left = root.client.request("GET", "/plain", &[("versions", "")], b"").elements("Key");
     assert_eq!(left, ["contract", "dirt", "doc", "doc", "doc2"]);
+}
+
+#[test]
+fn a_listing_hides_no_tags_from_a_clean_up_and_stops_no_backup() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let server = holdfast_as_minio(&dir.path().join("data"), &[]);
+    let Some(root) = Store::new(&server.s3) else { return };
+    root.fill("box");
+    for (user, actions, status, shows_tags) in [
+        ("editor", "Get Put Delete", 200, true),
+        ("reader", "Get", 200, false),
+        ("backup", "Put Delete", 200, false),
+        ("cleaner", "Delete", 403, false),
+    ] {
+        let actions =
+            Vec::from_iter(actions.split(' ').map(|verb| format!(r#""s3:{verb}Object""#))).join(",");
+        let allow = format!(
+            r#"{{"Effect":"Allow","Action":["s3:ListBucket",{actions}],"Resource":["arn:aws:s3:::*"]}}"#
+        );
+        add_user(&root.mc, user, &allow);
+        let client = Client::with_keys(&server.s3, user, &format!("{user}-secret"));
+        let listing = client.request("GET", "/box", &[("list-type", "2"), ("metadata", "true")], b"");
+        assert_eq!(
+            (listing.status, !listing.elements("UserTags").is_empty()),
+            (status, shows_tags),
+            "{user}"
+        );
+    }
+}
+
+#[test]
+fn a_deny_with_a_wildcard_holds_for_admin_calls() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let server = holdfast_as_minio(&dir.path().join("data"), &[]);
+    let Some(root) = Store::new(&server.s3) else { return };
+    let statements = r#"{"Effect":"Allow","Action":["admin:*"]},{"Effect":"Deny","Action":["admin:*User"]}"#;
+    add_user(&root.mc, "deputy", statements);
+    let deputy = Mc::new(&server.s3, ("deputy", "deputy-secret")).expect("mc");
+    deputy.run("mc admin user list s && ! mc admin user add s other other-secret");
+}
+
+#[test]
+fn mc_shows_a_buckets_usage_and_a_users_own_keys() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let server = holdfast_as_minio(&dir.path().join("data"), &[]);
+    let Some(root) = Store::new(&server.s3) else { return };
+    root.mc.run("mc mb s/box; echo text | mc pipe s/box/doc; mc stat s/box | grep 'Total size: 5 B'");
+    root.mc.run("mc admin user add s ann ann-secret");
+    let ann = Mc::new(&server.s3, ("ann", "ann-secret")).expect("mc");
+    ann.run("mc admin accesskey create s --access-key own-key --secret-key own-secret && mc admin accesskey ls s | grep own-key");
+
+    Client::with_keys(&server.s3, "own-key", "wrong-secret").request("GET", "/box", &[], b"");
+    Client::with_keys(&server.s3, "ann", "ann-secret").request("GET", "/box/-/links/docs/SECRET", &[], b"");
+    assert!(server.order(&["trace", "--recent", "--user", "own-key"]).contains("SignatureDoesNotMatch"));
+    let traced = server.order(&["trace", "--recent"]);
+    assert!(traced.contains("-/links/") && !traced.contains("SECRET"), "{traced}");
+    assert!(!crate::common::hosts::operate(&dir.path().join("data"), &["group", "members", "none"]).0);
+}
+
+#[test]
+fn a_migration_from_another_product_keeps_leading_slashes() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let (source, target) =
+        (Server::start(&dir.path().join("from"), &[]), holdfast_as_minio(&dir.path().join("to"), &[]));
+    source.client().create_bucket("box");
+    ["/box//a", "/box/a"].iter().for_each(|path| source.client().put(path, path.as_bytes()));
+    run(migration(&source.s3, &["--to", &format!("http://{}", target.s3)]));
+    let client = Client::with_keys(&target.s3, ACCESS_KEY, SECRET_KEY);
+    ["/box//a", "/box/a"].iter().for_each(|path| assert_eq!(client.get(path), path.as_bytes()));
 }
 
 #[test]
@@ -371,16 +464,16 @@ fn an_encrypting_minio_migrates_with_its_settings_and_without_false_alarms() {
             .iter()
             .for_each(|(key, content)| source.client.put(&format!("/{bucket}/{key}"), content.as_bytes()));
     }
+    source.mc.run("mc mb s/uploading");
+    assert_eq!(source.client.request("POST", "/uploading/big", &[("uploads", "")], b"").status, 200);
+    let checked = migration(&minio.s3, &["--check"]).output().expect("it runs");
+    let said = String::from_utf8_lossy(&[checked.stdout, checked.stderr].concat()).into_owned();
+    let reported = Vec::from_iter(said.lines().filter(|line| line.contains("that of big")));
+    assert!(!reported.is_empty() && reported.iter().all(|line| line.contains("uploading")), "{said}");
+    source.mc.run("mc rm --incomplete s/uploading/big");
     let to = format!("http://{}", server.s3);
     for options in [&["--check"][..], &["--to", &to], &["--to", &to], &["--to", &to, "--verify"]] {
-        let mut migrate = Command::new(holdfast());
-        migrate.args(["migrate", "--from", &format!("http://{}", minio.s3)]).args(options);
-        for prefix in ["HOLDFAST", "HOLDFAST_SOURCE"] {
-            migrate
-                .env(format!("{prefix}_ACCESS_KEY"), ACCESS_KEY)
-                .env(format!("{prefix}_SECRET_KEY"), SECRET_KEY);
-        }
-        let said = run(migrate);
+        let said = run(migration(&minio.s3, options));
         assert!(said.contains("the ETags change") && !said.contains("auto/a"), "{options:?}: {said}");
         assert!(options != ["--check"] || said.contains("CORS from https://app.example.org"), "{said}");
     }

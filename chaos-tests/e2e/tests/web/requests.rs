@@ -14,6 +14,7 @@ fn every_front_end_is_traced_without_secrets_and_counts_as_traffic() {
     let (alice, admin, laptop) = (Web::alice(&world), Web::administrator(&world), world.device("laptop"));
     let (program, visitor) = (alice.program("alice"), Web::stranger(world.web()));
     alice.put("docs", "plan.txt", b"a plan");
+    assert_eq!(program.raw("PUT", "/remote.php/webdav/own.txt", b"text").status, 201);
     let link =
         ok(alice.json("POST", "/links", json!({ "space": "docs", "path": "plan.txt", "kind": "download" })));
     let link = link["url_path"].as_str().expect("a path");
@@ -21,24 +22,23 @@ fn every_front_end_is_traced_without_secrets_and_counts_as_traffic() {
     let expected = [
         "Web GET /api/v1/content 200 docs/plan.txt user=alice",
         "WebDAV GET 200 docs/plan.txt user=alice",
-        "Nextcloud GET 200 docs/plan.txt user=alice",
+        "Nextcloud GET 200 alice/own.txt user=alice",
         "Sync Fetch",
-        "Link GET 200 docs/plan.txt user=(link of alice)",
+        "Link GET 200 docs user=(link of alice)",
     ];
     eventually("all front ends are traced", || {
         traced += &std::thread::scope(|scope| {
             let tracing = scope.spawn(|| trace(&world, &["--for", "3s"]));
             while !tracing.is_finished() {
                 alice.get("/content", &[("space", "docs"), ("path", "plan.txt")]);
-                for target in ["/dav/docs/plan.txt", "/remote.php/webdav/docs/plan.txt"] {
+                for target in ["/dav/docs/plan.txt", "/remote.php/webdav/own.txt"] {
                     program.raw("GET", target, b"");
                 }
-                visitor.raw("GET", &format!("{link}?download"), b"");
+                visitor.raw("GET", link, b"");
                 laptop.run(&["cat", "docs/plan.txt"]);
             }
             tracing.join().expect("the trace ends")
         });
-        println!("{traced}");
         expected.iter().all(|line| traced.contains(line))
     });
     assert!(
@@ -57,6 +57,7 @@ fn every_front_end_is_traced_without_secrets_and_counts_as_traffic() {
 
     refused(admin.admin("GET", "/trace?recent=true", Value::Null), 403);
     refused(admin.admin("GET", "/buckets/docs/usage?prefix=plan", Value::Null), 403);
+    refused(admin.admin("GET", "/buckets/docs/usage?after=000000", Value::Null), 403);
     let usage = ok(admin.admin("GET", "/buckets/docs/usage", Value::Null));
     assert_eq!((&usage["versions"]["current"], &usage["folders"]), (&json!(6), &json!({})));
     assert_eq!(each(&ok(admin.admin("GET", "/top", Value::Null))["users"], "name")[0], "alice");

@@ -342,7 +342,7 @@ fn a_listed_manager_gets_the_alerts_and_a_restore_does_not_promote_the_lowered_g
     world.operate(&["quota", "bucket", "plans", "--size", "1000"]);
     s3.put("/plans/large", &[0; 900]);
     (0..60).for_each(|number| s3.put(&format!("/plans/all/{number}"), b"w"));
-    (0..60).for_each(|number| s3.delete(&format!("/plans/all/{number}")));
+    ok(bob.json("POST", "/files/delete", json!({ "space": "plans", "paths": ["all"] })));
     let kinds = |web: &Web| each(&ok(web.get("/notifications", &[]))["notifications"], "kind");
     let alerts = |web: &Web| ["quota", "unusual_changes"].map(|kind| kinds(web).contains(&kind.to_owned()));
     eventually("the manager has both alerts", || alerts(&bob) == [true; 2]);
@@ -354,10 +354,10 @@ fn an_app_can_name_its_user_by_address_or_in_another_case() {
     let world = World::new();
     let (alice, _) = (Web::alice(&world), Web::new_user(&world, "bob"));
     world.operate(&["user", "edit", "alice", "--email", "alice@example.org"]);
-    alice.put("docs", "a.txt", b"text");
     let program = alice.program("alice");
+    assert_eq!(program.raw("PUT", "/remote.php/webdav/a.txt", b"text").status, 201);
     for (name, is_hers) in [("alice", true), ("Alice", true), ("ALICE@example.org", true), ("bob", false)] {
-        let status = program.raw("GET", &format!("/remote.php/dav/files/{name}/docs/a.txt"), b"").status;
+        let status = program.raw("GET", &format!("/remote.php/dav/files/{name}/a.txt"), b"").status;
         assert_eq!(status == 200, is_hers, "{name}: {status}");
     }
 }

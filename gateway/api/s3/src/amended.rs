@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     http::{RawBody, read_whole, sender},
-    minio::leading_slash::TrimmedPath,
+    minio::{leading_slash::TrimmedPath, listen},
 };
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use hyper::{
@@ -191,16 +191,18 @@ fn is_nothing((name, value): (&str, &str)) -> bool {
     value.is_empty() && EMPTY.contains(&name)
 }
 
-fn says_nothing(uri: &Uri) -> bool {
-    Query::parse(uri.query().unwrap_or_default()).pairs().any(is_nothing)
+/// Whether s3s would refuse a parameter: an empty one, or the one that listens for events.
+fn has_odd_parameter(uri: &Uri) -> bool {
+    let query = Query::parse(uri.query().unwrap_or_default());
+    listen::is_wanted(&query) || query.pairs().any(is_nothing)
 }
 
-/// The same address without what makes it a presigned one, and without what says nothing.
+/// The same address without what makes it a presigned one, and without the parameters that s3s would refuse.
 fn unsigned(uri: &Uri) -> Option<Uri> {
     let is_left_out = |pair: &&str| {
         let query = Query::parse(pair);
         query.pairs().any(|(name, value)| {
-            ["X-Amz-Signature", "Signature"].contains(&name) || is_nothing((name, value))
+            ["X-Amz-Signature", "Signature", "events"].contains(&name) || is_nothing((name, value))
         })
     };
     let query: Vec<&str> = uri.query()?.split('&').filter(|pair| !is_left_out(pair)).collect();
@@ -234,7 +236,7 @@ impl S3Route for Routes {
         self.control.is_match(method, uri, headers, extensions)
             || is_odd(headers)
             || is_completion(method, uri)
-            || says_nothing(uri)
+            || has_odd_parameter(uri)
             || needs_normalizing(extensions)
             || extensions.get::<TrimmedPath>().is_some()
     }
@@ -325,7 +327,7 @@ mod tests {
         let signed = uri("/b/k%20y?versionId=3&X-Amz-Signature=ab&X-Amz%2DSignature=ab&X-Amz-Expires=60");
         assert_eq!(unsigned(&signed), Some(uri("/b/k%20y?versionId=3&X-Amz-Expires=60")));
         assert_eq!(unsigned(&uri("/b/k")), None);
-        assert!(says_nothing(&uri("/b/k?tagging&versionId=")) && !says_nothing(&signed));
+        assert!(has_odd_parameter(&uri("/b/k?tagging&versionId=")) && !has_odd_parameter(&signed));
         assert_eq!(unsigned(&uri("/b/k?tagging&versionId=")), Some(uri("/b/k?tagging")));
     }
 }

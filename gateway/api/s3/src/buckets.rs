@@ -157,7 +157,7 @@ pub async fn create_bucket(
     if scene.has_minio_rules() {
         config.documents.insert("public-access-block".to_owned(), IGNORE_PUBLIC_ACLS.to_owned());
     }
-    if let Some(defaults) = minio_defaults(door, &request.headers).await? {
+    if let Some(defaults) = minio_defaults(door, &scene).await? {
         config.documents.insert(MINIO_DEFAULTS.to_owned(), defaults.document());
     }
     let new = NewBucket { name: name.clone(), chunker: wanted_chunker.unwrap_or(ChunkerProfile::V1), config };
@@ -196,11 +196,19 @@ pub async fn create_bucket(
 }
 
 /// The defaults that a migration asks for, or else those of a server that was started in MinIO's way.
-async fn minio_defaults(door: &S3Door, headers: &HeaderMap) -> S3Result<Option<MinioDefaults>> {
+async fn minio_defaults(door: &S3Door, scene: &Scene) -> S3Result<Option<MinioDefaults>> {
     let malformed = || argument(MINIO_DEFAULTS_HEADER, "The header's JSON is malformed");
-    let asked =
-        header(headers, MINIO_DEFAULTS_HEADER)?.map(|text| MinioDefaults::parse(text).ok_or_else(malformed));
-    let defaults = asked.transpose()?.or_else(|| door.minio_defaults.clone());
+    let defaults = match header(scene.headers(), MINIO_DEFAULTS_HEADER)? {
+        None => door.minio_defaults.clone(),
+        Some(_) if !crate::import::may_import(&scene.who) => {
+            return Err(s3_error!(
+                AccessDenied,
+                "Only a key that can import versions can choose a bucket's defaults"
+            ));
+        }
+        Some("none") => None,
+        Some(text) => Some(MinioDefaults::parse(text).ok_or_else(malformed)?),
+    };
     if defaults.is_some() && door.is_before(cluster_version::MINIO_DEFAULTS).await? {
         return Err(s3_error!(
             ServiceUnavailable,

@@ -254,7 +254,7 @@ impl Front {
         let method = request.method().clone();
         // Who has a link's path has the link: no log has it.
         let path = request.uri().path();
-        let path = if path.starts_with(LINK_PREFIX) { LINK_PREFIX } else { path }.to_owned();
+        let path = path.find(LINK_PREFIX).map_or(path, |at| &path[..at + LINK_PREFIX.len()]).to_owned();
         let id = request_id(Meter::note(|facts| facts.id).unwrap_or_else(rand::random));
         let origin = request.headers().get(header::ORIGIN).cloned();
         let wanted_method = request.headers().get(header::ACCESS_CONTROL_REQUEST_METHOD);
@@ -439,6 +439,12 @@ impl Front {
             return Ok(refusal_of(&refused));
         }
         match self.door.trimmed_path(&place.bucket, &path, key_of(&path, place.by_host)).await {
+            Ok(Some(_)) if minio::is_copied(request.headers()) => {
+                return Ok(refusal_of(&s3_error!(
+                    InvalidRequest,
+                    "This bucket ignores a key's leading slash, so the copy could replace another object. Run \"holdfast bucket minio-defaults BUCKET off\""
+                )));
+            }
             Ok(Some(trimmed)) => drop(request.extensions_mut().insert(trimmed)),
             Ok(None) => {}
             Err(failed) => return Ok(refusal_of(&failed)),

@@ -11,7 +11,7 @@ use hyper::{HeaderMap, header::HeaderValue};
 use s3s::{S3Result, s3_error};
 
 /// An import can backdate a version and replace a null version, so no policy can grant it.
-fn may_import(who: &Who) -> bool {
+pub fn may_import(who: &Who) -> bool {
     matches!(who, Who::Owner) || matches!(who, Who::User(principal) if !principal.is_restricted())
 }
 

@@ -6,8 +6,9 @@ pub mod listen;
 pub mod listing;
 pub mod snowball;
 
-use crate::Query;
-use hyper::{HeaderMap, Method};
+use crate::{Query, replication::replica_of};
+use holdfast_gateway_common::IMPORT_HEADER;
+use hyper::{HeaderMap, Method, header::HeaderName};
 use s3s::{S3Error, s3_error};
 
 /// Query parameters that select an operation of MinIO's. s3s would take the request for another operation.
@@ -38,11 +39,26 @@ const ELEMENTS: [(&str, &str); 7] = [
 ];
 
 fn unsupported(what: std::fmt::Arguments<'_>) -> S3Error {
-    s3_error!(NotImplemented, "Holdfast does not support MinIO's {what}")
+    let message = format!("Holdfast does not support MinIO's {what}");
+    let mut error = s3_error!(NotImplemented, "{message}");
+    // MinIO's clients show this for a HEAD request, whose response has no body.
+    error.set_headers(
+        message
+            .parse()
+            .into_iter()
+            .map(|text| (HeaderName::from_static("x-minio-error-desc"), text))
+            .collect(),
+    );
+    error
 }
 
 fn is_true(headers: &HeaderMap, name: &str) -> bool {
     headers.get(name).is_some_and(|value| value.as_bytes().eq_ignore_ascii_case(b"true"))
+}
+
+/// Whether a migration or a replication sends the request. It must store the object as it is.
+pub fn is_copied(headers: &HeaderMap) -> bool {
+    headers.contains_key(IMPORT_HEADER) || matches!(replica_of(headers), Ok(Some(_)))
 }
 
 /// The refusal of a request whose head has an extension that no operation carries out.
@@ -58,8 +74,10 @@ pub fn refused(method: &Method, headers: &HeaderMap, query: &Query, is_of_bucket
         return Some(unsupported(format_args!("parameter {name}")));
     }
     let listens = listen::is_wanted(query);
-    if listens && !(is_of_bucket && method == Method::GET && query.get("list-type").is_none()) {
-        return Some(unsupported(format_args!("listening for events, except on one bucket")));
+    // A policy can make the right to list depend on these, and a listener would not keep to them.
+    let is_listing = || ["list-type", "delimiter", "max-keys"].iter().any(|name| query.get(name).is_some());
+    if listens && (!is_of_bucket || method != Method::GET || is_listing()) {
+        return Some(unsupported(format_args!("listening for events, except on one bucket and a prefix")));
     }
     // Version 2 does not sign these parameters, so the holder of a presigned listing could add them.
     let is_unsigned = (listens || listing::is_wanted(query)) && query.get("Signature").is_some();

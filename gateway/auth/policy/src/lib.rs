@@ -15,6 +15,7 @@ mod wildcards;
 
 pub use locate::check_identity_document;
 pub use parse::PolicyError;
+pub use wildcards::covers_action;
 
 use condition::Test;
 use pattern::Pattern;

@@ -26,6 +26,11 @@ pub fn read(text: &str) -> impl Iterator<Item = u8> {
     })
 }
 
+/// Whether an entry of a statement's `Action` covers `action`.
+pub fn covers_action(pattern: &str, action: &str) -> bool {
+    matches(&Vec::from_iter(read(pattern)), action.as_bytes(), Case::Ignored)
+}
+
 /// Whether a pattern stands for all of a text.
 pub fn matches(pattern: &[u8], text: &[u8], case: Case) -> bool {
     let mut parts = pattern.split(|byte| *byte == ANY_RUN);

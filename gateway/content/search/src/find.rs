@@ -51,6 +51,7 @@ struct Finder {
     /// Results of earlier pages.
     shown: usize,
     limit: usize,
+    adds_near: bool,
     results: Vec<SearchResult>,
     next: Option<Cursor>,
     incomplete: bool,
@@ -81,6 +82,7 @@ impl Search {
             scope,
             shown: cursor.shown,
             limit: limit.min(RESULTS_MAX - cursor.shown),
+            adds_near: request.adds_near,
             results: Vec::new(),
             next: None,
         };

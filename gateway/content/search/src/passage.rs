@@ -3,7 +3,11 @@
 //! A byte search finds the places where a word is spelled as it is normalized. Only if that finds no match is the
 //! whole text split into terms, which is much slower.
 
-use crate::{request::PassagePart, syntax::Word, terms};
+use crate::{
+    request::PassagePart,
+    syntax::{Form, Word},
+    terms,
+};
 use memchr::memmem;
 use std::{
     collections::BTreeSet,
@@ -88,11 +92,16 @@ fn best_cluster(text: &str, words: &[Word], deadline: Instant) -> Cluster {
     let (mut best, lowered) = (Cluster::default(), text.as_bytes().to_ascii_lowercase());
     let is_letter =
         |at: Option<usize>| at.and_then(|at| lowered.get(at)).is_some_and(u8::is_ascii_alphanumeric);
-    for word in words {
+    for (number, word) in words.iter().enumerate() {
+        // A number has many near forms, and each is a pass over the text.
+        if number >= PLACES_MAX && Instant::now() >= deadline {
+            break;
+        }
         let is_unspaced = word.text.contains(terms::is_unspaced);
         let needle = word.terms.join(if is_unspaced { "" } else { " " });
+        let may_be_inside = matches!(word.form, Form::Part | Form::Digits);
         let places = memmem::find_iter(&lowered, needle.as_bytes());
-        let places = places.filter(|at| is_unspaced || !is_letter(at.checked_sub(1)));
+        let places = places.filter(|at| is_unspaced || may_be_inside || !is_letter(at.checked_sub(1)));
         for place in places.take(PLACES_MAX.div_ceil(words.len())) {
             best.improve(text, place, words);
             if best.different_words == words.len() {

@@ -28,6 +28,8 @@ pub struct SearchRequest {
     /// The person who saved the current version: a user name, a full name, an address, or `me`.
     pub person: Option<String>,
     pub order: SortOrder,
+    /// Near matches follow the exact ones. Only a front end that tells them apart asks for them.
+    pub adds_near: bool,
     /// How far the caller's clock is ahead of UTC, for the dates in `text`.
     pub utc_offset_minutes: i32,
     /// The `next` of the previous page.
@@ -54,6 +56,8 @@ pub struct SearchResult {
     pub path: Vec<u8>,
     pub entry: Entry,
     pub can_edit: bool,
+    /// It matches only with other forms of the words, or with the names of its folders.
+    pub is_near: bool,
     /// Text around the best match in the content. Empty if only the name matches.
     pub passage: Vec<PassagePart>,
 }

@@ -1,5 +1,6 @@
 //! Parses the text of a search into words and filters.
 
+pub mod near;
 #[cfg(test)]
 mod tests;
 mod values;
@@ -19,6 +20,9 @@ pub const PARTS_MAX: usize = 32;
 const QUOTES: [char; 9] = ['"', '“', '”', '„', '‟', '«', '»', '＂', '″'];
 
 const FILTERS: [&str; 9] = ["type", "ext", "after", "before", "modified", "size", "by", "in", "name"];
+
+const MISPLACED_OR: &str = "OR must stand between two words, or between two of the same filter, as in type:pdf OR type:image. \
+                            Put it in quotes to find that word";
 
 /// The caller's time, for dates.
 #[derive(Debug, Clone, Copy)]
@@ -80,6 +84,8 @@ pub fn parse(text: &str, clock: Clock) -> Result<Parsed, String> {
         return Err(format!("the search text is too long: use at most {TEXT_BYTES_MAX} bytes"));
     }
     let (mut parsed, mut rest, mut parts) = (Parsed::default(), text.trim_start(), 0);
+    // The filter of the previous part and whether it added a word, unless it was negated.
+    let (mut previous, mut before_or) = (None, None);
     while !rest.is_empty() {
         parts += 1;
         if parts > PARTS_MAX {
@@ -95,7 +101,8 @@ pub fn parse(text: &str, clock: Clock) -> Result<Parsed, String> {
                 continue;
             }
             if part.value == "OR" {
-                return Err("OR is not supported: search for each word separately, or put OR in quotes to find that word".to_owned());
+                before_or = Some(previous.take().ok_or(MISPLACED_OR)?);
+                continue;
             }
         }
         let mut value = part.value.to_owned();
@@ -106,7 +113,16 @@ pub fn parse(text: &str, clock: Clock) -> Result<Parsed, String> {
             value.push_str(next);
             rest = rest[next.len()..].trim_start();
         }
+        let words = parsed.words.len();
         parsed.add(&Part { value: &value, ..part }, clock)?;
+        previous = (!part.is_negated).then_some((part.filter, parsed.words.len() > words));
+        match (before_or.take(), previous) {
+            (None, _) => {}
+            (Some((left, true)), Some((right, true))) if left == right => parsed.join_last_words()?,
+            // Their lists mean "any of these" already.
+            (Some((left @ Some("type" | "ext" | "by" | "in"), _)), Some((right, _))) if left == right => {}
+            _ => return Err(MISPLACED_OR.to_owned()),
+        }
     }
     Ok(parsed)
 }
@@ -117,6 +133,14 @@ fn needs(filter: &str, value: &str) -> String {
 }
 
 impl Parsed {
+    /// Makes the last word an alternative of the one before it.
+    fn join_last_words(&mut self) -> Result<(), &'static str> {
+        let (last, before) =
+            (self.words.pop().ok_or(MISPLACED_OR)?, self.words.last_mut().ok_or(MISPLACED_OR)?);
+        before.others.push(last);
+        Ok(())
+    }
+
     fn add(&mut self, part: &Part<'_>, clock: Clock) -> Result<(), String> {
         let Part { is_negated, value, .. } = *part;
         match part.filter {

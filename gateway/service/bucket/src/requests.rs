@@ -185,7 +185,10 @@ fn milliseconds(duration: Duration) -> f64 {
     duration.as_micros() as f64 / 1000.0
 }
 
+/// Also ends a text before the secret of a link, which a mistyped URL makes a part of a key.
 fn shortened(text: &str) -> Option<String> {
+    let marker = &holdfast_gateway_common::LINK_PREFIX[1..];
+    let text = text.find(marker).map_or(text, |at| &text[..at + marker.len()]);
     let end = text.char_indices().nth(TEXT_MAX).map_or(text.len(), |(at, _)| at);
     (!text.is_empty()).then(|| text[..end].to_owned())
 }

@@ -11,7 +11,10 @@ use axum::{
     extract::{Path, Query, State},
 };
 use holdfast_gateway_bucket::requests::TraceFilter;
+use std::time::{Duration, Instant};
 use utoipa_axum::{router::OpenApiRouter, routes};
+
+const CONSOLE_SCAN_TIME: Duration = Duration::from_secs(25);
 
 pub fn routes() -> OpenApiRouter<Admin> {
     OpenApiRouter::new()
@@ -56,13 +59,23 @@ async fn bucket_contents(
     if console.is_none() {
         return admin.bucket_contents(&name, query).await.map(Json);
     }
-    if query.prefix.is_some() {
+    if query.prefix.is_some() || query.after.is_some() {
         return Err(AdminError::new(
             Code::Forbidden,
             "the console cannot ask about folders: use \"holdfast usage\"",
         ));
     }
-    let mut page = admin.bucket_contents(&name, query).await?;
+    // A cursor has a file's name, so the console gets the sum of all pages.
+    let (began, mut page) = (Instant::now(), admin.bucket_contents(&name, query).await?);
+    while let Some(after) = page.next.take() {
+        if began.elapsed() > CONSOLE_SCAN_TIME {
+            let text = format!("this bucket is too large to scan here: run \"holdfast usage {name}\"");
+            return Err(AdminError::new(Code::Conflict, text));
+        }
+        let more = admin.bucket_contents(&name, ContentsQuery { prefix: None, after: Some(after) }).await?;
+        page.versions.add(more.versions);
+        page.next = more.next;
+    }
     page.folders.clear();
     Ok(Json(page))
 }

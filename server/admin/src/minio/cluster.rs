@@ -1,4 +1,4 @@
-//! `mc admin info` and `mc quota`.
+//! `mc admin info`, `mc stat` of a bucket, and `mc quota`.
 
 use super::{Call, Outcome, error::Error};
 use crate::{
@@ -8,13 +8,17 @@ use crate::{
     quotas::{BucketQuotaChange, set_bucket_quota},
 };
 use bytes::Bytes;
-use holdfast_gateway_common::REGION;
+use holdfast_gateway_common::{
+    REGION,
+    clock::{rfc3339_ms, unix_ms},
+};
 use holdfast_gateway_identity::OWNER;
 use holdfast_gateway_server::{AdminApi, AdminCall};
 use holdfast_meta_raft_machine::records::BucketQuota;
 use holdfast_meta_raft_server::{Meta, audit_log::add_detail};
 use holdfast_server_health::model::{Device, Node, Status};
 use hyper::Method;
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::{Deserialize, de::DeserializeOwned};
 use serde_json::{Value, json};
 use std::net::SocketAddr;
@@ -82,6 +86,26 @@ pub(super) async fn info(console: &AdminApi, client: SocketAddr) -> Outcome {
         info["usage"] = json!({ "size": size });
     }
     Ok(info)
+}
+
+/// The metadata counts objects and their versions together.
+pub(super) async fn usage(console: &AdminApi, client: SocketAddr) -> Outcome {
+    let (mut buckets, mut path) = (serde_json::Map::new(), Some("/v1/usage".to_owned()));
+    while let Some(next) = path {
+        let page: UsagePage = get(console, client, &next).await?;
+        buckets.extend(page.buckets.into_iter().map(|used| {
+            (
+                used.bucket,
+                json!({"size": used.size, "objectsCount": used.objects, "versionsCount": used.objects}),
+            )
+        }));
+        path = page
+            .next
+            .map(|after| format!("/v1/usage?after={}", utf8_percent_encode(&after, NON_ALPHANUMERIC)));
+    }
+    Ok(
+        json!({"lastUpdate": rfc3339_ms(unix_ms()), "bucketsCount": buckets.len(), "bucketsUsageInfo": buckets}),
+    )
 }
 
 /// Clients set one of the two fields. Zero means no quota.

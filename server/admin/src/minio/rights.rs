@@ -10,6 +10,7 @@ use holdfast_gateway_identity::{
     Records,
     iam::{Entity, Kind},
 };
+use holdfast_gateway_policy::covers_action;
 use hyper::StatusCode;
 use serde_json::{Value, json};
 
@@ -21,6 +22,7 @@ fn action_of(call: &Call) -> &'static str {
     let enables = call.optional("status").is_some_and(|status| ["enabled", "on"].contains(&status));
     match call.name.as_str() {
         "info" => "admin:ServerInfo",
+        "datausageinfo" => "admin:DataUsageInfo",
         "trace" => "admin:ServerTrace",
         "get-bucket-quota" => "admin:GetBucketQuota",
         "set-bucket-quota" => "admin:SetBucketQuota",
@@ -67,10 +69,7 @@ fn items(value: &Value) -> &[Value] {
 
 /// Only an `admin:` action without a condition allows a call. A `Deny` counts whatever its conditions are.
 fn effect(policy: &Value, action: &str) -> Effect {
-    let covers = |pattern: &&str| {
-        let (action, pattern) = (action.to_ascii_lowercase(), pattern.to_ascii_lowercase());
-        pattern.strip_suffix('*').map_or(pattern == action, |start| action.starts_with(start))
-    };
+    let covers = |pattern: &&str| covers_action(pattern, action);
     let of_statement = |statement: &Value| {
         let patterns = |field: &str| {
             items(&statement[field]).iter().filter_map(Value::as_str).filter(covers).collect::<Vec<_>>()
@@ -170,6 +169,10 @@ pub(super) fn check(call: &Call, records: &Records) -> Result<(), Error> {
     };
     if is_allowed() == Some(true) {
         return Ok(());
+    }
+    if call.name == "list-access-keys-bulk" && call.optional("all") == Some("true") {
+        // After exactly this text, mc asks for the user's own keys.
+        return Err(Error::new(StatusCode::FORBIDDEN, "AccessDenied", "Access Denied.".to_owned()));
     }
     let text = format!(
         "Access Denied: this call needs the root key or a policy that allows {action}. Without one, a user can manage up to {OWN_KEYS_MAX} keys of its own"

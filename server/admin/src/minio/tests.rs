@@ -39,7 +39,9 @@ fn send_as(
     let result = match route(method, name).unwrap().0 {
         Work::Read(read) => read(&call, &after),
         Work::Change(edit) => edit(&call, &mut after),
-        Work::Info | Work::Quota | Work::SetQuota | Work::Trace => panic!("{request} needs a cluster"),
+        Work::Info | Work::Usage | Work::Quota | Work::SetQuota | Work::Trace => {
+            panic!("{request} needs a cluster")
+        }
     };
     let value = result.map_err(|error| error.code)?;
     *records = after;

@@ -1,5 +1,6 @@
 import { useEffect, useRef, useState } from 'react';
 import { t } from '../../lib/i18n';
+import { extension } from '../../lib/paths';
 import { displayName } from '../../ui';
 import type { Source } from './source';
 import { Loading, NoPreview, Region } from './states';
@@ -101,6 +102,9 @@ export function ImageView({ source }: { source: Source }) {
       {url && (
         <div className="preview-bar">
           <ZoomButtons zoom={zoom} />
+          {['tif', 'tiff'].includes(extension(source.name)) && (
+            <span className="small">{t('This is the first page. Download the file to see any others.')}</span>
+          )}
         </div>
       )}
     </>

@@ -2,6 +2,7 @@
 import { useCallback } from 'react';
 import { ApiError, errorMessage, offlineError, replyError } from '../../api/client';
 import { fetchWithRetry } from '../../api/throttling';
+import { fileType } from '../../lib/file-types';
 import { t } from '../../lib/i18n';
 import type { Source } from './source';
 import { Loading, NoPreview, Region } from './states';
@@ -42,7 +43,20 @@ export function OfficeView({ source, pdfUrl }: { source: Source; pdfUrl: string 
       [pdfUrl],
     ),
   );
-  if (data) return <data.PdfView source={{ ...source, blob: data.blob }} />;
+  if (data) {
+    return (
+      <>
+        {fileType(source.name) === 'spreadsheet' && (
+          <p className="preview-bar small">
+            {t(
+              'This is a printout. It leaves out hidden cells and all outside a print area. Download the file to see everything.',
+            )}
+          </p>
+        )}
+        <data.PdfView source={{ ...source, blob: data.blob }} />
+      </>
+    );
+  }
   const isRefused = error instanceof ApiError && error.status === 400;
   return (
     <Region>

@@ -60,6 +60,7 @@ export function ResultRow({ result, space, onOpen, onMenu }: ResultRowProps) {
             <span title={formatDateTime(entry.modified_ms)}>{formatWhen(entry.modified_ms)}</span>
           )}
           {hasSize(entry) && <span>{formatBytes(entry.bytes)}</span>}
+          {result.is_near && <span>{t('Near match')}</span>}
         </div>
         {passage.length > 0 && (
           <p className="search-passage small" dir="auto">

@@ -16,6 +16,7 @@ import './search.css';
 const SYNTAX = [
   [t('"annual report"'), t('These words in this order')],
   [t('budget -draft'), t('Without a word')],
+  [t('offer OR quote'), t('Either word')],
   ['*.pdf', t('Names that match a pattern')],
   ['type:image size:>10MB', t('By type and size')],
   ['after:2026-03 by:me', t('By date and person')],
@@ -71,6 +72,7 @@ function Results({ request, previewId, spaces, actions }: ResultsProps) {
       {isIncomplete && (
         <Notice>{t('Some files may be missing, because the search index is not up to date yet.')}</Notice>
       )}
+      {results[0]?.is_near && <Notice>{t('Nothing matches exactly. These are near matches.')}</Notice>}
       {count > 0 && (
         <ul className="list" aria-label={t('Search results')}>
           {results.map((result) => {
@@ -109,7 +111,7 @@ function Results({ request, previewId, spaces, actions }: ResultsProps) {
       {!isSearching && count === 0 && (
         <>
           <EmptyState icon={SearchX} title={t('No matches')}>
-            {t('Try other words or fewer filters. Inside files, only whole words match.')}
+            {t('Try other words or fewer filters.')}
           </EmptyState>
           <SyntaxHelp />
         </>

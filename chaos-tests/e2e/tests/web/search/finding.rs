@@ -29,6 +29,7 @@ pub fn run(engine: &Engine) {
     for (query, expected) in QUERIES {
         until_found(&alice, query, expected);
     }
+    near_matches_follow_exact_ones(&alice);
     parameters_filter(&alice);
     results_describe_their_files(&alice);
     ranking_and_paging(&alice);
@@ -61,6 +62,9 @@ const QUERIES: &[(&str, &[&str])] = &[
     ("\"crane harbour\"", &[]),
     ("crane -harbour", &["costs.xlsx"]),
     ("crane lighthouse", &[]),
+    ("lighthouse OR scaffolding OR \"harbour crane\"", &["Résumé.md", "annual.pdf", "reply.eml"]),
+    ("crane tenant OR maintenance", &["costs.xlsx", "letter.docx"]),
+    ("crane ext:pdf OR ext:xlsx", &["annual.pdf", "costs.xlsx"]),
     ("*.pdf", &["annual.pdf"]),
     ("crane *.docx", &["letter.docx"]),
     ("crane type:spreadsheet", &["costs.xlsx"]),
@@ -72,6 +76,39 @@ const QUERIES: &[(&str, &[&str])] = &[
     ("crane by:me", CRANES),
     ("nightly by:alice", &[]),
 ];
+
+fn near_matches_follow_exact_ones(alice: &Web) {
+    alice.put(
+        "docs",
+        "near/Harbour/offer.txt",
+        "Handelsrechnung RG7700412 für Köhler, 1.048,50 an DE00 1111 2222 33".as_bytes(),
+    );
+    alice.put("docs", "near/receipt.txt", b"Eine Rechnung for twelve laptops");
+    until_found(alice, "laptops OR RG7700412", &["offer.txt", "receipt.txt"]);
+    for (query, expected) in [
+        ("rechnung", &["exact: Eine [Rechnung] for", "near: [Handelsrechnung] RG"][..]),
+        ("laptop", &["near: Eine Rechnung for twelve [laptops]"]),
+        ("twel lpatops", &["near: Eine Rechnung for [twelve] [laptops]"]),
+        ("reciept", &["near: "]),
+        ("koehler", &["near: Handelsrechnung RG7700412 für [Köhler]"]),
+        ("7700412", &["near: Handelsrechnung [RG7700412]"]),
+        ("RG 7700412", &["near: Handelsrechnung [RG7700412]"]),
+        ("1048.5", &["near: Handelsrechnung RG7700412 für Köhler, [1.048,50]"]),
+        ("DE001111222233", &["near: Handelsrechnung"]),
+        ("harbour offer", &["near: "]),
+        ("\"laptop\"", &[]),
+        ("laptop -twelve", &[]),
+    ] {
+        let show = |result: &serde_json::Value| {
+            format!("{}: {}", if result["is_near"] == true { "near" } else { "exact" }, passage(result))
+        };
+        let found = Vec::from_iter(results(alice, &[("q", query), ("limit", "1")]).iter().map(show));
+        let is_expected = found.len() == expected.len()
+            && found.iter().zip(expected).all(|(found, start)| found.starts_with(start));
+        assert!(is_expected, "{query}: {found:?}");
+    }
+    ok(alice.json("POST", "/files/delete", json!({ "space": "docs", "paths": ["near"] })));
+}
 
 fn parameters_filter(alice: &Web) {
     let letter = ok(alice.get("/files/entry", &[("space", "docs"), ("path", "reports/letter.docx")]));

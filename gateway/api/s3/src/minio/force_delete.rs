@@ -152,7 +152,15 @@ fn authorize(scene: &Scene, version: &VersionShown) -> S3Result<()> {
     } else {
         scene.may_delete(key, false)
     };
-    if may { Ok(()) } else { Err(error::denied()) }
+    if may {
+        return Ok(());
+    }
+    // The record names the key. The caller did not send it, and may have no right to list it.
+    let mut denial = error::denied();
+    denial.set_message(
+        "Access Denied. You may not delete all that this request covers, so nothing more is deleted",
+    );
+    Err(denial)
 }
 
 /// Deletes `key` and all below it, or without a key all objects. Nothing is deleted unless all of it is allowed.

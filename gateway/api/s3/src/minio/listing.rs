@@ -61,29 +61,39 @@ impl Serialize for DescribedPage {
     }
 }
 
-/// As in MinIO, what the caller may not read is left out. But a caller who may delete the object is refused instead: a clean-up
-/// would take the object for one without tags.
+/// As in MinIO, what the caller may not read is left out. But a clean-up would take such an object for one without tags. So
+/// the rights to read and to delete it imply the right to its tags, and a caller who can only clean up is refused.
 fn details(scene: &Scene, key: &str, names_version: bool, found: &LookedUp) -> S3Result<Details> {
     let LookedUp::Found(object) = found else { return Ok(Details::default()) };
     let (attributes, extra) = (&object.version.attributes, &object.extra);
-    let may_delete = scene.may_delete(key, false) || (names_version && scene.may_delete(key, true));
-    let shows = |actions: [Action; 2], grant, is_needed: bool| {
-        let is_allowed = scene.is_allowed(actions[usize::from(names_version)], grant, Some(key), Some(extra));
-        if !is_allowed && is_needed && may_delete { Err(error::denied()) } else { Ok(is_allowed) }
+    let [read, read_tags] = match names_version {
+        true => [Action::GetObjectVersion, Action::GetObjectVersionTagging],
+        false => [Action::GetObject, Action::GetObjectTagging],
     };
+    let may_delete = scene.may_delete(key, false) || (names_version && scene.may_delete(key, true));
+    let is_cleaner = may_delete && !scene.may_write(key);
+    let may_read = scene.is_allowed(read, Grant::Read, Some(key), Some(extra));
+    if !may_read && is_cleaner && !attributes.user.is_empty() {
+        return Err(error::denied());
+    }
+    let is_implied = may_read && may_delete;
+    let shows_tags = !extra.tags.is_empty()
+        && match is_implied {
+            true => !scene.is_denied_on(read_tags, Some(key), Some(extra)),
+            false => scene.is_allowed(read_tags, Grant::None, Some(key), Some(extra)),
+        };
+    if !extra.tags.is_empty() && !shows_tags && (is_cleaner || is_implied) {
+        return Err(error::denied());
+    }
     let mut details = Details::default();
-    if !extra.marker
-        && shows([Action::GetObject, Action::GetObjectVersion], Grant::Read, !attributes.user.is_empty())?
-    {
+    if may_read && !extra.marker {
         let is_xml_name =
             |name: &str| name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte));
         let metadata = user_metadata(attributes).into_iter().filter(|(name, _)| is_xml_name(name));
         details.metadata =
             metadata.filter_map(|(name, value)| Some((name, value.as_str()?.to_owned()))).collect();
     }
-    if !extra.tags.is_empty()
-        && shows([Action::GetObjectTagging, Action::GetObjectVersionTagging], Grant::None, true)?
-    {
+    if shows_tags {
         let pair = |(name, value): &(String, String)| {
             format!("{}={}", utf8_percent_encode(name, TAG), utf8_percent_encode(value, TAG))
         };

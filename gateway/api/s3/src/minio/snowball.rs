@@ -11,12 +11,10 @@ use crate::{
     error,
     http::header,
     objects::{self, check_key, check_length, declared_length, empty_body},
-    replication::replica_of,
 };
 use bytes::Bytes;
 use futures::{StreamExt, TryStreamExt, stream};
 use holdfast_boxed::boxed;
-use holdfast_gateway_common::IMPORT_HEADER;
 use holdfast_meta_raft_machine::records::Etag;
 use hyper::HeaderMap;
 use s3s::{
@@ -44,9 +42,11 @@ fn refused(reason: impl Display) -> S3Error {
 fn objects_in(archive: &Bytes, prefix: &str, with_directories: bool) -> S3Result<BTreeMap<String, Bytes>> {
     let damaged = |_| refused("it must be an uncompressed and complete tar file");
     let (mut reader, mut objects) = (tar::Archive::new(Cursor::new(&archive[..])), BTreeMap::new());
+    let mut end = 0;
     for entry in reader.entries_with_seek().map_err(damaged)? {
         let mut entry = entry.map_err(damaged)?;
         let kind = entry.header().entry_type();
+        end = entry.raw_file_position().saturating_add(entry.size());
         if kind.is_pax_global_extensions() {
             continue;
         }
@@ -65,7 +65,7 @@ fn objects_in(archive: &Bytes, prefix: &str, with_directories: bool) -> S3Result
         if parts.contains(&"..") || !(kind.is_file() || kind.is_dir()) {
             return Err(refused("it must have only files and directories, and no .. in a name"));
         }
-        let range = entry.raw_file_position()..entry.raw_file_position().saturating_add(entry.size());
+        let range = entry.raw_file_position()..end;
         if range.end > archive.len() as u64 {
             return Err(refused("it is incomplete"));
         }
@@ -79,6 +79,11 @@ fn objects_in(archive: &Bytes, prefix: &str, with_directories: bool) -> S3Result
                 "it has more than {OBJECTS_MAX} files. Send several smaller ones"
             )));
         }
+    }
+    // The reader stops at the first empty block. That block is optional, because MinIO's Go SDK leaves it out.
+    let rest = archive.get(end as usize..).unwrap_or_default();
+    if rest.iter().any(|byte| *byte != 0) {
+        return Err(refused("more follows its end. Send one archive in each request"));
     }
     Ok(objects)
 }
@@ -102,12 +107,7 @@ pub async fn put_object(
     door: &S3Door,
     request: S3Request<PutObjectInput>,
 ) -> S3Result<S3Response<PutObjectOutput>> {
-    let headers = &request.headers;
-    // A migration or a replication copies a stored archive with its metadata.
-    if super::is_true(headers, EXTRACT)
-        && !headers.contains_key(IMPORT_HEADER)
-        && replica_of(headers)?.is_none()
-    {
+    if super::is_true(&request.headers, EXTRACT) && !super::is_copied(&request.headers) {
         return unpack(door, request).await;
     }
     objects::put_object(door, request).await
@@ -205,7 +205,11 @@ mod tests {
         for entry in [("../a", Regular, &b"1"[..]), ("link", Symlink, b"")] {
             assert!(objects_in(&archive(&[entry]), "", true).is_err(), "{entry:?}");
         }
-        assert!(objects_in(&archive(&[("a", Regular, &[7; 2000])]).slice(..1500), "", true).is_err());
+        let two = archive(&[("a", Regular, &[7; 2000]), ("b", Regular, b"b")]);
+        assert_eq!(objects_in(&two.slice(..3584), "", true).unwrap().len(), 2);
+        for damaged in [&two[..1500], &two.repeat(2), &[&[0; 1024], &two[..]].concat()] {
+            assert!(objects_in(&Bytes::copy_from_slice(damaged), "", true).is_err(), "{}", damaged.len());
+        }
     }
 
     proptest! {

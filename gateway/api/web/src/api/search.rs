@@ -74,6 +74,7 @@ impl FileSearchQuery {
                 Some(SearchOrder::Relevance) | None => SortOrder::Relevance,
                 Some(SearchOrder::Newest) => SortOrder::Newest,
             },
+            adds_near: true,
             utc_offset_minutes: self.utc_offset_minutes.unwrap_or(0),
             after: given(self.after),
             limit: self.limit,
@@ -97,18 +98,20 @@ struct FileSearchResult {
     path: String,
     entry: Entry,
     can_edit: bool,
+    /// It matches only with other forms of the words, or with the names of its folders. Such results follow the exact ones.
+    is_near: bool,
     /// The text around a match in the content. Empty if only the name matches.
     passage: Vec<PassagePart>,
 }
 
 impl From<SearchResult> for FileSearchResult {
     fn from(result: SearchResult) -> Self {
-        let SearchResult { space, space_name, path, entry, can_edit, passage } = result;
+        let SearchResult { space, space_name, path, entry, can_edit, is_near, passage } = result;
         let passage = passage
             .into_iter()
             .map(|part| PassagePart { text: part.text, is_match: part.is_match })
             .collect();
-        Self { space, space_name, path: text(path), entry: entry.into(), can_edit, passage }
+        Self { space, space_name, path: text(path), entry: entry.into(), can_edit, is_near, passage }
     }
 }
 

@@ -8,8 +8,8 @@ use crate::shared::{self, TIEBREAK, number_field_name, text_field_name};
 use crate::{Change, Document, NumberField, Query, TextField};
 use std::ops::Bound;
 use tantivy::query::{
-    AllQuery, BooleanQuery, BoostQuery, ConstScoreQuery, EmptyQuery, Occur, PhraseQuery, RangeQuery,
-    TermQuery, TermSetQuery,
+    AllQuery, BooleanQuery, BoostQuery, ConstScoreQuery, EmptyQuery, FuzzyTermQuery, Occur, PhraseQuery,
+    RangeQuery, RegexQuery, TermQuery, TermSetQuery,
 };
 use tantivy::schema::{
     FAST, Field, INDEXED, IndexRecordOption, STORED, Schema, TextFieldIndexing, TextOptions,
@@ -155,6 +155,15 @@ impl Fields {
                 // UTF-8 never contains this byte.
                 end.append_bytes(&[0xff]);
                 constant(Box::new(RangeQuery::new(Bound::Included(first), Bound::Excluded(end))), 1.0)
+            }
+            Query::Pattern(field, pattern) => {
+                match RegexQuery::from_pattern(pattern, self.term(*field, "").field()) {
+                    Ok(query) => constant(Box::new(query), 1.0),
+                    Err(_) => Box::new(EmptyQuery),
+                }
+            }
+            Query::Typo(field, term) => {
+                constant(Box::new(FuzzyTermQuery::new(self.term(*field, term), 1, true)), 1.0)
             }
             Query::Keywords(keywords) => match keywords.as_slice() {
                 [] => Box::new(EmptyQuery),

@@ -72,6 +72,13 @@ pub fn query(wanted: &Query) -> Value {
         Query::Prefix(field, prefix) => {
             json!({ "prefix": { text_field_name(*field): shared::query_term(prefix) } })
         }
+        Query::Pattern(field, pattern) => {
+            json!({ "regexp": { text_field_name(*field): { "value": pattern, "flags": "NONE" } } })
+        }
+        // The default keeps only the best terms, so the result would depend on other people's files.
+        Query::Typo(field, term) => {
+            json!({ "fuzzy": { text_field_name(*field): { "value": term, "fuzziness": 1, "rewrite": "constant_score" } } })
+        }
         Query::Keywords(keywords) => json!({ "terms": { "keywords": keywords } }),
         Query::Range(field, range) => {
             json!({ "range": { number_field_name(*field): { "gte": range.start(), "lte": range.end() } } })

@@ -19,6 +19,7 @@ const UTC_OFFSET_MINUTES_MAX: u32 = 18 * 60;
 /// Bytes of a person's name: the length of the longest address.
 const PERSON_BYTES_MAX: usize = 254;
 
+#[derive(Clone)]
 pub struct Criteria {
     /// Its dates and sizes include those of the request's fields.
     pub parsed: Parsed,
@@ -110,6 +111,14 @@ impl Criteria {
         Ok(Self { parsed, kinds, authors, order: request.order })
     }
 
+    /// The search for folders whose name has `word`.
+    pub fn of_folders(word: &Word) -> Self {
+        let by_name = |word: &Word| Word { in_content: false, ..word.clone() };
+        let words = vec![Word { others: word.others.iter().map(by_name).collect(), ..by_name(word) }];
+        let parsed = Parsed { words, ..Parsed::default() };
+        Self { parsed, kinds: vec![Kind::Folder], authors: None, order: SortOrder::Relevance }
+    }
+
     /// Whether the filters contradict each other.
     pub fn is_impossible(&self) -> bool {
         let is_empty = [&self.parsed.bytes, &self.parsed.modified_ms]
@@ -119,14 +128,15 @@ impl Criteria {
         is_empty || self.kinds.is_empty()
     }
 
-    /// The words that are looked for in contents.
+    /// All forms of the words that are looked for in contents.
     pub fn content_words(&self) -> Vec<Word> {
-        self.parsed.words.iter().filter(|word| word.in_content).cloned().collect()
+        let forms = self.parsed.words.iter().flat_map(Word::forms).filter(|form| form.in_content);
+        forms.map(|form| Word { others: Vec::new(), ..form.clone() }).collect()
     }
 
     /// Whether a file with this name can match, if its content has the words that the name lacks.
     pub fn allows_name(&self, name: &Name) -> bool {
-        self.parsed.words.iter().all(|word| word.in_content || word.matches(name))
+        self.parsed.words.iter().all(|word| word.reaches_content() || word.matches(name))
             && !self.parsed.excluded.iter().any(|word| word.matches(name))
     }
 

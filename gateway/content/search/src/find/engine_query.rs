@@ -7,7 +7,10 @@ use super::criteria::Criteria;
 use crate::{
     Kind,
     record::keyword,
-    syntax::{Form, Word},
+    syntax::{
+        Form, Word,
+        near::{ENDING_LETTERS_MAX, NUMBER_LETTERS_MAX},
+    },
     terms,
 };
 use holdfast_core::ids::NodeId;
@@ -21,6 +24,12 @@ const NAME_WORD: f32 = 1000.0;
 const NAME_PREFIX: f32 = 500.0;
 const NAME_PART: f32 = 50.0;
 const CONTENT_PHRASE: f32 = 3.0;
+
+/// A folder's name counts less than the file's, and more than the content.
+const FOLDER: f32 = 20.0;
+
+/// A near form in a name counts this many times as much as in a content. A typo does not: it is often another word.
+const NAME_NEAR: f32 = 20.0;
 
 fn boost(query: Query, weight: f32) -> Query {
     Query::Boost(Box::new(query), weight)
@@ -45,11 +54,37 @@ fn name_contains(text: &str) -> Query {
     }
 }
 
-/// For a glob, this also finds names that do not match.
+/// The terms that a form accepts. A closer term matches more of a word's forms, and so ranks higher.
+fn accepted(field: TextField, word: &Word) -> Query {
+    let text = &word.text;
+    match word.form {
+        Form::Stem => Query::Pattern(field, format!("{text}.{{0,{ENDING_LETTERS_MAX}}}")),
+        Form::Part => Query::Pattern(field, format!(".*{text}.*")),
+        Form::Digits => Query::Pattern(field, format!("[a-z]{{1,{NUMBER_LETTERS_MAX}}}{text}")),
+        Form::Typo => Query::Typo(field, text.clone()),
+        Form::Plain | Form::Whole | Form::Prefix | Form::Glob => Query::Phrase(field, word.terms.clone()),
+    }
+}
+
+fn any(mut queries: Vec<Query>) -> Query {
+    if queries.len() == 1 { queries.remove(0) } else { Query::Any(queries) }
+}
+
+/// The files whose name or folder has one of the word's forms.
 fn in_name(word: &Word) -> Query {
+    let folders = word.folders.iter().copied().map(keyword::folder);
+    let in_folders = (!word.folders.is_empty()).then(|| boost(Query::Keywords(folders.collect()), FOLDER));
+    any(word.forms().map(form_in_name).chain(in_folders).collect())
+}
+
+/// For a glob, this also finds names that do not match.
+fn form_in_name(word: &Word) -> Query {
     let whole = || boost(Query::Phrase(TextField::Name, word.terms.clone()), NAME_WORD);
     match word.form {
         Form::Whole => whole(),
+        Form::Typo => accepted(TextField::Name, word),
+        Form::Stem | Form::Digits => boost(accepted(TextField::Name, word), NAME_NEAR),
+        Form::Part => boost(name_contains(&word.text), NAME_NEAR),
         Form::Plain | Form::Prefix => {
             let mut any = vec![boost(name_contains(&word.text), NAME_PART)];
             any.extend((!word.terms.is_empty()).then(whole));
@@ -73,19 +108,23 @@ fn in_name(word: &Word) -> Query {
 }
 
 fn in_content(word: &Word) -> Query {
+    any(word.forms().filter(|form| form.in_content).map(form_in_content).collect())
+}
+
+fn form_in_content(word: &Word) -> Query {
     match word.terms.split_last().filter(|_| word.form == Form::Prefix) {
         Some((last, before)) => {
             let mut must = vec![Query::Prefix(TextField::Content, last.clone())];
             must.extend((!before.is_empty()).then(|| Query::Phrase(TextField::Content, before.to_vec())));
             all(must, Vec::new())
         }
-        None => Query::Phrase(TextField::Content, word.terms.clone()),
+        None => accepted(TextField::Content, word),
     }
 }
 
 /// The documents of these nodes whose content has one of the words.
 pub fn contents_with_any(nodes: &[NodeId], words: &[Word]) -> Query {
-    let words = words.iter().filter(|word| word.in_content).map(in_content).collect();
+    let words = words.iter().filter(|word| word.reaches_content()).map(in_content).collect();
     filtered(vec![Query::Keywords(nodes.iter().copied().map(keyword::node).collect()), Query::Any(words)])
 }
 
@@ -127,7 +166,7 @@ fn extensions(extensions: &[String]) -> Query {
 /// Excluded words are applied to names only. Their contents are checked after authorization.
 pub fn of(criteria: &Criteria, filter: Vec<Query>) -> Query {
     let parsed = &criteria.parsed;
-    let anywhere = |word: &Word| match word.in_content {
+    let anywhere = |word: &Word| match word.reaches_content() {
         true => Query::Any(vec![in_name(word), all(vec![in_content(word)], vec![in_name(word)])]),
         false => in_name(word),
     };

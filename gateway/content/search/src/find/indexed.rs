@@ -1,10 +1,10 @@
 //! The results that the index proposes. Each is checked against the current state before it counts.
 
-use super::{Cursor, Finder, engine_query};
+use super::{Criteria, Cursor, Finder, engine_query};
 use crate::{
     SearchResult, SortOrder, mode, node_states, passage,
     record::{Record, content_key, keyword},
-    syntax::{Name, Word},
+    syntax::{Form, Name, Word, near},
 };
 use holdfast_core::ids::{BucketId, NodeId};
 use holdfast_gateway_bucket::Result;
@@ -32,6 +32,10 @@ const TEXTS_AT_ONCE: usize = 8;
 /// After this time, the passages of a page no longer look for other spellings far into a text.
 const PASSAGE_TIME: Duration = Duration::from_millis(100);
 
+/// Folders whose name can stand in for one word, and the most words for which they are looked up.
+const FOLDERS_MAX: usize = 30;
+const PATH_WORDS_MAX: usize = 6;
+
 /// A hit that the caller may see.
 struct Visible {
     result: SearchResult,
@@ -57,8 +61,7 @@ impl Finder {
         let scope = engine_query::within(
             self.scope.roots.iter().filter(|root| buckets.contains(&root.bucket.bucket.id)),
         );
-        let mut filters = engine_query::filters(&self.criteria, scope);
-        let query = engine_query::of(&self.criteria, filters.clone());
+        let mut filters = engine_query::filters(&self.criteria, scope.clone());
         let words = self.criteria.content_words();
         if !words.is_empty() {
             // Counted first, so that a text that is indexed between the two queries is in one of them.
@@ -69,42 +72,87 @@ impl Finder {
                 return Ok(false);
             }
         }
-        let Some(visible) = self.visible_hits(&*engine, &query).await? else {
+        let (end, exact) = (self.shown + self.limit, self.criteria.clone());
+        let Some(mut visible) = self.visible_hits(&*engine, &exact, &scope, end + 1, BTreeSet::new()).await?
+        else {
             self.incomplete = true;
             return Ok(false);
         };
-        let end = self.shown + self.limit;
+        let (exact_hits, mut near_words) = (visible.len(), Vec::new());
+        if self.adds_near && exact_hits <= end {
+            let wide = self.widened(&*engine, &scope).await?;
+            if wide.parsed != exact.parsed {
+                // Not excluded in the engine: a file's absence would tell that a content matches which the caller may not read.
+                let seen = visible.iter().map(|hit| hit.result.entry.node).collect();
+                let found = self.visible_hits(&*engine, &wide, &scope, end + 1 - exact_hits, seen).await?;
+                self.incomplete |= found.is_none();
+                visible.extend(found.into_iter().flatten());
+                visible[exact_hits..].iter_mut().for_each(|hit| hit.result.is_near = true);
+                near_words = wide.content_words();
+            }
+        }
         self.next = (visible.len() > end).then_some(Cursor { shown: end, scan: None });
         let mut page: Vec<Visible> = visible.into_iter().take(end).skip(self.shown).collect();
-        if !words.is_empty() {
-            self.add_passages(&*engine, &mut page, &words).await;
-        }
+        let first_near = page.partition_point(|hit| !hit.result.is_near);
+        let (exact_page, near_page) = page.split_at_mut(first_near);
+        // If the engine fails, results stay without a passage.
+        let matching = self.with_any(&*engine, exact_page, &words).await.unwrap_or_default();
+        let hits = exact_page.iter_mut().filter(|hit| matching.contains(&hit.result.entry.node));
+        self.add_passages(&*engine, hits.collect(), &words).await;
+        let hits = near_page.iter_mut().filter(|hit| hit.text.is_some() && !near_words.is_empty());
+        self.add_passages(&*engine, hits.collect(), &near_words).await;
         self.results = page.into_iter().map(|hit| hit.result).collect();
         Ok(true)
     }
 
-    /// The visible hits from the first one on, until one beyond this page. `None` if the engine fails.
-    async fn visible_hits(&mut self, engine: &dyn Engine, query: &Query) -> Result<Option<Vec<Visible>>> {
-        let order = match self.criteria.order {
+    /// The criteria with each word's near forms, and with the folders that the caller can see and that have it in their name.
+    async fn widened(&mut self, engine: &dyn Engine, scope: &Query) -> Result<Criteria> {
+        let mut wide = self.criteria.clone();
+        let words = std::mem::take(&mut wide.parsed.words);
+        wide.parsed.words = near::widen(&words);
+        // With one word, the folder itself is the result.
+        if (2..=PATH_WORDS_MAX).contains(&words.len()) {
+            let pairs = words.iter().zip(&mut wide.parsed.words);
+            for (word, wide) in pairs.filter(|(word, _)| word.form == Form::Plain && word.in_content) {
+                let folders = self
+                    .visible_hits(engine, &Criteria::of_folders(word), scope, FOLDERS_MAX, BTreeSet::new())
+                    .await?;
+                self.incomplete |= folders.is_none();
+                wide.folders =
+                    folders.iter().flatten().take(FOLDERS_MAX).map(|hit| hit.result.entry.node).collect();
+            }
+        }
+        Ok(wide)
+    }
+
+    /// The visible hits from the first one on that are not `seen`, until there are `wanted`. `None` if the engine fails.
+    async fn visible_hits(
+        &mut self,
+        engine: &dyn Engine,
+        criteria: &Criteria,
+        scope: &Query,
+        wanted: usize,
+        mut seen: BTreeSet<NodeId>,
+    ) -> Result<Option<Vec<Visible>>> {
+        let query = &engine_query::of(criteria, engine_query::filters(criteria, scope.clone()));
+        let order = match criteria.order {
             SortOrder::Relevance => Order::Relevance,
             SortOrder::Newest => Order::Descending(NumberField::Modified),
         };
-        let wanted = self.shown + self.limit + 1;
-        let (mut visible, mut seen) = (Vec::<Visible>::new(), BTreeSet::new());
+        let mut visible = Vec::<Visible>::new();
         let jitter = usize::from(rand::random::<u16>()) % LIMIT_JITTER;
         let (rejected_max, window) = (REJECTED_MAX + jitter, WINDOW_MAX - jitter);
-        let (mut skip, mut checked, mut batch) = (0, 0, wanted + SPARE_HITS);
+        let (mut skip, mut checked, mut batch) = (0, 0, seen.len() + wanted + SPARE_HITS);
         loop {
             let Some(hits) = self.search.answer(engine.search(query, order, skip, batch)).await else {
                 return Ok(None);
             };
             let mut records: Vec<Record> = hits.iter().filter_map(|hit| Record::parse(&hit.record)).collect();
             // The index can change between two queries, and its answer to a glob is too wide.
-            records.retain(|record| {
-                seen.insert(record.node) && self.criteria.allows_name(&Name::new(&record.name))
-            });
+            records
+                .retain(|record| seen.insert(record.node) && criteria.allows_name(&Name::new(&record.name)));
             for some in records.chunks(NODES_MAX) {
-                let Some(found) = self.check_all(engine, some).await? else { return Ok(None) };
+                let Some(found) = self.check_all(engine, criteria, some).await? else { return Ok(None) };
                 visible.extend(found);
                 checked += some.len();
                 if visible.len() >= wanted {
@@ -125,27 +173,38 @@ impl Finder {
     }
 
     /// The visible ones among `records`, in order. `None` if the engine fails.
-    async fn check_all(&mut self, engine: &dyn Engine, records: &[Record]) -> Result<Option<Vec<Visible>>> {
+    async fn check_all(
+        &mut self,
+        engine: &dyn Engine,
+        criteria: &Criteria,
+        records: &[Record],
+    ) -> Result<Option<Vec<Visible>>> {
         let nodes: Vec<NodeId> = records.iter().map(|record| record.node).collect();
         let states = node_states(self.search.files().gateway().meta(), &nodes).await?;
         let mut visible = Vec::new();
         for (record, state) in records.iter().zip(states) {
             if let Some(state) = state {
-                visible.extend(self.check(record, state).await?);
+                visible.extend(self.check(criteria, record, state).await?);
             }
         }
-        let Some(excluded) = self.with_any(engine, &visible, &self.criteria.parsed.excluded).await else {
+        let Some(excluded) = self.with_any(engine, &visible, &criteria.parsed.excluded).await else {
             return Ok(None);
         };
         visible.retain(|hit| !excluded.contains(&hit.result.entry.node));
         Ok(Some(visible))
     }
 
-    async fn check(&mut self, record: &Record, state: NodeState) -> Result<Option<Visible>> {
+    async fn check(
+        &mut self,
+        criteria: &Criteria,
+        record: &Record,
+        state: NodeState,
+    ) -> Result<Option<Visible>> {
         let text = content_key(&state).filter(|key| record.content_key() == Some(key.as_str()));
+        let ancestors = state.ancestors.clone();
         let candidate = Candidate::from(state);
         let name = Name::new(&String::from_utf8_lossy(&candidate.entry.name));
-        if !self.criteria.passes_filters(&candidate) || !self.criteria.allows_name(&name) {
+        if !criteria.passes_filters(&candidate) || !criteria.allows_name(&name) {
             return Ok(None);
         }
         let Some((root, result)) = self.scope.authorize(&candidate).await? else { return Ok(None) };
@@ -155,8 +214,11 @@ impl Finder {
             && space.cipher_of(&candidate.extra).await.is_ok();
         // The engine found a word in the content only if the indexed name lacks it.
         let indexed_name = Name::new(&record.name);
-        let is_met = |word: &Word| word.matches(&name) || may_use_text && !word.matches(&indexed_name);
-        let is_match = self.criteria.parsed.words.iter().all(is_met);
+        let is_met = |word: &Word| {
+            word.matches_path(&ancestors, &name)
+                || may_use_text && !word.matches_path(&record.ancestors, &indexed_name)
+        };
+        let is_match = criteria.parsed.words.iter().all(is_met);
         Ok(is_match.then(|| Visible { result, text: text.filter(|_| may_use_text) }))
     }
 
@@ -183,11 +245,7 @@ impl Finder {
         )
     }
 
-    /// If the engine fails, results stay without a passage.
-    async fn add_passages(&self, engine: &dyn Engine, page: &mut [Visible], words: &[Word]) {
-        let Some(matching) = self.with_any(engine, page, words).await else { return };
-        let mut hits: Vec<&mut Visible> =
-            page.iter_mut().filter(|hit| matching.contains(&hit.result.entry.node)).collect();
+    async fn add_passages(&self, engine: &dyn Engine, mut hits: Vec<&mut Visible>, words: &[Word]) {
         let deadline = Instant::now() + PASSAGE_TIME;
         for some in hits.chunks_mut(TEXTS_AT_ONCE) {
             let ids: Vec<String> = some.iter().map(|hit| Record::id(hit.result.entry.node)).collect();

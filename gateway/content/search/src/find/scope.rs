@@ -127,7 +127,18 @@ impl Scope {
             let root = &self.roots[number];
             let (space, space_name, entry) =
                 (root.space.clone(), root.space_name.clone(), candidate.entry.clone());
-            (number, SearchResult { space, space_name, path, entry, can_edit, passage: Vec::new() })
+            (
+                number,
+                SearchResult {
+                    space,
+                    space_name,
+                    path,
+                    entry,
+                    can_edit,
+                    is_near: false,
+                    passage: Vec::new(),
+                },
+            )
         }))
     }
 

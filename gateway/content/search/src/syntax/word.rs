@@ -1,13 +1,16 @@
 //! A word, a phrase or a glob of a search, and which names it matches.
 
+use super::near::{ENDING_LETTERS_MAX, NUMBER_LETTERS_MAX};
 use crate::terms;
+use holdfast_core::ids::NodeId;
 
 /// Characters that a prefix needs to be looked for in contents. A shorter one begins too many different terms.
 const CONTENT_PREFIX_CHARS_MIN: usize = 3;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Form {
     /// Whole terms in a content, or any part of a name.
+    #[default]
     Plain,
     /// Whole terms in a content or a name.
     Whole,
@@ -15,9 +18,17 @@ pub enum Form {
     Prefix,
     /// A pattern for the whole name, with `*` and `?`.
     Glob,
+    /// One term with a short ending. This and the following are near forms.
+    Stem,
+    /// A part of one term.
+    Part,
+    /// One term, but for one typo.
+    Typo,
+    /// The digits of one term, after a few letters.
+    Digits,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Word {
     pub form: Form,
     /// The normalized text, without the star of a prefix. Never empty.
@@ -26,6 +37,12 @@ pub struct Word {
     pub terms: Vec<String>,
     /// Whether contents are searched too. If so, there are terms.
     pub in_content: bool,
+    /// The word before normalization.
+    pub typed: String,
+    /// Words that match in this one's place: those after `OR`, and near forms. They have no others themselves.
+    pub others: Vec<Word>,
+    /// Folders whose name has the word. All below them match in its place.
+    pub folders: Vec<NodeId>,
 }
 
 /// A file's name, prepared for matching.
@@ -62,7 +79,7 @@ impl Word {
         let is_long_enough =
             |last: &String| form != Form::Prefix || last.chars().count() >= CONTENT_PREFIX_CHARS_MIN;
         let in_content = !is_name_only && terms.last().is_some_and(is_long_enough);
-        let word = Self { form, text, terms, in_content };
+        let word = Self { form, text, terms, in_content, typed: typed.to_owned(), ..Self::default() };
         Some(if is_quoted { word.whole() } else { word })
     }
 
@@ -75,13 +92,44 @@ impl Word {
         }
     }
 
-    /// Whether `term` can be the word's term at `position`.
+    /// The word itself, and its others.
+    pub fn forms(&self) -> impl Iterator<Item = &Self> {
+        std::iter::once(self).chain(&self.others)
+    }
+
+    /// Whether one of the forms is looked for in contents.
+    pub fn reaches_content(&self) -> bool {
+        self.forms().any(|form| form.in_content)
+    }
+
+    /// Whether `term` can be the word's own term at `position`.
     pub fn accepts(&self, position: usize, term: &str) -> bool {
-        let can_go_on = self.form == Form::Prefix && position + 1 == self.terms.len();
-        self.terms.get(position).is_some_and(|own| own == term || can_go_on && term.starts_with(own.as_str()))
+        let Some(own) = self.terms.get(position).map(String::as_str) else { return false };
+        match self.form {
+            Form::Prefix if position + 1 == self.terms.len() => term.starts_with(own),
+            Form::Stem => {
+                term.strip_prefix(own).is_some_and(|ending| ending.chars().count() <= ENDING_LETTERS_MAX)
+            }
+            Form::Part => term.contains(own),
+            Form::Typo => term.len().abs_diff(own.len()) <= 4 && strsim::osa_distance(own, term) <= 1,
+            Form::Digits => term.strip_suffix(own).is_some_and(|letters| {
+                (1..=NUMBER_LETTERS_MAX).contains(&letters.len())
+                    && letters.bytes().all(|byte| byte.is_ascii_lowercase())
+            }),
+            Form::Plain | Form::Whole | Form::Prefix | Form::Glob => term == own,
+        }
     }
 
     pub fn matches(&self, name: &Name) -> bool {
+        self.forms().any(|form| form.matches_itself(name))
+    }
+
+    /// Whether the name matches, or one of these folders above it.
+    pub fn matches_path(&self, ancestors: &[NodeId], name: &Name) -> bool {
+        self.matches(name) || self.folders.iter().any(|folder| ancestors.contains(folder))
+    }
+
+    fn matches_itself(&self, name: &Name) -> bool {
         let has_terms = || {
             !self.terms.is_empty() && name.terms.windows(self.terms.len()).any(|terms| terms == self.terms)
         };
@@ -89,12 +137,17 @@ impl Word {
             Form::Plain | Form::Prefix => name.text.contains(&self.text) || has_terms(),
             Form::Whole => has_terms(),
             Form::Glob => matches_glob(&self.text, &name.text),
+            Form::Stem | Form::Part | Form::Typo | Form::Digits => {
+                name.terms.iter().any(|term| self.accepts(0, term))
+            }
         }
     }
 
     /// Texts that every matching name contains, once it is normalized.
     pub fn literals(&self) -> Vec<&str> {
         match self.form {
+            _ if !self.others.is_empty() => Vec::new(),
+            Form::Stem | Form::Part | Form::Typo | Form::Digits => Vec::new(),
             Form::Glob => self.text.split(['*', '?']).filter(|literal| !literal.is_empty()).collect(),
             Form::Plain | Form::Whole | Form::Prefix if self.terms.is_empty() => vec![self.text.as_str()],
             Form::Plain | Form::Whole | Form::Prefix => self.terms.iter().map(String::as_str).collect(),

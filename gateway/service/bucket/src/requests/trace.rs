@@ -100,9 +100,15 @@ pub struct TraceFilter {
 
 impl TraceFilter {
     fn matches(&self, record: &Record) -> bool {
+        let is_of = |user: &str| {
+            // A request with a wrong signature is nobody's, but its error names the key.
+            let signer = record.error.as_deref().and_then(|error| error.split_once(" for the access key "));
+            [record.user.as_deref(), record.access_key.as_deref(), signer.map(|(_, key)| key)]
+                .contains(&Some(user))
+        };
         let is_slower = |least: u64| !record.waits_for_changes && record.duration_ms >= least as f64;
         (self.bucket.is_none() || self.bucket == record.bucket)
-            && (self.user.is_none() || self.user == record.user || self.user == record.access_key)
+            && self.user.as_deref().is_none_or(is_of)
             && (self.errors != Some(true)
                 || record.status >= 400
                 || record.error.is_some()

@@ -10,19 +10,10 @@ import type { Bucket } from './bucket';
 const AUTOMATIC_OBJECTS = 100_000;
 
 async function scan(bucket: string, signal: AbortSignal) {
-  const sum = { current: 0, old_versions: 0, trash: 0 };
-  let after: string | undefined;
-  for (;;) {
-    const params = { path: { bucket }, query: { after } };
-    const { versions, totals, next } = await unwrap(
-      admin.GET('/v1/buckets/{bucket}/usage', { params, signal }),
-    );
-    sum.current += versions.current;
-    sum.old_versions += versions.old_versions;
-    sum.trash += versions.trash;
-    if (next == null) return { ...sum, ...totals };
-    after = next;
-  }
+  const { versions, totals } = await unwrap(
+    admin.GET('/v1/buckets/{bucket}/usage', { params: { path: { bucket } }, signal }),
+  );
+  return { ...versions, ...totals };
 }
 
 export function Contents({ bucket }: { bucket: Bucket }) {
