@@ -233,8 +233,11 @@ impl Service {
             let text = "Holdfast has only version 3 of MinIO's admin API";
             return Err(Error::new(StatusCode::UPGRADE_REQUIRED, "XMinioAdminVersionMismatch", text));
         };
-        let (work, request_form, response_form) =
-            route(head.method.as_str(), name).ok_or_else(|| unsupported(name))?;
+        // Every release of `holdfast migrate` takes a source that reports its usage for MinIO.
+        let is_migration = head.headers.get(header::USER_AGENT).is_none_or(|agent| agent == "holdfast");
+        let (work, request_form, response_form) = route(head.method.as_str(), name)
+            .filter(|(work, ..)| !(is_migration && matches!(work, Work::Usage)))
+            .ok_or_else(|| unsupported(name))?;
         Meter::note(|facts| facts.operation = name.to_owned());
         let body = body.ok_or_else(|| {
             Error::invalid(format!(

@@ -465,12 +465,16 @@ fn an_encrypting_minio_migrates_with_its_settings_and_without_false_alarms() {
             .for_each(|(key, content)| source.client.put(&format!("/{bucket}/{key}"), content.as_bytes()));
     }
     source.mc.run("mc mb s/uploading");
-    assert_eq!(source.client.request("POST", "/uploading/big", &[("uploads", "")], b"").status, 200);
+    let upload = source
+        .client
+        .request("POST", "/uploading/big", &[("uploads", "")], b"")
+        .elements("UploadId")
+        .remove(0);
     let checked = migration(&minio.s3, &["--check"]).output().expect("it runs");
     let said = String::from_utf8_lossy(&[checked.stdout, checked.stderr].concat()).into_owned();
     let reported = Vec::from_iter(said.lines().filter(|line| line.contains("that of big")));
     assert!(!reported.is_empty() && reported.iter().all(|line| line.contains("uploading")), "{said}");
-    source.mc.run("mc rm --incomplete s/uploading/big");
+    source.client.request("DELETE", "/uploading/big", &[("uploadId", &upload)], b"");
     let to = format!("http://{}", server.s3);
     for options in [&["--check"][..], &["--to", &to], &["--to", &to], &["--to", &to, "--verify"]] {
         let said = run(migration(&minio.s3, options));

@@ -22,11 +22,11 @@ fn every_front_end_is_traced_without_secrets_and_counts_as_traffic() {
     let expected = [
         "Web GET /api/v1/content 200 docs/plan.txt user=alice",
         "WebDAV GET 200 docs/plan.txt user=alice",
-        "Nextcloud GET 200 alice/own.txt user=alice",
+        "Nextcloud GET 200 docs/own.txt user=alice",
         "Sync Fetch",
         "Link GET 200 docs user=(link of alice)",
     ];
-    eventually("all front ends are traced", || {
+    let is_complete = (0..10).any(|_| {
         traced += &std::thread::scope(|scope| {
             let tracing = scope.spawn(|| trace(&world, &["--for", "3s"]));
             while !tracing.is_finished() {
@@ -41,6 +41,7 @@ fn every_front_end_is_traced_without_secrets_and_counts_as_traffic() {
         });
         expected.iter().all(|line| traced.contains(line))
     });
+    assert!(is_complete, "{traced}");
     assert!(
         traced.contains("device=\"laptop\"") && !traced.contains(link.rsplit('/').next().expect("a secret")),
         "{traced}"

@@ -57,16 +57,18 @@ fn of_letters(word: &Word, term: &str) -> Vec<Word> {
             ..5 if spelling != term => 0,
             ..3 => 0,
             3 => 3,
-            4 if spelling.ends_with('s') => 3,
+            4 if spelling.ends_with(['s', 'y']) => 3,
             4 | 5 => 4,
             6 | 7 => letters - 2,
             _ => letters - 3,
         };
-        let stem = spelling.chars().take(kept).collect::<String>();
+        let start = |letters: usize| spelling.chars().take(letters).collect::<String>();
+        let (stem, long_stem) = (start(kept), start(letters.saturating_sub(1)));
         for (kind, text, applies) in [
             (Form::Whole, &spelling, spelling != term),
             (Form::Prefix, &spelling, kept > 0),
             (Form::Stem, &stem, kept > 0),
+            (Form::Stem, &long_stem, kept > 0 && kept + 1 < letters),
             (Form::Part, &spelling, letters >= FUZZY_LETTERS_MIN),
             (Form::Typo, &spelling, letters >= FUZZY_LETTERS_MIN && spelling == term),
         ] {
