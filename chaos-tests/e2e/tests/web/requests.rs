@@ -60,7 +60,7 @@ fn every_front_end_is_traced_without_secrets_and_counts_as_traffic() {
     refused(admin.admin("GET", "/buckets/docs/usage?prefix=plan", Value::Null), 403);
     refused(admin.admin("GET", "/buckets/docs/usage?after=000000", Value::Null), 403);
     let usage = ok(admin.admin("GET", "/buckets/docs/usage", Value::Null));
-    assert_eq!((&usage["versions"]["current"], &usage["folders"]), (&json!(6), &json!({})));
+    assert_eq!((&usage["versions"]["current"], &usage["folders"]), (&json!(10), &json!({})));
     assert_eq!(each(&ok(admin.admin("GET", "/top", Value::Null))["users"], "name")[0], "alice");
     eventually("the console has the traffic", || {
         let points = ok(admin.admin("GET", "/traffic?hours=1", Value::Null))["points"].take();

@@ -1,9 +1,10 @@
-//! Answers a search: first from the index, then by scanning the names that the index does not have.
+//! Answers a search: first from the index, then by scanning the names that the index does not have, then with near matches.
 
 mod criteria;
 mod cursor;
 mod engine_query;
 mod indexed;
+mod near_hits;
 mod scan;
 mod scope;
 
@@ -11,7 +12,7 @@ use crate::{EngineSettings, Search, SearchPage, SearchRequest, SearchResult, mod
 use criteria::Criteria;
 use cursor::Cursor;
 use holdfast_boxed::boxed;
-use holdfast_core::ids::BucketId;
+use holdfast_core::ids::{BucketId, NodeId};
 use holdfast_gateway_bucket::{
     BucketView, ErrorKind, GatewayError, Result,
     admission::{Party, Work},
@@ -51,7 +52,8 @@ struct Finder {
     /// Results of earlier pages.
     shown: usize,
     limit: usize,
-    adds_near: bool,
+    /// The exact matches of the index, if this page has looked for them.
+    exact_nodes: Option<BTreeSet<NodeId>>,
     results: Vec<SearchResult>,
     next: Option<Cursor>,
     incomplete: bool,
@@ -82,16 +84,20 @@ impl Search {
             scope,
             shown: cursor.shown,
             limit: limit.min(RESULTS_MAX - cursor.shown),
-            adds_near: request.adds_near,
+            exact_nodes: None,
             results: Vec::new(),
             next: None,
         };
         let mut indexed = finder.indexed_buckets().await?;
-        if cursor.scan.is_none() && !finder.search_index(&indexed).await? {
+        let is_exact = cursor.exact_results.is_none();
+        if is_exact && cursor.scan.is_none() && !finder.search_index(&indexed).await? {
             indexed.clear();
         }
-        if finder.next.is_none() {
+        if is_exact && finder.next.is_none() {
             finder.scan(&indexed, cursor.scan).await?;
+        }
+        if request.adds_near && finder.next.is_none() {
+            finder.search_near(&indexed, cursor.exact_results).await?;
         }
         finder.scope.add_totals(&mut finder.results).await?;
         let next = finder.next.filter(|next| next.shown < RESULTS_MAX).map(|next| next.to_string());

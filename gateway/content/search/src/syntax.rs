@@ -137,6 +137,11 @@ impl Parsed {
     fn join_last_words(&mut self) -> Result<(), &'static str> {
         let (last, before) =
             (self.words.pop().ok_or(MISPLACED_OR)?, self.words.last_mut().ok_or(MISPLACED_OR)?);
+        // The engine's answer to a pattern is too wide, and would pass for a match in the content.
+        let forms = || before.forms().chain([&last]);
+        if forms().any(|word| word.form == Form::Glob) && forms().any(|word| word.in_content) {
+            return Err("OR cannot join a pattern and a word: use two patterns, as in *.pdf OR *.docx");
+        }
         before.others.push(last);
         Ok(())
     }

@@ -2,6 +2,7 @@
 
 use super::{Engine, documents, names, page, passage, results, until_found};
 use crate::client::{Web, ok, refused};
+use holdfast_e2e::devices::World;
 use serde_json::json;
 
 pub fn run(engine: &Engine) {
@@ -29,7 +30,7 @@ pub fn run(engine: &Engine) {
     for (query, expected) in QUERIES {
         until_found(&alice, query, expected);
     }
-    near_matches_follow_exact_ones(&alice);
+    near_matches_follow_exact_ones(&world, &alice);
     parameters_filter(&alice);
     results_describe_their_files(&alice);
     ranking_and_paging(&alice);
@@ -77,7 +78,7 @@ const QUERIES: &[(&str, &[&str])] = &[
     ("nightly by:alice", &[]),
 ];
 
-fn near_matches_follow_exact_ones(alice: &Web) {
+fn near_matches_follow_exact_ones(world: &World, alice: &Web) {
     alice.put(
         "docs",
         "near/Harbour/offer.txt",
@@ -107,6 +108,17 @@ fn near_matches_follow_exact_ones(alice: &Web) {
             && found.iter().zip(expected).all(|(found, start)| found.starts_with(start));
         assert!(is_expected, "{query}: {found:?}");
     }
+    // Also those of a bucket that is only scanned.
+    let plain = world.client();
+    plain.create_bucket("scanned");
+    plain.put("/scanned/laptop.bin", b"");
+    for limit in ["1", "30"] {
+        assert_eq!(
+            names(&results(alice, &[("q", "laptop"), ("limit", limit)])),
+            ["laptop.bin", "receipt.txt"]
+        );
+    }
+    ["/scanned/laptop.bin", "/scanned"].iter().for_each(|path| plain.delete(path));
     ok(alice.json("POST", "/files/delete", json!({ "space": "docs", "paths": ["near"] })));
 }
 

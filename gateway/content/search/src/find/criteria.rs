@@ -113,7 +113,7 @@ impl Criteria {
 
     /// The search for folders whose name has `word`.
     pub fn of_folders(word: &Word) -> Self {
-        let by_name = |word: &Word| Word { in_content: false, ..word.clone() };
+        let by_name = |word: &Word| Word { in_content: false, ..word.clone().whole() };
         let words = vec![Word { others: word.others.iter().map(by_name).collect(), ..by_name(word) }];
         let parsed = Parsed { words, ..Parsed::default() };
         Self { parsed, kinds: vec![Kind::Folder], authors: None, order: SortOrder::Relevance }

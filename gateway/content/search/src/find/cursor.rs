@@ -9,6 +9,8 @@ pub struct Cursor {
     pub shown: usize,
     /// Set once all results of the index were shown.
     pub scan: Option<Position>,
+    /// Set once all exact results were shown: their number, which is at most `shown`.
+    pub exact_results: Option<usize>,
 }
 
 /// Where the scan of names continues.
@@ -24,26 +26,30 @@ impl Cursor {
     /// The empty token is the first page.
     pub fn parse(token: &str) -> Option<Self> {
         let parts: Vec<&str> = token.splitn(5, '.').collect();
-        let (shown, scan) = match parts[..] {
+        let (shown, scan, exact_results) = match parts[..] {
             [""] => return Some(Self::default()),
-            [shown] => (shown, None),
+            [shown] => (shown, None, None),
+            [shown, exact] => (shown, None, Some(exact.parse().ok()?)),
             [shown, bucket, node, after] => {
                 let root = (bucket.parse().ok()?, node.parse().ok()?);
-                (shown, Some(Position { root, after: hex::decode(after).ok()? }))
+                (shown, Some(Position { root, after: hex::decode(after).ok()? }), None)
             }
             _ => return None,
         };
-        Some(Self { shown: shown.parse().ok().filter(|shown| *shown < RESULTS_MAX)?, scan })
+        let shown =
+            shown.parse().ok().filter(|shown| *shown < RESULTS_MAX && exact_results <= Some(*shown))?;
+        Some(Self { shown, scan, exact_results })
     }
 }
 
 impl fmt::Display for Cursor {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &self.scan {
-            Some(Position { root: (bucket, node), after }) => {
+        match (&self.scan, self.exact_results) {
+            (Some(Position { root: (bucket, node), after }), _) => {
                 write!(out, "{}.{bucket}.{node}.{}", self.shown, hex::encode(after))
             }
-            None => write!(out, "{}", self.shown),
+            (None, Some(exact)) => write!(out, "{}.{exact}", self.shown),
+            (None, None) => write!(out, "{}", self.shown),
         }
     }
 }
@@ -54,7 +60,7 @@ mod tests {
 
     #[test]
     fn only_valid_tokens_are_read() {
-        for token in ["30", "0.1.0.", "999.7.12.612f62"] {
+        for token in ["30", "30.12", "0.1.0.", "999.7.12.612f62"] {
             assert_eq!(Cursor::parse(token).unwrap().to_string(), token);
         }
         for token in ["1000", "-1", "x", "1.2", "1.2.3.z", "1.2.3.61.5"] {

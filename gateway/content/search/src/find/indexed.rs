@@ -1,10 +1,10 @@
 //! The results that the index proposes. Each is checked against the current state before it counts.
 
-use super::{Criteria, Cursor, Finder, engine_query};
+use super::{Criteria, Cursor, Finder, engine_query, near_hits};
 use crate::{
     SearchResult, SortOrder, mode, node_states, passage,
     record::{Record, content_key, keyword},
-    syntax::{Form, Name, Word, near},
+    syntax::{Name, Word},
 };
 use holdfast_core::ids::{BucketId, NodeId};
 use holdfast_gateway_bucket::Result;
@@ -32,15 +32,11 @@ const TEXTS_AT_ONCE: usize = 8;
 /// After this time, the passages of a page no longer look for other spellings far into a text.
 const PASSAGE_TIME: Duration = Duration::from_millis(100);
 
-/// Folders whose name can stand in for one word, and the most words for which they are looked up.
-const FOLDERS_MAX: usize = 30;
-const PATH_WORDS_MAX: usize = 6;
-
 /// A hit that the caller may see.
-struct Visible {
-    result: SearchResult,
+pub struct Visible {
+    pub result: SearchResult,
     /// The key of the indexed text, if that is current and the caller may read it.
-    text: Option<String>,
+    pub text: Option<String>,
 }
 
 impl Visible {
@@ -58,9 +54,7 @@ impl Finder {
         if buckets.is_empty() || self.criteria.is_impossible() {
             return Ok(true);
         }
-        let scope = engine_query::within(
-            self.scope.roots.iter().filter(|root| buckets.contains(&root.bucket.bucket.id)),
-        );
+        let scope = self.indexed_scope(buckets);
         let mut filters = engine_query::filters(&self.criteria, scope.clone());
         let words = self.criteria.content_words();
         if !words.is_empty() {
@@ -73,60 +67,28 @@ impl Finder {
             }
         }
         let (end, exact) = (self.shown + self.limit, self.criteria.clone());
-        let Some(mut visible) = self.visible_hits(&*engine, &exact, &scope, end + 1, BTreeSet::new()).await?
+        let Some(visible) = self.visible_hits(&*engine, &exact, &scope, end + 1, BTreeSet::new()).await?
         else {
             self.incomplete = true;
             return Ok(false);
         };
-        let (exact_hits, mut near_words) = (visible.len(), Vec::new());
-        if self.adds_near && exact_hits <= end {
-            let wide = self.widened(&*engine, &scope).await?;
-            if wide.parsed != exact.parsed {
-                // Not excluded in the engine: a file's absence would tell that a content matches which the caller may not read.
-                let seen = visible.iter().map(|hit| hit.result.entry.node).collect();
-                let found = self.visible_hits(&*engine, &wide, &scope, end + 1 - exact_hits, seen).await?;
-                self.incomplete |= found.is_none();
-                visible.extend(found.into_iter().flatten());
-                visible[exact_hits..].iter_mut().for_each(|hit| hit.result.is_near = true);
-                near_words = wide.content_words();
-            }
-        }
-        self.next = (visible.len() > end).then_some(Cursor { shown: end, scan: None });
+        self.next = (visible.len() > end).then_some(Cursor { shown: end, ..Cursor::default() });
+        self.exact_nodes = Some(near_hits::nodes(&visible));
         let mut page: Vec<Visible> = visible.into_iter().take(end).skip(self.shown).collect();
-        let first_near = page.partition_point(|hit| !hit.result.is_near);
-        let (exact_page, near_page) = page.split_at_mut(first_near);
         // If the engine fails, results stay without a passage.
-        let matching = self.with_any(&*engine, exact_page, &words).await.unwrap_or_default();
-        let hits = exact_page.iter_mut().filter(|hit| matching.contains(&hit.result.entry.node));
+        let matching = self.with_any(&*engine, &page, &words).await.unwrap_or_default();
+        let hits = page.iter_mut().filter(|hit| matching.contains(&hit.result.entry.node));
         self.add_passages(&*engine, hits.collect(), &words).await;
-        let hits = near_page.iter_mut().filter(|hit| hit.text.is_some() && !near_words.is_empty());
-        self.add_passages(&*engine, hits.collect(), &near_words).await;
         self.results = page.into_iter().map(|hit| hit.result).collect();
         Ok(true)
     }
 
-    /// The criteria with each word's near forms, and with the folders that the caller can see and that have it in their name.
-    async fn widened(&mut self, engine: &dyn Engine, scope: &Query) -> Result<Criteria> {
-        let mut wide = self.criteria.clone();
-        let words = std::mem::take(&mut wide.parsed.words);
-        wide.parsed.words = near::widen(&words);
-        // With one word, the folder itself is the result.
-        if (2..=PATH_WORDS_MAX).contains(&words.len()) {
-            let pairs = words.iter().zip(&mut wide.parsed.words);
-            for (word, wide) in pairs.filter(|(word, _)| word.form == Form::Plain && word.in_content) {
-                let folders = self
-                    .visible_hits(engine, &Criteria::of_folders(word), scope, FOLDERS_MAX, BTreeSet::new())
-                    .await?;
-                self.incomplete |= folders.is_none();
-                wide.folders =
-                    folders.iter().flatten().take(FOLDERS_MAX).map(|hit| hit.result.entry.node).collect();
-            }
-        }
-        Ok(wide)
+    pub(super) fn indexed_scope(&self, buckets: &BTreeSet<BucketId>) -> Query {
+        engine_query::within(self.scope.roots.iter().filter(|root| buckets.contains(&root.bucket.bucket.id)))
     }
 
     /// The visible hits from the first one on that are not `seen`, until there are `wanted`. `None` if the engine fails.
-    async fn visible_hits(
+    pub(super) async fn visible_hits(
         &mut self,
         engine: &dyn Engine,
         criteria: &Criteria,
@@ -245,7 +207,12 @@ impl Finder {
         )
     }
 
-    async fn add_passages(&self, engine: &dyn Engine, mut hits: Vec<&mut Visible>, words: &[Word]) {
+    pub(super) async fn add_passages(
+        &self,
+        engine: &dyn Engine,
+        mut hits: Vec<&mut Visible>,
+        words: &[Word],
+    ) {
         let deadline = Instant::now() + PASSAGE_TIME;
         for some in hits.chunks_mut(TEXTS_AT_ONCE) {
             let ids: Vec<String> = some.iter().map(|hit| Record::id(hit.result.entry.node)).collect();

@@ -55,7 +55,11 @@ impl Finder {
     }
 
     fn continue_at(&mut self, position: Position) {
-        self.next = Some(Cursor { shown: self.shown + self.results.len(), scan: Some(position) });
+        self.next = Some(Cursor {
+            shown: self.shown + self.results.len(),
+            scan: Some(position),
+            exact_results: None,
+        });
     }
 
     /// Scans one root from `position`, until its end or the end of the page.

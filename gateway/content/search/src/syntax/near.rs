@@ -27,53 +27,72 @@ const NUMBER_CHARS_MAX: usize = 34;
 /// A number up to this long is also cut in every two places.
 const SHORT_NUMBER_CHARS: usize = 12;
 
-/// Terms in the groupings of one search. OpenSearch takes 1,024 clauses, and a term is in up to four.
-const GROUPING_TERMS_MAX: usize = 180;
+/// An amount up to this long gets no grouping that looks like decimals: 30000 is not 300.00.
+const AMOUNT_DIGITS_MAX: usize = 7;
+
+/// Groupings in one search, and other spellings of one word. OpenSearch takes 1,024 clauses, and a form makes about four.
+const GROUPINGS_MAX: usize = 130;
+const SPELLINGS_MAX: usize = 2;
 
 fn form(form: Form, terms: Vec<String>, of: &Word) -> Word {
     Word { form, text: terms.join(" "), terms, in_content: of.in_content, ..Word::default() }
 }
 
-/// The word with `ue` for each `ü`, and with `u` for each `ue`. The same goes for `ä` and `ö`.
-fn spellings(typed: &str, term: &str) -> BTreeSet<String> {
+/// The word with `ue` for each `ü`, or with `u` for `ue`. The same goes for `ä` and `ö`.
+fn other_spellings(typed: &str, term: &str) -> Vec<String> {
     let umlauts = [("ä", "ae"), ("ö", "oe"), ("ü", "ue")];
     let spelled =
         umlauts.iter().fold(typed.to_lowercase(), |text, (umlaut, pair)| text.replace(umlaut, pair));
-    let mut all = BTreeSet::from([term.to_owned(), terms::of_text(&spelled)]);
-    all.insert(umlauts.iter().fold(term.to_owned(), |text, (_, pair)| text.replace(pair, &pair[..1])));
-    // In "Steuererklaerung", only one pair is an umlaut.
-    for (_, pair) in umlauts {
-        all.extend(term.match_indices(pair).take(2).map(|(at, _)| [&term[..=at], &term[at + 2..]].concat()));
-    }
+    let joined = umlauts.iter().fold(term.to_owned(), |text, (_, pair)| text.replace(pair, &pair[..1]));
+    // In "Steuererklaerung", the first pair is no umlaut.
+    let after_vowel = |at: usize| term[..at].ends_with(['a', 'e', 'q']);
+    let is_silent = |at: usize| at > 0 && term[..at].ends_with(['a', 'o', 'u']) && !after_vowel(at - 1);
+    let likely = term
+        .char_indices()
+        .filter(|(at, letter)| *letter != 'e' || !is_silent(*at))
+        .map(|(_, letter)| letter);
+    let mut all = Vec::from_iter(terms::list(&spelled).pop().into_iter().chain([likely.collect(), joined]));
+    all.retain(|spelling| spelling != term);
+    all.dedup();
+    all.truncate(SPELLINGS_MAX);
     all
 }
 
+/// The beginning that a word likely shares with its other forms. `None` for a word of two letters.
+fn stem(word: &str) -> Option<String> {
+    let letters = word.chars().count();
+    let kept = match letters {
+        ..3 => return None,
+        3 => 3,
+        4 if word.ends_with(|last: char| ['s', 'y'].contains(&last) || !last.is_ascii()) => 3,
+        5 if word.ends_with("xes") || word.ends_with("ses") => 3,
+        4 | 5 => 4,
+        6 | 7 => letters - 2,
+        _ => letters - 3,
+    };
+    Some(word.chars().take(kept).collect())
+}
+
 fn of_letters(word: &Word, term: &str) -> Vec<Word> {
-    let mut forms = Vec::new();
-    for spelling in spellings(&word.typed, term) {
-        let letters = spelling.chars().count();
-        let kept = match letters {
-            // Without its pair, "true" would begin "truck".
-            ..5 if spelling != term => 0,
-            ..3 => 0,
-            3 => 3,
-            4 if spelling.ends_with(['s', 'y']) => 3,
-            4 | 5 => 4,
-            6 | 7 => letters - 2,
-            _ => letters - 3,
-        };
-        let start = |letters: usize| spelling.chars().take(letters).collect::<String>();
-        let (stem, long_stem) = (start(kept), start(letters.saturating_sub(1)));
-        for (kind, text, applies) in [
-            (Form::Whole, &spelling, spelling != term),
-            (Form::Prefix, &spelling, kept > 0),
-            (Form::Stem, &stem, kept > 0),
-            (Form::Stem, &long_stem, kept > 0 && kept + 1 < letters),
-            (Form::Part, &spelling, letters >= FUZZY_LETTERS_MIN),
-            (Form::Typo, &spelling, letters >= FUZZY_LETTERS_MIN && spelling == term),
-        ] {
-            forms.extend(applies.then(|| form(kind, vec![text.clone()], word)));
-        }
+    let is_long = |text: &&str| text.chars().count() >= FUZZY_LETTERS_MIN;
+    let Some(short) = stem(term) else { return Vec::new() };
+    let long =
+        term.char_indices().last().map(|(last, _)| &term[..last]).filter(|long| long.len() > short.len());
+    let own = [
+        (Form::Prefix, Some(term)),
+        (Form::Stem, Some(short.as_str())),
+        (Form::Stem, long),
+        (Form::Part, [short.as_str(), term].into_iter().find(is_long)),
+        (Form::Typo, Some(term).filter(is_long)),
+    ];
+    let mut forms = Vec::from_iter(
+        own.into_iter().filter_map(|(kind, text)| Some(form(kind, vec![text?.to_owned()], word))),
+    );
+    for spelling in other_spellings(&word.typed, term) {
+        // Without its pair, "true" would begin "truck".
+        let stem = stem(&spelling).filter(|_| is_long(&spelling.as_str()));
+        forms.extend(stem.map(|stem| form(Form::Stem, vec![stem], word)));
+        forms.push(form(Form::Whole, vec![spelling], word));
     }
     forms
 }
@@ -83,14 +102,11 @@ fn groupings(number: &str) -> Vec<Vec<String>> {
     let (end, bytes) = (number.len(), number.as_bytes());
     let changes: Vec<usize> =
         (1..end).filter(|at| bytes[at - 1].is_ascii_digit() != bytes[*at].is_ascii_digit()).collect();
-    let thousands = |end: usize| (1..end).filter(move |at| (end - at).is_multiple_of(3));
-    let cents = end.saturating_sub(2).max(1);
     let mut cuts: Vec<Vec<usize>> = vec![
         Vec::new(),
         changes,
         (4..end).step_by(4).collect(),
-        thousands(end).collect(),
-        thousands(cents).chain([cents]).collect(),
+        (1..end).filter(|at| (end - at).is_multiple_of(3)).collect(),
         (2..end).step_by(2).collect(),
     ];
     cuts.extend((1..end).map(|at| vec![at]));
@@ -125,6 +141,7 @@ fn of_number(words: &[Word], budget: &mut usize) -> Vec<Word> {
         && words.len() == 1
         && !whole.is_empty()
         && decimals.len() <= 2
+        && first.text.strip_suffix(decimals.as_str()).is_some_and(|start| start.ends_with(['.', ',']))
     {
         // A spreadsheet has 1048.5 where a letter has 1,048.50.
         for decimals in [decimals.trim_end_matches('0').to_owned(), format!("{decimals:0<2}")] {
@@ -135,35 +152,36 @@ fn of_number(words: &[Word], budget: &mut usize) -> Vec<Word> {
             all.push(in_threes.chain(ending.clone()).collect());
             all.push([vec![whole], ending].concat());
         }
-    }
-    // A year or a short code in groups is something else: 20.26, or 1 2 3.
-    if number.len() >= FUZZY_LETTERS_MIN {
-        all.extend(groupings(&number));
     } else {
-        all.extend(
-            groupings(&number)
-                .into_iter()
-                .filter(|groups| !is_digits || groups.last().is_some_and(|last| last.len() >= 3)),
-        );
+        let is_amount = is_digits && number.len() <= AMOUNT_DIGITS_MAX;
+        all = groupings(&number);
+        all.retain(|groups| !is_amount || groups.last().is_some_and(|last| last.len() >= 3));
     }
     let mut seen = BTreeSet::from([typed]);
     all.retain(|groups| seen.insert(groups.clone()));
-    let fits = |groups: &Vec<String>| budget.checked_sub(groups.len()).map(|left| *budget = left).is_some();
-    let mut forms: Vec<Word> =
-        all.into_iter().take_while(fits).map(|groups| form(Form::Whole, groups, first)).collect();
-    forms.extend((is_digits && number.len() >= 4).then(|| form(Form::Digits, vec![number], first)));
+    all.truncate(*budget);
+    *budget -= all.len();
+    let mut forms: Vec<Word> = all.into_iter().map(|groups| form(Form::Whole, groups, first)).collect();
+    forms.extend(
+        (is_digits && words.len() == 1 && first.terms.len() == 1)
+            .then(|| form(Form::Digits, vec![number], first)),
+    );
     forms
 }
 
 /// The same words, each with its near forms. Quoted words and patterns get none.
 pub fn widen(words: &[Word]) -> Vec<Word> {
-    let (mut wide, mut budget) = (words.to_vec(), GROUPING_TERMS_MAX);
+    let (mut wide, mut budget) = (words.to_vec(), GROUPINGS_MAX);
     // A number that was typed in groups stands in for each of its groups.
     let is_code = |word: &Word| word.form == Form::Plain && word.text.len() <= NUMBER_LETTERS_MAX;
+    let is_group = |at: usize| words.get(at).is_some_and(has_digit);
+    // A British IBAN has a group of letters.
+    let in_number =
+        |at: usize| is_group(at) || (at > 0 && is_code(&words[at]) && is_group(at - 1) && is_group(at + 1));
     let (mut start, mut runs) = (0, Vec::new());
-    for run in words.chunk_by(|left, right| has_digit(left) && has_digit(right)) {
+    for run in Vec::from_iter((0..words.len()).map(in_number)).chunk_by(bool::eq) {
         let end = start + run.len();
-        if has_digit(&run[0]) {
+        if run[0] {
             runs.extend((run.len() > 1).then_some(start..end));
             runs.extend(
                 start.checked_sub(1).filter(|before| is_code(&words[*before])).map(|before| before..end),
@@ -172,9 +190,8 @@ pub fn widen(words: &[Word]) -> Vec<Word> {
         start = end;
     }
     runs.retain(|run| words[run.clone()].iter().all(|word| word.others.is_empty() && word.in_content));
-    for (turn, run) in runs.iter().enumerate() {
-        // The first gets the usual groupings at least, and something is left for single words.
-        let mut share = budget / (run.len() * if turn == 0 { 1 } else { 2 });
+    for run in &runs {
+        let mut share = budget / (2 * run.len());
         let (before, forms) = (share, of_number(&words[run.clone()], &mut share));
         budget -= (before - share) * run.len();
         wide[run.clone()].iter_mut().for_each(|word| word.others.extend(forms.clone()));
@@ -182,14 +199,18 @@ pub fn widen(words: &[Word]) -> Vec<Word> {
     if words.iter().flat_map(Word::forms).count() > WORDS_MAX {
         return wide;
     }
+    let is_word =
+        |term: &str| term.chars().all(char::is_alphabetic) && term.chars().count() <= WORD_LETTERS_MAX;
     for (word, wide) in words.iter().zip(&mut wide) {
         for word in word.forms().filter(|word| word.form == Form::Plain) {
             match &word.terms[..] {
                 _ if has_digit(word) => {
                     wide.others.extend(of_number(std::slice::from_ref(word), &mut budget))
                 }
-                [term]
-                    if term.chars().all(char::is_alphabetic) && term.chars().count() <= WORD_LETTERS_MAX =>
+                [term] if is_word(term) => wide.others.extend(of_letters(word, term)),
+                // An elided article, as in "l'électricité".
+                [article, term]
+                    if article.len() <= 2 && word.typed.contains(['\'', '’']) && is_word(term) =>
                 {
                     wide.others.extend(of_letters(word, term));
                 }
@@ -234,6 +255,14 @@ mod tests {
             ("DE00111122223333444455", "DE00 1111 2222 3333 4444 55", true),
             ("DE00 9999 8888 7777 6666 55", "DE00999988887777666655", true),
             ("202400123", "2024-001-23", true),
+            ("GB29 NWBK 6016 1331 9268 19", "GB29NWBK60161331926819", true),
+            ("RE 2024 0815", "RE2024-0815", true),
+            ("Rechnungen", "Reisekostenabrechnung", true),
+            ("taxes", "tax", true),
+            ("цены", "цена", true),
+            ("l'électricité", "d'électricité", true),
+            ("100.00", "10,000", false),
+            ("30000", "300.00", false),
             ("30000", "30,000", true),
             ("1048.50", "1048.5", true),
             ("1048.5", "1.048,50", true),
@@ -253,7 +282,7 @@ mod tests {
     }
 
     #[test]
-    fn any_text_has_a_bounded_number_of_near_terms() {
+    fn any_text_has_a_bounded_number_of_near_forms() {
         let pieces = [
             "1", "00", "4711", "DE", "ue", "ä", "rechnung", "東", ".", ",", "-", " ", " ", " OR ", "*", "\"",
         ];
@@ -264,7 +293,7 @@ mod tests {
             let words = wide(&typed);
             let forms = || words.iter().flat_map(|word| &word.others);
             assert!(forms().flat_map(|form| &form.terms).all(|term| !term.is_empty()), "{typed}");
-            assert!(forms().map(|form| form.terms.len()).sum::<usize>() < 400, "{typed}");
+            assert!(forms().count() <= 220, "{typed}");
         }
     }
 }

@@ -114,6 +114,7 @@ fn a_bad_value_is_explained() {
         ("name:", "the filter \"name\" needs a word"),
         ("-by:me", "the filter \"by\" cannot have a minus"),
         ("size:5-1", "size:>10MB"),
+        ("zebra OR a*.txt", "OR cannot join"),
         ("zebra OR -alpha", "OR must stand between"),
         ("zebra OR type:pdf", "OR must stand between"),
         ("zebra OR OR alpha", "OR must stand between"),

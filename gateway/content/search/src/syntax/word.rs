@@ -84,7 +84,7 @@ impl Word {
     }
 
     /// The same word, but it no longer matches inside a word of a name.
-    pub(super) fn whole(self) -> Self {
+    pub fn whole(self) -> Self {
         if self.form == Form::Plain && !self.terms.is_empty() {
             Self { form: Form::Whole, ..self }
         } else {

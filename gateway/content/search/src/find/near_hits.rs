@@ -1,0 +1,83 @@
+//! The near matches, which follow all exact ones: those of the index, and those of the scan.
+
+use super::{Criteria, Cursor, Finder, RESULTS_MAX, indexed::Visible};
+use crate::syntax::{Form, near};
+use holdfast_core::ids::{BucketId, NodeId};
+use holdfast_gateway_bucket::Result;
+use holdfast_gateway_index::{Engine, Query};
+use std::collections::BTreeSet;
+
+/// Folders whose name can stand in for one word, and the most words for which they are looked up.
+const FOLDERS_MAX: usize = 200;
+const PATH_WORDS_MAX: usize = 6;
+
+pub fn nodes(hits: &[Visible]) -> BTreeSet<NodeId> {
+    hits.iter().map(|hit| hit.result.entry.node).collect()
+}
+
+impl Finder {
+    /// Fills the rest of the page. `exact_results` is their number, if they ended on an earlier page.
+    pub(super) async fn search_near(
+        &mut self,
+        buckets: &BTreeSet<BucketId>,
+        exact_results: Option<usize>,
+    ) -> Result<()> {
+        let Some(engine) = self.search.engine().cloned() else { return Ok(()) };
+        if buckets.is_empty() || self.criteria.is_impossible() {
+            return Ok(());
+        }
+        let (scope, exact) = (self.indexed_scope(buckets), self.criteria.clone());
+        let wide = self.widened(&*engine, &scope).await?;
+        if wide.parsed == exact.parsed {
+            return Ok(());
+        }
+        // Not excluded in the engine: a file's absence would tell that a content matches which the caller may not read.
+        let seen = match self.exact_nodes.take() {
+            Some(seen) => Some(seen),
+            None => self
+                .visible_hits(&*engine, &exact, &scope, RESULTS_MAX, BTreeSet::new())
+                .await?
+                .as_deref()
+                .map(nodes),
+        };
+        let (shown, end) = (self.shown + self.results.len(), self.shown + self.limit);
+        let before = exact_results.unwrap_or(shown);
+        let found = match seen {
+            Some(seen) => self.visible_hits(&*engine, &wide, &scope, end - before + 1, seen).await?,
+            None => None,
+        };
+        self.incomplete |= found.is_none();
+        let found = found.unwrap_or_default();
+        self.next = (found.len() > end - before).then_some(Cursor {
+            shown: end,
+            scan: None,
+            exact_results: Some(before),
+        });
+        let mut page: Vec<Visible> = found.into_iter().take(end - before).skip(shown - before).collect();
+        let words = wide.content_words();
+        let with_text = page.iter_mut().filter(|hit| hit.text.is_some() && !words.is_empty());
+        self.add_passages(&*engine, with_text.collect(), &words).await;
+        self.results.extend(page.into_iter().map(|hit| crate::SearchResult { is_near: true, ..hit.result }));
+        Ok(())
+    }
+
+    /// The criteria with each word's near forms, and with the folders that the caller can see and that have it in their name.
+    async fn widened(&mut self, engine: &dyn Engine, scope: &Query) -> Result<Criteria> {
+        let mut wide = self.criteria.clone();
+        let words = std::mem::take(&mut wide.parsed.words);
+        wide.parsed.words = near::widen(&words);
+        // With one word, the folder itself is the result.
+        if (2..=PATH_WORDS_MAX).contains(&words.len()) {
+            let pairs = words.iter().zip(&mut wide.parsed.words);
+            for (word, wide) in pairs.filter(|(word, _)| word.form == Form::Plain && word.in_content) {
+                let folders = self
+                    .visible_hits(engine, &Criteria::of_folders(word), scope, FOLDERS_MAX, BTreeSet::new())
+                    .await?;
+                self.incomplete |= folders.is_none();
+                wide.folders =
+                    folders.iter().flatten().take(FOLDERS_MAX).map(|hit| hit.result.entry.node).collect();
+            }
+        }
+        Ok(wide)
+    }
+}
