@@ -2,7 +2,7 @@
 
 use super::{Engine, documents, names, page, passage, results, until_found};
 use crate::client::{Web, ok, refused};
-use holdfast_e2e::devices::World;
+use holdfast_e2e::{Client, devices::World};
 use serde_json::json;
 
 pub fn run(engine: &Engine) {
@@ -109,7 +109,9 @@ fn near_matches_follow_exact_ones(world: &World, alice: &Web) {
         assert!(is_expected, "{query}: {found:?}");
     }
     // Also those of a bucket that is only scanned.
-    let plain = world.client();
+    let key = ok(alice.send("POST", "/account/keys", b""));
+    let [access, secret] = ["access_key", "secret_key"].map(|field| key[field].as_str().expect("a text"));
+    let plain = Client::with_keys(&world.server.as_ref().expect("a running server").s3, access, secret);
     plain.create_bucket("scanned");
     plain.put("/scanned/laptop.bin", b"");
     for limit in ["1", "30"] {

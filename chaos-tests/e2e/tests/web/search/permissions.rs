@@ -83,7 +83,8 @@ pub fn run(engine: &Engine) {
     ok(guest.admin("POST", "/user-groups/design/remove-member", json!({ "user": "admin" })));
     is_unseen(&["team"]);
 
-    let last = page(&guest, &[("q", "merger"), ("limit", "1")]);
+    // After an unquoted word, a page for near matches always follows.
+    let last = page(&guest, &[("q", "\"merger\""), ("limit", "1")]);
     assert_eq!(names(last["results"].as_array().expect("an array")), ["kept.txt"]);
     assert!(last["next"].is_null(), "a further page would reveal the other files: {last}");
     let after = earlier["next"].as_str().expect("a text");

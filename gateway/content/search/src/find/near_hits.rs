@@ -1,7 +1,7 @@
 //! The near matches, which follow all exact ones: those of the index, and those of the scan.
 
 use super::{Criteria, Cursor, Finder, RESULTS_MAX, indexed::Visible};
-use crate::syntax::{Form, near};
+use crate::syntax::{Form, Word, near};
 use holdfast_core::ids::{BucketId, NodeId};
 use holdfast_gateway_bucket::Result;
 use holdfast_gateway_index::{Engine, Query};
@@ -16,7 +16,7 @@ pub fn nodes(hits: &[Visible]) -> BTreeSet<NodeId> {
 }
 
 impl Finder {
-    /// Fills the rest of the page. `exact_results` is their number, if they ended on an earlier page.
+    /// Fills an empty page. `exact_results` is their number, if they ended on an earlier page.
     pub(super) async fn search_near(
         &mut self,
         buckets: &BTreeSet<BucketId>,
@@ -24,6 +24,15 @@ impl Finder {
     ) -> Result<()> {
         let Some(engine) = self.search.engine().cloned() else { return Ok(()) };
         if buckets.is_empty() || self.criteria.is_impossible() {
+            return Ok(());
+        }
+        if !self.criteria.parsed.words.iter().flat_map(Word::forms).any(|word| word.form == Form::Plain) {
+            return Ok(());
+        }
+        // They take passes over the engine's dictionary, for which the exact results do not wait.
+        if !self.results.is_empty() {
+            let shown = self.shown + self.results.len();
+            self.next = Some(Cursor { shown, scan: None, exact_results: Some(shown) });
             return Ok(());
         }
         let (scope, exact) = (self.indexed_scope(buckets), self.criteria.clone());
@@ -40,7 +49,7 @@ impl Finder {
                 .as_deref()
                 .map(nodes),
         };
-        let (shown, end) = (self.shown + self.results.len(), self.shown + self.limit);
+        let (shown, end) = (self.shown, self.shown + self.limit);
         let before = exact_results.unwrap_or(shown);
         let found = match seen {
             Some(seen) => self.visible_hits(&*engine, &wide, &scope, end - before + 1, seen).await?,
