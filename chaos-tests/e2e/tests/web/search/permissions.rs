@@ -87,6 +87,9 @@ pub fn run(engine: &Engine) {
     let last = page(&guest, &[("q", "\"merger\""), ("limit", "1")]);
     assert_eq!(names(last["results"].as_array().expect("an array")), ["kept.txt"]);
     assert!(last["next"].is_null(), "a further page would reveal the other files: {last}");
+    let exact = page(&guest, &[("q", "merger"), ("limit", "1")]);
+    let near = page(&guest, &[("q", "merger"), ("after", exact["next"].as_str().expect("a text"))]);
+    assert_eq!(json!([near["results"], near["next"]]), json!([[], null]));
     let after = earlier["next"].as_str().expect("a text");
     let continued = page(&guest, &[("q", "merger"), ("limit", "1"), ("after", after)]);
     assert!(
