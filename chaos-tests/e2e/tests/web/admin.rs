@@ -35,7 +35,9 @@ fn every_admin_route_refuses_strangers_and_users_and_changes_nothing_for_a_read_
             let statuses = [&stranger, &script, &alice].map(|web| call(web).status);
             assert_eq!(statuses, [401, 401, 403], "{method} {route}");
             let answer = call(&auditor);
-            if ["/v1/buckets/{bucket}/changes", "/v1/restores", "/v1/webhooks"].contains(&&**route) {
+            if ["/v1/buckets/{bucket}/changes", "/v1/restores", "/v1/trace", "/v1/webhooks"]
+                .contains(&&**route)
+            {
                 assert_eq!(answer.status, 403, "{method} {route}");
             } else if method == "GET" || route == "/v1/policy-check" {
                 assert!(![401, 403, 500].contains(&answer.status), "{method} {route}: {}", answer.text());

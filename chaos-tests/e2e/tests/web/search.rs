@@ -58,7 +58,8 @@ fn results(web: &Web, parameters: &[(&str, &str)]) -> Vec<Value> {
     for _ in 0..PAGES_MAX {
         all.extend(answer["results"].as_array().expect("results").iter().cloned());
         let Some(next) = answer["next"].as_str() else { return all };
-        answer = page(web, &[parameters, &[("after", next)]].concat());
+        let others = parameters.iter().copied().filter(|(name, _)| *name != "after");
+        answer = page(web, &Vec::from_iter(others.chain([("after", next)])));
     }
     panic!("the pages of {parameters:?} do not end");
 }
