@@ -132,8 +132,10 @@ test('search finds names in subfolders @phone', async ({ page, user }) => {
   // The index follows a moment after the files are saved.
   await expect(async () => {
     await search('note');
-    await expect(page.getByText('2 results')).toBeVisible({ timeout: 1000 });
+    await expect(page.getByText('3 results')).toBeVisible({ timeout: 1000 });
   }).toPass({ timeout: 30_000 });
+  // Its text has the word "notebooks".
+  await expect(page.getByRole('listitem').filter({ hasText: 'Near match' })).toHaveAccessibleName('a.txt');
   await checkScreen(page, 'search');
   await page.getByRole('link', { name: /Notes\.txt/ }).click();
   await expect(page.getByRole('region', { name: 'Preview' })).toHaveText('work/Notes.txt');
