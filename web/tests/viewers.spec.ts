@@ -27,7 +27,7 @@ test('the viewers decode, find and zoom @desktop', async ({ page, user }) => {
 
   await test.step('CSV with semicolons in UTF-16', async () => {
     await openRow(page, 'a.csv');
-    await expect(preview.getByRole('columnheader')).toHaveText(['City', 'Price']);
+    await expect(preview.getByRole('columnheader')).toHaveText(['Row', 'City', 'Price']);
     await expect(preview.getByRole('cell')).toHaveText(['Köln', '1,50; net', 'Graz', '2,00']);
     await checkScreen(page, 'preview-table');
   });

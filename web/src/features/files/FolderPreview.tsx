@@ -71,6 +71,7 @@ interface FilePreviewProps {
   onClose: () => void;
   onPrevious?: () => void;
   onNext?: () => void;
+  highlight?: RegExp;
   onCommand: FolderPreviewProps['onCommand'];
 }
 

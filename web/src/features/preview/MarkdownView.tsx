@@ -3,6 +3,7 @@ import { createContext, memo, use, useState, type ComponentProps, type MouseEven
 import Markdown, { type Components } from 'react-markdown';
 import remarkGfm from 'remark-gfm';
 import { t } from '../../lib/i18n';
+import { splitAtMatches } from './find';
 import { externalUrl, headingAnchors, percentDecode, resolveRelative, splitFrontMatter } from './markdown';
 import type { FileTree } from './source';
 
@@ -79,10 +80,40 @@ const components: Components = {
 /** `Link` and `Picture` check the addresses. */
 const unchanged = (url: string) => url;
 
-const Body = memo(function Body({ text }: { text: string }) {
+interface HtmlNode {
+  type: string;
+  tagName?: string;
+  value?: string;
+  children?: HtmlNode[];
+}
+
+/** Wraps each match in the syntax tree in a mark element. */
+function markTree(node: HtmlNode, pattern: RegExp): void {
+  node.children &&= node.children.flatMap<HtmlNode>((child) => {
+    markTree(child, pattern);
+    if (child.type !== 'text') return child;
+    return splitAtMatches([child.value ?? ''], pattern)
+      .flat()
+      .map(({ text: value, match }) =>
+        match === undefined
+          ? { type: 'text', value }
+          : { type: 'element', tagName: 'mark', properties: {}, children: [{ type: 'text', value }] },
+      );
+  });
+}
+
+interface Props {
+  text: string;
+  tree?: FileTree;
+  /** Its matches are marked. */
+  pattern?: RegExp;
+}
+
+const Body = memo(function Body({ text, pattern }: Props) {
   return (
     <Markdown
       remarkPlugins={[remarkGfm]}
+      rehypePlugins={pattern && [() => (root: HtmlNode) => markTree(root, pattern)]}
       remarkRehypeOptions={{ footnoteLabel: t('Footnotes') }}
       components={components}
       urlTransform={unchanged}
@@ -92,13 +123,13 @@ const Body = memo(function Body({ text }: { text: string }) {
   );
 });
 
-export function MarkdownView({ text, tree }: { text: string; tree?: FileTree }) {
+export function MarkdownView({ text, tree, pattern }: Props) {
   const { frontMatter, body } = splitFrontMatter(text);
   return (
     <div className="preview-markdown">
       {frontMatter && <pre className="muted small">{frontMatter}</pre>}
       <Tree value={tree}>
-        <Body text={body} />
+        <Body text={body} pattern={pattern} />
       </Tree>
     </div>
   );

@@ -5,7 +5,7 @@ import { fetchWithRetry } from '../../api/throttling';
 import { fileType } from '../../lib/file-types';
 import { t } from '../../lib/i18n';
 import type { Source } from './source';
-import { Loading, NoPreview, Region } from './states';
+import { Loading, NoPreview, Omission, Region } from './states';
 import { useLoad } from './useLoad';
 
 /** The API answers in JSON, and a link with a page. */
@@ -47,11 +47,11 @@ export function OfficeView({ source, pdfUrl }: { source: Source; pdfUrl: string 
     return (
       <>
         {fileType(source.name) === 'spreadsheet' && (
-          <p className="preview-bar small">
+          <Omission>
             {t(
               'This is a printout. It leaves out hidden cells and all outside a print area. Download the file to see everything.',
             )}
-          </p>
+          </Omission>
         )}
         <data.PdfView source={{ ...source, blob: data.blob }} />
       </>

@@ -6,10 +6,11 @@ import {
   version,
 } from 'pdfjs-dist/legacy/build/pdf.mjs';
 import workerUrl from 'pdfjs-dist/legacy/build/pdf.worker.min.mjs?url';
-import { useCallback, useEffect, useEffectEvent, useRef, useState } from 'react';
+import { useCallback, useEffect, useEffectEvent, useMemo, useRef, useState } from 'react';
 import { useDebounced } from '../../lib/hooks';
 import { t } from '../../lib/i18n';
 import { Button, IconButton } from '../../ui';
+import { searchPattern } from './find';
 import { PdfPage } from './PdfPage';
 import { PdfPassword, type PasswordRequest } from './PdfPassword';
 import type { Source } from './source';
@@ -96,7 +97,10 @@ export function PdfView({ source }: { source: Source }) {
   const [typedPage, setTypedPage] = useState<string>();
   /** Undefined while the search field is closed. */
   const [query, setQuery] = useState<string>();
-  const { pattern, result, step } = usePdfSearch(data?.pdf, pages, query ?? '', page);
+  const settled = useDebounced(query ?? '');
+  const [highlight, setHighlight] = useState(source.highlight);
+  const pattern = useMemo(() => searchPattern(settled) ?? highlight, [settled, highlight]);
+  const { result, step } = usePdfSearch(data?.pdf, pages, pattern, page);
   const printing = usePdfPrint(data?.pdf);
   const print = useEffectEvent(printing.start);
 
@@ -160,7 +164,10 @@ export function PdfView({ source }: { source: Source }) {
             enterKeyHint="search"
             autoFocus
             value={query}
-            onChange={(event) => setQuery(event.target.value)}
+            onChange={(event) => {
+              setHighlight(undefined);
+              setQuery(event.target.value);
+            }}
             onKeyDown={(event) => {
               if (event.key === 'Enter' && !event.nativeEvent.isComposing) step(event.shiftKey ? -1 : 1);
             }}

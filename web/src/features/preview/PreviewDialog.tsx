@@ -10,11 +10,12 @@ interface Props extends Omit<FrameProps, 'entry' | 'downloadUrl' | 'children'> {
   entry: Entry;
   /** An earlier version to show in place of the current one. */
   version?: string;
+  highlight?: RegExp;
 }
 
 /** Shows a file of a space. `onEdit` is offered only for files that the editor may be able to open. */
-export function PreviewDialog({ space, path, entry, version, onEdit, ...frame }: Props) {
-  const source = serverSource(space, path, entry, version);
+export function PreviewDialog({ space, path, entry, version, highlight, onEdit, ...frame }: Props) {
+  const source = { ...serverSource(space, path, entry, version), highlight };
   return (
     <PreviewFrame
       {...frame}

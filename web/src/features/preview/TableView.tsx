@@ -1,55 +1,33 @@
 import { useMemo } from 'react';
 import { t } from '../../lib/i18n';
 import { extension } from '../../lib/paths';
-import { Notice } from '../../ui';
-import { parseTable } from './table';
+import { Grid } from './Grid';
+import type { Source } from './source';
+import { Omission } from './states';
+import { MAX_COLUMNS, parseTable } from './table';
 
-export function TableView({ text, name, truncated }: { text: string; name: string; truncated: boolean }) {
-  const { rows, columns, hasMoreRows, hasMoreColumns } = useMemo(
-    () => parseTable(text, extension(name) === 'tsv', truncated),
-    [text, name, truncated],
+export function TableView({ text, source, truncated }: { text: string; source: Source; truncated: boolean }) {
+  const { rows, hasMoreRows, hasMoreColumns } = useMemo(
+    () => parseTable(text, extension(source.name) === 'tsv', truncated),
+    [text, source.name, truncated],
   );
-  const [head = [], ...body] = rows;
   return (
     <>
-      {hasMoreRows && (
-        <Notice>
+      {(hasMoreRows || truncated) && (
+        <Omission>
           {t('These are the first {count, number} rows. Download the file to see all of them.', {
             count: rows.length,
           })}
-        </Notice>
+        </Omission>
       )}
       {hasMoreColumns && (
-        <Notice>
+        <Omission>
           {t('These are the first {count, number} columns. Download the file to see all of them.', {
-            count: columns,
+            count: MAX_COLUMNS,
           })}
-        </Notice>
+        </Omission>
       )}
-      <table className="preview-table">
-        <thead>
-          <tr>
-            {head.map((cell, column) =>
-              cell ? (
-                <th key={column} scope="col">
-                  {cell}
-                </th>
-              ) : (
-                <td key={column} />
-              ),
-            )}
-          </tr>
-        </thead>
-        <tbody>
-          {body.map((row, index) => (
-            <tr key={index}>
-              {row.map((cell, column) => (
-                <td key={column}>{cell}</td>
-              ))}
-            </tr>
-          ))}
-        </tbody>
-      </table>
+      <Grid rows={rows} hasHeading pattern={source.highlight} />
     </>
   );
 }

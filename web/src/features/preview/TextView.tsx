@@ -2,12 +2,13 @@ import { FileText } from 'lucide-react';
 import { useCallback, useState } from 'react';
 import { formatBytes } from '../../lib/format';
 import { t } from '../../lib/i18n';
-import { Button, EmptyState, ErrorState, Notice } from '../../ui';
+import { Button, EmptyState, ErrorState } from '../../ui';
 import { decodeText, normalizeNewlines } from './decode';
 import { EncodingSelect } from './EncodingSelect';
 import { MARKDOWN_BYTES } from './kind';
+import { Marked, revealMark } from './Marked';
 import { readStart, type Source } from './source';
-import { Loading, NoPreview, Region } from './states';
+import { Loading, NoPreview, Omission, Region } from './states';
 import { useLoad } from './useLoad';
 
 const TEXT_BYTES = 1_000_000;
@@ -53,20 +54,30 @@ export function TextView({ source, kind }: { source: Source; kind: 'text' | 'mar
   const showFormatted = Table ? t('Show as table') : t('Show formatted');
   return (
     <>
-      <Region>
-        <div className={Table && !isPlain ? 'preview-wide stack' : 'preview-sheet stack'}>
+      {Table && !isPlain ? (
+        <Table text={text} source={source} truncated={truncated} />
+      ) : (
+        <>
           {truncated && (
-            <Notice>
+            <Omission>
               {t('This is the first {size}. Download the file to read all of it.', {
                 size: formatBytes(TEXT_BYTES),
               })}
-            </Notice>
+            </Omission>
           )}
-          {!isPlain && Markdown && <Markdown text={text} tree={source.tree} />}
-          {!isPlain && Table && <Table text={text} name={source.name} truncated={truncated} />}
-          {(isPlain || !(Markdown ?? Table)) && <pre className="preview-text">{text}</pre>}
-        </div>
-      </Region>
+          <Region>
+            <div ref={revealMark} className="preview-sheet">
+              {Markdown && !isPlain ? (
+                <Markdown text={text} tree={source.tree} pattern={source.highlight} />
+              ) : (
+                <pre className="preview-text">
+                  <Marked text={text} pattern={source.highlight} />
+                </pre>
+              )}
+            </div>
+          </Region>
+        </>
+      )}
       <div className="preview-bar">
         {(Markdown ?? Table) && (
           <Button variant="ghost" onPress={() => setPlain(!isPlain)}>

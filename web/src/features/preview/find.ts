@@ -1,11 +1,19 @@
 // Finds text in a page that consists of pieces, and marks it.
 
-/** Case does not matter. Spaces are optional, because PDFs often position words without them. */
-export function searchPattern(query: string): RegExp | undefined {
-  const words = query.normalize().split(/\s+/).filter(Boolean);
-  const escaped = words.map((word) => word.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&'));
-  return words.length > 0 ? new RegExp(escaped.join('\\s*'), 'giu') : undefined;
+/** Spaces are optional, because PDFs often position words without them. */
+export function escapePattern(text: string): string {
+  const words = text.normalize().split(/\s+/).filter(Boolean);
+  return words.map((word) => word.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')).join('\\s*');
 }
+
+/** Case does not matter. */
+export function compilePattern(source: string): RegExp | undefined {
+  return source ? new RegExp(source, 'giu') : undefined;
+}
+
+export const searchPattern = (query: string) => compilePattern(escapePattern(query));
+
+export const hasMatch = (text: string, pattern: RegExp) => text.search(pattern) >= 0;
 
 export interface Part {
   text: string;

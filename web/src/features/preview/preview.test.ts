@@ -62,9 +62,9 @@ test.each(['a;b\n1,5;"x\ny"\n', 'a,b\n"1,5","x\ny"', 'a\tb\n1,5\t"x\ny"', 'sep=|
 );
 
 test('a table is bounded', () => {
-  const table = parseTable(`${'a,'.repeat(150)}\n`.repeat(500), false, false);
-  expect(table).toMatchObject({ columns: 100, hasMoreRows: true, hasMoreColumns: true });
-  expect(table.rows).toHaveLength(400);
+  const table = parseTable(`${'a,'.repeat(300)}\n${'a,b\n'.repeat(10_000)}`, false, false);
+  expect(table).toMatchObject({ hasMoreRows: true, hasMoreColumns: true });
+  expect([table.rows.length, table.rows[0]?.length]).toEqual([10_000, 256]);
 });
 
 test('a match can span pieces and lines', () => {

@@ -36,6 +36,8 @@ export interface Source {
   blob?: Blob;
   /** Without it, relative images and links in Markdown stay text. */
   tree?: FileTree;
+  /** The viewer marks its matches, and opens at the first. Keep the same object between renders. */
+  highlight?: RegExp;
 }
 
 /** Whether the viewer should start with the large thumbnail, if the server can make one. */

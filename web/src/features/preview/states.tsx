@@ -28,6 +28,11 @@ export function Region({ ref, className = '', ...props }: RegionProps) {
   );
 }
 
+/** Says what a preview leaves out. It goes above the region, where it stays in view. */
+export function Omission({ children }: { children: string }) {
+  return <p className="preview-omission small">{children}</p>;
+}
+
 export function Loading({ children }: { children?: string }) {
   return (
     <div className="preview-loading" role="status" aria-label={t('Loading')}>

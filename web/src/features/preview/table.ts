@@ -1,10 +1,9 @@
 // Reads CSV and TSV as spreadsheets write them.
 import Papa from 'papaparse';
 
-/** Every cell is an element, and more than these make the page slow. */
-const MAX_ROWS = 2000;
-const MAX_COLUMNS = 100;
-const MAX_CELLS = 40_000;
+/** The same limits as the server has for a sheet. */
+const MAX_ROWS = 10_000;
+export const MAX_COLUMNS = 256;
 const SAMPLE_ROWS = 20;
 
 /** With `preview`, Papa Parse's fast mode would still split the whole text. */
@@ -27,10 +26,9 @@ export function parseTable(text: string, isTsv: boolean, truncated: boolean) {
   const body = text.slice(declared?.[0].length ?? 0).replace(/\n$/, '');
   const all = parse(body, declared?.[1] ?? (isTsv ? '\t' : guessSeparator(body)), MAX_ROWS + 1);
   if (truncated && all.length > 1 && all.length <= MAX_ROWS) all.pop();
-  const width = Math.max(1, ...all.map((row) => row.length));
-  const columns = Math.min(width, MAX_COLUMNS);
-  const rows = all
-    .slice(0, Math.min(MAX_ROWS, Math.floor(MAX_CELLS / columns)))
-    .map((row) => Array.from({ length: columns }, (_, index) => row[index] ?? ''));
-  return { rows, columns, hasMoreRows: all.length > rows.length, hasMoreColumns: width > columns };
+  return {
+    rows: all.slice(0, MAX_ROWS).map((row) => row.slice(0, MAX_COLUMNS)),
+    hasMoreRows: all.length > MAX_ROWS,
+    hasMoreColumns: all.some((row) => row.length > MAX_COLUMNS),
+  };
 }

@@ -1,7 +1,5 @@
 import type { PDFDocumentProxy, PDFPageProxy } from 'pdfjs-dist/legacy/build/pdf.mjs';
-import { useEffect, useEffectEvent, useMemo, useState } from 'react';
-import { useDebounced } from '../../lib/hooks';
-import { searchPattern } from './find';
+import { useEffect, useEffectEvent, useState } from 'react';
 
 /** A single letter can match millions of times. */
 const MAX_HITS = 10_000;
@@ -45,11 +43,9 @@ interface Result {
 export function usePdfSearch(
   pdf: PDFDocumentProxy | undefined,
   pages: number,
-  query: string,
+  pattern: RegExp | undefined,
   currentPage: number,
 ) {
-  const settled = useDebounced(query);
-  const pattern = useMemo(() => searchPattern(settled), [settled]);
   const [stored, setResult] = useState<Result>();
   const startPage = useEffectEvent(() => currentPage);
 
@@ -93,5 +89,5 @@ export function usePdfSearch(
       // A new object scrolls to the match even if it is the only one.
       return last && hit ? { ...last, current: { ...hit } } : last;
     });
-  return { pattern, result, step };
+  return { result, step };
 }

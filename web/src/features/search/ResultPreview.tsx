@@ -1,14 +1,17 @@
-import { Suspense, useState } from 'react';
+import { Suspense, useMemo, useState } from 'react';
 import { Redirect } from 'wouter';
 import type { Space } from '../../api';
 import { routes } from '../../lib/router';
 import { FilePreview } from '../files/FolderPreview';
+import { compilePattern } from '../preview/find';
+import { highlightSource } from './highlight';
 import { changeParams } from './params';
 import { spaceOf, type Result } from './results';
 import { PUSHED, type Actions } from './useActions';
 
 interface ResultPreviewProps {
   id: string;
+  query: string;
   files: Result[];
   spaces: Space[];
   isSearching: boolean;
@@ -21,7 +24,7 @@ function close() {
 }
 
 /** The viewer, with the other files of the results before and after it. */
-export function ResultPreview({ id, files, spaces, isSearching, onCommand }: ResultPreviewProps) {
+export function ResultPreview({ id, query, files, spaces, isSearching, onCommand }: ResultPreviewProps) {
   const index = files.findIndex(({ entry }) => entry.id === id);
   const found = files[index];
   // An edited file can leave the results. It stays in the viewer.
@@ -29,6 +32,8 @@ export function ResultPreview({ id, files, spaces, isSearching, onCommand }: Res
   if (found && found !== latest) setLatest(found);
   const result = found ?? (latest?.entry.id === id ? latest : undefined);
   const space = result && spaceOf(result, spaces);
+  const source = highlightSource(result?.passage ?? [], query);
+  const highlight = useMemo(() => compilePattern(source), [source]);
   // After a reload, the file can be on a page that is not loaded. It then opens in its folder.
   if (!result || !space) return isSearching ? null : <Redirect to={routes.byId(id)} replace />;
 
@@ -41,6 +46,7 @@ export function ResultPreview({ id, files, spaces, isSearching, onCommand }: Res
     <Suspense>
       <FilePreview
         {...target}
+        highlight={highlight}
         onClose={close}
         onPrevious={show(files[index - 1])}
         onNext={show(files[index + 1])}

@@ -119,6 +119,7 @@ function Results({ request, previewId, spaces, actions }: ResultsProps) {
       {previewId !== undefined && spaces && (
         <ResultPreview
           id={previewId}
+          query={request.q ?? ''}
           files={files}
           spaces={spaces}
           isSearching={isSearching}
