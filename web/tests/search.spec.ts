@@ -80,6 +80,26 @@ test('words inside uploaded documents are found, filtered and acted on', async (
     await checkScreen(page, 'search-help');
   });
 
+  await test.step('results while typing on another page', async () => {
+    const box = page.getByRole('searchbox');
+    const options = page.getByRole('listbox', { name: 'Suggestions' }).getByRole('option');
+    await page.goto(folderUrl(user.space));
+    await box.pressSequentially('lighthose');
+    await expect(options).toHaveText([/report\.pdf.*Near match.*lighthouse/, 'Show all results']);
+    await checkScreen(page, 'search-typing');
+    await box.press('Escape');
+    await expect(options).toHaveCount(0);
+    await box.fill('noon');
+    await expect(options.first()).toContainText('tides.txt');
+    await box.press('ArrowDown');
+    await expect(box).toHaveAttribute(
+      'aria-activedescendant',
+      (await options.first().getAttribute('id')) ?? '',
+    );
+    await box.press('Enter');
+    await expect(viewer(page).locator('mark')).toHaveText('noon');
+  });
+
   await test.step('the owner turns it off', async () => {
     await page.goto(folderUrl(user.space));
     await choose(page, 'Folder actions', 'Search inside files');
@@ -89,4 +109,28 @@ test('words inside uploaded documents are found, filtered and acted on', async (
     await search('harbour', 1);
     await expect(result('tides.txt')).toBeVisible();
   });
+});
+
+test('a result opens at its match @desktop', async ({ page, user }) => {
+  const filler = (count: number) => 'Private,1\n\n'.repeat(count);
+  const files = {
+    'a.pdf': pdf('Private', 'B', 'C', 'D', 'The VAT receipt', 'F'),
+    'b.txt': `${filler(200)}The VAT receipt\n${filler(200)}`,
+    'c.md': `${filler(200)}The **VAT** receipt\n\n${filler(200)}`,
+    'd.csv': `${filler(4000)}${'wide,'.repeat(30)}The VAT receipt\n${filler(500)}`,
+  };
+  for (const [name, content] of Object.entries(files)) await user.api.put(user.space, name, content);
+  await expect(async () => {
+    await page.goto('/search?q=vat+reciept');
+    await expect(page.getByRole('listitem').filter({ hasText: 'Near match' })).toHaveCount(4, {
+      timeout: 2000,
+    });
+  }).toPass({ timeout: 30_000 });
+
+  for (const name of Object.keys(files)) {
+    await page.getByRole('link', { name }).click();
+    await expect(viewer(page).locator('mark'), name).toHaveText(['VAT', 'receipt']);
+    await expect(viewer(page).locator('mark').first(), name).toBeInViewport();
+    await button(page, 'Close').click();
+  }
 });

@@ -53,6 +53,9 @@ export const ContentSearchDialog = lazy(async () => ({
 export const SearchPage = lazy(async () => ({
   default: (await import('../features/search/SearchPage')).SearchPage,
 }));
+export const QuickResults = lazy(async () => ({
+  default: (await import('../features/search/QuickResults')).QuickResults,
+}));
 export const EntryMenu = lazy(async () => ({
   default: (await import('../features/files/EntryMenu')).EntryMenu,
 }));

@@ -18,9 +18,9 @@ export function useIsPhone(): boolean {
   return useSyncExternalStore(subscribeToWidth, () => phone.matches);
 }
 
-/** `value`, once it has stopped changing. */
-export function useDebounced<T>(value: T, delayMs = 250): T {
-  const [settled, setSettled] = useState(value);
+/** `value`, once it has stopped changing. Until then it is `initial`. */
+export function useDebounced<T>(value: T, delayMs = 250, initial = value): T {
+  const [settled, setSettled] = useState(initial);
   useEffect(() => {
     const timer = setTimeout(() => setSettled(value), delayMs);
     return () => clearTimeout(timer);

@@ -1,14 +1,15 @@
 import { Ellipsis } from 'lucide-react';
 import { Link } from 'react-aria-components';
-import { hasThumbnail, spaceLabel, spaceName, thumbnailUrl, type Space } from '../../api';
+import { hasThumbnail, thumbnailUrl, type Space } from '../../api';
 import { formatBytes, formatDateTime, formatWhen } from '../../lib/format';
 import { t } from '../../lib/i18n';
-import { joinPath, parentPath } from '../../lib/paths';
+import { parentPath } from '../../lib/paths';
 import { routes } from '../../lib/router';
 import { displayName, FileIcon, IconButton, Name } from '../../ui';
 import type { MenuRequest } from '../files/EntryGrid';
 import { hasSize } from '../files/order';
 import { Thumbnail } from '../files/Thumbnail';
+import { locationOf, Passage } from './parts';
 import type { Result } from './results';
 
 interface ResultRowProps {
@@ -23,7 +24,6 @@ export function ResultRow({ result, space, onOpen, onMenu }: ResultRowProps) {
   const { entry, path, passage } = result;
   const at = { id: result.space };
   const folder = parentPath(path);
-  const top = !space ? result.space_name : space.shared ? spaceLabel(space) : spaceName(space);
   const icon = <FileIcon name={entry.name} kind={entry.kind} size={28} />;
   const thumbnail =
     entry.kind === 'file' && hasThumbnail(entry.name) ? thumbnailUrl(at, path, entry.version) : undefined;
@@ -54,7 +54,7 @@ export function ResultRow({ result, space, onOpen, onMenu }: ResultRowProps) {
         </a>
         <div className="search-facts small muted">
           <Link className="search-location" href={routes.files(at, folder)}>
-            <Name>{joinPath(top, folder)}</Name>
+            <Name>{locationOf(result, space)}</Name>
           </Link>
           {entry.modified_ms !== undefined && (
             <span title={formatDateTime(entry.modified_ms)}>{formatWhen(entry.modified_ms)}</span>
@@ -62,11 +62,7 @@ export function ResultRow({ result, space, onOpen, onMenu }: ResultRowProps) {
           {hasSize(entry) && <span>{formatBytes(entry.bytes)}</span>}
           {result.is_near && <span>{t('Near match')}</span>}
         </div>
-        {passage.length > 0 && (
-          <p className="search-passage small" dir="auto">
-            {passage.map(({ text, is_match }, index) => (is_match ? <mark key={index}>{text}</mark> : text))}
-          </p>
-        )}
+        <Passage parts={passage} />
       </div>
       {onMenu && (
         <IconButton

@@ -1,10 +1,12 @@
 import { Search } from 'lucide-react';
-import { useEffect, useRef, useState } from 'react';
+import { Suspense, useEffect, useRef, useState } from 'react';
 import { queryClient, type Space } from '../../api';
+import { ErrorBoundary } from '../../app/ErrorBoundary';
+import { QuickResults } from '../../app/lazy';
 import { t } from '../../lib/i18n';
 import { navigate, routes, useLocation } from '../../lib/router';
 
-/** The results page follows the text after this pause in typing. Other pages wait for Enter. */
+/** The results page follows the text after this pause in typing. */
 const TYPING_PAUSE_MS = 400;
 
 /** The results page with another text and the same filters. */
@@ -22,6 +24,7 @@ export function SearchBox({ space }: { space?: Space }) {
   const page = url.href.replace(/&id=\d+$/, '');
   const [draft, setDraft] = useState<{ page: string; text: string }>();
   if (draft && draft.page !== page) setDraft(undefined);
+  const [isTyping, setTyping] = useState(false);
   const text = draft?.text ?? searched;
 
   useEffect(() => {
@@ -42,12 +45,17 @@ export function SearchBox({ space }: { space?: Space }) {
     return () => window.removeEventListener('keydown', focusOnSlash);
   }, []);
 
+  const from = space?.kind === 'folder' ? space.id : undefined;
+  const params = {
+    q: text.trim() || undefined,
+    from_space: from,
+    from_folder: from && (url.searchParams.get('path') || undefined),
+  };
+  const showsList = !showsResults && isTyping && params.q !== undefined;
+
   function submit() {
-    if (!showsResults) {
-      const from = space?.kind === 'folder' ? space.id : undefined;
-      const folder = from && (url.searchParams.get('path') || undefined);
-      navigate(routes.search({ q: text.trim() || undefined, from_space: from, from_folder: folder }));
-    } else if (text !== searched) navigate(withText(url, text));
+    if (!showsResults) navigate(routes.search(params));
+    else if (text !== searched) navigate(withText(url, text));
     else void queryClient.invalidateQueries({ queryKey: ['search'] }, { cancelRefetch: false });
   }
 
@@ -66,11 +74,32 @@ export function SearchBox({ space }: { space?: Space }) {
         className="input"
         type="search"
         autoCapitalize="none"
+        autoComplete="off"
         aria-label={t('Search')}
         placeholder={t('Search all files')}
         value={text}
-        onChange={(event) => setDraft({ page, text: event.target.value })}
+        aria-autocomplete={showsResults ? undefined : 'list'}
+        onChange={(event) => {
+          setDraft({ page, text: event.target.value });
+          setTyping(true);
+        }}
+        onFocus={() => setTyping(true)}
+        onBlur={() => setTyping(false)}
+        onKeyDown={(event) => {
+          if (event.key === 'ArrowDown') setTyping(true);
+          if (event.key !== 'Escape' || !showsList) return;
+          // The browser would also clear the text.
+          event.preventDefault();
+          setTyping(false);
+        }}
       />
+      {showsList && (
+        <ErrorBoundary fallback={null}>
+          <Suspense>
+            <QuickResults field={input} params={params} />
+          </Suspense>
+        </ErrorBoundary>
+      )}
     </form>
   );
 }

@@ -1,4 +1,4 @@
-import { useInfiniteQuery } from '@tanstack/react-query';
+import { keepPreviousData, useInfiniteQuery } from '@tanstack/react-query';
 import { useEffect, useState } from 'react';
 import { api, queryClient, spacesQuery, unwrap, type Schemas, type Space } from '../../api';
 import type { SearchRequest } from './params';
@@ -15,8 +15,10 @@ export function spaceOf(result: Result, spaces: Space[] | undefined): Space | un
   return space && !result.can_edit ? { ...space, role: 'viewer' } : space;
 }
 
-async function fetchResults(request: SearchRequest, after: string | undefined, signal: AbortSignal) {
-  const query = { ...request, after, limit: RESULTS_STEP };
+async function fetchResults(
+  query: Partial<SearchRequest> & { after?: string; limit: number },
+  signal: AbortSignal,
+) {
   const page = await unwrap(api.GET('/api/v1/search/files', { params: { query }, signal }));
   // A share can be newer than the list of spaces.
   const spaces = queryClient.getQueryData(spacesQuery.queryKey);
@@ -27,20 +29,27 @@ async function fetchResults(request: SearchRequest, after: string | undefined, s
 }
 
 /** The results of one request. It loads on while `previewId` is the last file, so that the viewer has a next one. */
-export function useResults(request: SearchRequest, previewId: string | undefined) {
-  const [wanted, setWanted] = useState(RESULTS_STEP);
-  const { data, error, hasNextPage, isFetching, isPending, fetchNextPage, refetch } = useInfiniteQuery({
-    queryKey: ['search', request],
-    queryFn: ({ pageParam, signal }) => fetchResults(request, pageParam, signal),
-    initialPageParam: undefined as string | undefined,
-    getNextPageParam: (page) => page.next,
-    // The order must not change under the viewer.
-    refetchInterval: ({ state }) =>
-      previewId === undefined && state.data?.pages.some((page) => page.incomplete)
-        ? INCOMPLETE_REFRESH_MS * state.data.pages.length
-        : false,
-    gcTime: 0,
-  });
+export function useResults(
+  request: SearchRequest | undefined,
+  previewId: string | undefined,
+  step = RESULTS_STEP,
+) {
+  const [wanted, setWanted] = useState(step);
+  const { data, error, hasNextPage, isFetching, isPending, isPlaceholderData, fetchNextPage, refetch } =
+    useInfiniteQuery({
+      queryKey: ['search', request, step],
+      enabled: request !== undefined,
+      placeholderData: keepPreviousData,
+      queryFn: ({ pageParam, signal }) => fetchResults({ ...request, after: pageParam, limit: step }, signal),
+      initialPageParam: undefined as string | undefined,
+      getNextPageParam: (page) => page.next,
+      // The order must not change under the viewer.
+      refetchInterval: ({ state }) =>
+        previewId === undefined && state.data?.pages.some((page) => page.incomplete)
+          ? INCOMPLETE_REFRESH_MS * state.data.pages.length
+          : false,
+      gcTime: 0,
+    });
   const pages = data?.pages ?? [];
   // A file can be on two pages if the index changed between them.
   const all = pages.flatMap((page) => page.results);
@@ -59,9 +68,9 @@ export function useResults(request: SearchRequest, previewId: string | undefined
     files,
     error,
     refetch,
-    isSearching: isPending || needsMore,
+    isSearching: isPending || isPlaceholderData || needsMore,
     isIncomplete: pages.some((page) => page.incomplete),
     hasMore: hasNextPage,
-    showMore: () => setWanted(results.length + RESULTS_STEP),
+    showMore: () => setWanted(results.length + step),
   };
 }
