@@ -20,12 +20,17 @@ test('from the setup link to sharing, versions and live changes', async ({ page,
   test.slow();
   const preview = page.getByRole('region', { name: 'Preview' });
 
+  const checklist = page.getByRole('region', { name: 'Set up your server' });
+
   const space = await test.step('create the administrator', async () => {
     await page.goto(fresh.setupLink);
     await field(page, 'User name').fill('alice');
     await field(page, 'Password').fill(PASSWORD);
     await checkScreen(page, 'setup');
     await button(page, 'Create administrator').click();
+    await expect(checklist).toContainText('0 of 5 done');
+    await checkScreen(page, 'checklist');
+    await checklist.getByRole('link', { name: 'Go to your files' }).click();
     await expect(page.getByText('This folder is empty')).toBeVisible();
     await checkScreen(page, 'empty-folder');
     await expect(page.getByRole('heading', { level: 1 })).toHaveText('My files');
@@ -33,7 +38,8 @@ test('from the setup link to sharing, versions and live changes', async ({ page,
   });
 
   await test.step('add a user', async () => {
-    await page.goto('/console/users');
+    await page.goto('/console');
+    await checklist.getByRole('link', { name: 'Show users' }).click();
     await button(page, 'New user').click();
     await field(page, 'User name').fill('bob');
     await field(page, 'Sign-in').selectOption('Set a password now');
@@ -42,6 +48,12 @@ test('from the setup link to sharing, versions and live changes', async ({ page,
     await button(page, 'Create').click();
     await expect(button(page, 'Password reset link')).toBeVisible();
     await checkScreen(page, 'new-user-page');
+    await goTo(page, 'Overview');
+    await expect(checklist.getByRole('listitem').filter({ has: field(page, 'Done') })).toHaveText(
+      'Add the first people',
+    );
+    await button(checklist, 'Dismiss').click();
+    await expect(checklist).toBeHidden();
     await page.goto('/');
   });
 

@@ -88,6 +88,11 @@ function StartPage() {
   return <WithSpaces>{(spaces) => <FirstSpace spaces={spaces} />}</WithSpaces>;
 }
 
+/** The console's overview has the checklist for a new server. */
+function AfterSetup() {
+  return useUser()?.role ? <Redirect to={routes.console} replace /> : <StartPage />;
+}
+
 function LiveUpdates({ space }: { space: Space }) {
   useSpaceEvents(space);
   return null;
@@ -148,7 +153,7 @@ export function Routes({ space }: { space?: Space }) {
   return (
     <Switch>
       <Route path={routes.home} component={StartPage} />
-      <Route path={routes.setup} component={StartPage} />
+      <Route path={routes.setup} component={AfterSetup} />
       <Route path={routes.forgotPassword} component={StartPage} />
       <Route path={routes.homePage} component={HomePage} />
       <Route path={routes.filesPath}>

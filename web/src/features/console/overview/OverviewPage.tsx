@@ -6,6 +6,7 @@ import { Loaded, Section } from '../shared';
 import { BackupLine } from './BackupLine';
 import { Busiest } from './Busiest';
 import { CapacityCards } from './CapacityCards';
+import { Checklist } from './Checklist';
 import { DurabilityCard } from './DurabilityCard';
 import { TrafficCharts } from './TrafficCharts';
 import './overview.css';
@@ -38,6 +39,7 @@ export function OverviewPage() {
         <OutageGuide />
       ) : (
         <>
+          <Checklist />
           <div className="card-grid">
             <CapacityCards />
             <DurabilityCard />
