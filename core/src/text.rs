@@ -2,8 +2,16 @@
 
 /// A text that somebody else may have written, in one line and without orders to the terminal.
 pub fn in_one_line(text: &str) -> String {
-    let escaped = |c: char| if c.is_control() { c.escape_default().to_string() } else { c.to_string() };
-    text.chars().map(escaped).collect()
+    let mut line = String::with_capacity(text.len());
+    for letter in text.chars() {
+        // A direction override would reverse the rest of the line.
+        if letter.is_control() || matches!(letter, '\u{202d}' | '\u{202e}') {
+            line.extend(letter.escape_default());
+        } else {
+            line.push(letter);
+        }
+    }
+    line
 }
 
 /// Decodes a text file as editors save it: UTF-8 or UTF-16, with or without a byte order mark. CRLF becomes LF.
@@ -62,6 +70,6 @@ mod tests {
 
     #[test]
     fn a_name_has_no_orders_for_the_terminal() {
-        assert_eq!(in_one_line("a\u{1b}[2Jb\nü"), "a\\u{1b}[2Jb\\nü");
+        assert_eq!(in_one_line("a\u{1b}[2Jb\nü\u{202e}"), "a\\u{1b}[2Jb\\nü\\u{202e}");
     }
 }
