@@ -73,8 +73,10 @@ pub enum Query {
     Phrase(TextField, Vec<String>),
     /// A term begins with this text. All matches score the same.
     Prefix(TextField, String),
-    /// A whole term matches this regular expression of letters, digits, `.`, `[a-z]`, `*` and `{m,n}`. All matches score the same.
+    /// A whole term matches this regular expression of letters, digits, `.`, `[a-z]` and `{m,n}`. All matches score the same.
     Pattern(TextField, String),
+    /// A term contains this text of letters. All matches score the same.
+    Part(TextField, String),
     /// A term differs by at most one added, missing or replaced letter, or by two swapped neighbours. All matches score the same.
     Typo(TextField, String),
     /// The document has at least one of the keywords. An empty list matches nothing.

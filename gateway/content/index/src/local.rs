@@ -4,6 +4,7 @@ mod blocks;
 mod directory;
 mod merge_policy;
 mod open_index;
+mod part_query;
 mod schema;
 mod writer;
 

@@ -12,7 +12,7 @@ use crate::{EngineSettings, Search, SearchPage, SearchRequest, SearchResult, mod
 use criteria::Criteria;
 use cursor::Cursor;
 use holdfast_boxed::boxed;
-use holdfast_core::ids::{BucketId, NodeId};
+use holdfast_core::ids::BucketId;
 use holdfast_gateway_bucket::{
     BucketView, ErrorKind, GatewayError, Result,
     admission::{Party, Work},
@@ -52,8 +52,6 @@ struct Finder {
     /// Results of earlier pages.
     shown: usize,
     limit: usize,
-    /// The exact matches of the index, if this page has looked for them.
-    exact_nodes: Option<BTreeSet<NodeId>>,
     results: Vec<SearchResult>,
     next: Option<Cursor>,
     incomplete: bool,
@@ -84,7 +82,6 @@ impl Search {
             scope,
             shown: cursor.shown,
             limit: limit.min(RESULTS_MAX - cursor.shown),
-            exact_nodes: None,
             results: Vec::new(),
             next: None,
         };

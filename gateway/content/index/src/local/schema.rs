@@ -4,6 +4,7 @@
 //! document therefore stores only the head of its text, which fills the block. The rest is in a second document, the
 //! tail, which begins a new block. A tail has its document's keywords, so that both are deleted together.
 
+use super::part_query::{PartQuery, Summaries};
 use crate::shared::{self, TIEBREAK, number_field_name, text_field_name};
 use crate::{Change, Document, NumberField, Query, TextField};
 use std::ops::Bound;
@@ -36,6 +37,7 @@ pub struct Fields {
     modified: Field,
     saved: Field,
     tiebreak: Field,
+    summaries: Summaries,
 }
 
 impl Fields {
@@ -62,6 +64,7 @@ impl Fields {
             modified: builder.add_i64_field(number_field_name(NumberField::Modified), FAST),
             saved: builder.add_i64_field(number_field_name(NumberField::Saved), FAST),
             tiebreak: builder.add_i64_field(TIEBREAK, FAST),
+            summaries: Summaries::default(),
             schema: builder.build(),
         }
     }
@@ -161,6 +164,10 @@ impl Fields {
                     Ok(query) => constant(Box::new(query), 1.0),
                     Err(_) => Box::new(EmptyQuery),
                 }
+            }
+            Query::Part(field, text) => {
+                let (field, summaries) = (self.term(*field, "").field(), self.summaries.clone());
+                constant(Box::new(PartQuery { field, text: text.clone(), summaries }), 1.0)
             }
             Query::Typo(field, term) => {
                 constant(Box::new(FuzzyTermQuery::new(self.term(*field, term), 1, true)), 1.0)

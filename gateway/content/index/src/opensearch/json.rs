@@ -75,6 +75,7 @@ pub fn query(wanted: &Query) -> Value {
         Query::Pattern(field, pattern) => {
             json!({ "regexp": { text_field_name(*field): { "value": pattern, "flags": "NONE" } } })
         }
+        Query::Part(field, text) => query(&Query::Pattern(*field, format!(".*{text}.*"))),
         // The default keeps only the best terms, so the result would depend on other people's files.
         Query::Typo(field, term) => {
             json!({ "fuzzy": { text_field_name(*field): { "value": term, "fuzziness": 1, "rewrite": "constant_score" } } })

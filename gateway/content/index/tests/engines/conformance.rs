@@ -128,10 +128,13 @@ async fn queries_match(engine: &dyn Engine) {
         (prefix(Content, "*"), ""),
         (prefix(Content, "p\u{3000}"), "d"),
         (Query::Pattern(Name, "pla.{0,1}".to_owned()), "a"),
-        (Query::Pattern(Name, ".*ane.*".to_owned()), "b"),
+        (Query::Part(Name, "ane".to_owned()), "b"),
         (Query::Pattern(Content, "[a-z]{1,4}ree".to_owned()), "a"),
         (
-            Query::Pattern(Content, format!(".*{}.*|東", "достопримечательностями".repeat(2).split_at(60).0)),
+            Query::Pattern(
+                Content,
+                format!("{}.{{0,3}}|東", "достопримечательностями".repeat(2).split_at(60).0),
+            ),
             "b",
         ),
         (Query::Typo(Name, "palnet".to_owned()), "b"),

@@ -216,3 +216,22 @@ async fn the_writer_has_the_lowest_priority_and_ends_when_idle() {
     engine.commit(vec![put(document("b", "", ""))], Vec::new()).await.unwrap();
     assert_eq!(found(&engine, &everything()).await, "a b");
 }
+
+#[tokio::test]
+async fn parts_of_terms_are_found_in_every_block_and_segment() {
+    let directory = tempfile::tempdir().unwrap();
+    let engine = LocalEngine::new(directory.path().to_owned());
+    engine.reset().await.unwrap();
+    let words = noise(900);
+    let words: Vec<&str> = words.split_whitespace().collect();
+    for end in [300, 600, 900] {
+        let changes = words[end - 300..end].iter().map(|word| put(document(word, "", word)));
+        engine.commit(changes.collect(), Vec::new()).await.unwrap();
+        for (number, word) in words.iter().enumerate().step_by(7) {
+            let part = &word[number % 5..][..2 + number % 6];
+            let query = holdfast_gateway_index::Query::Part(TextField::Content, part.to_owned());
+            let expected = words[..end].iter().filter(|word| word.contains(part)).count();
+            assert_eq!(engine.count(&query).await.unwrap(), expected as u64, "{part}");
+        }
+    }
+}

@@ -59,7 +59,7 @@ fn accepted(field: TextField, word: &Word) -> Query {
     let text = &word.text;
     match word.form {
         Form::Stem => Query::Pattern(field, format!("{text}.{{0,{ENDING_LETTERS_MAX}}}")),
-        Form::Part => Query::Pattern(field, format!(".*{text}.*")),
+        Form::Part => Query::Part(field, text.clone()),
         Form::Digits => Query::Pattern(field, format!("[a-z]{{1,{NUMBER_LETTERS_MAX}}}{text}")),
         Form::Typo => Query::Typo(field, text.clone()),
         Form::Plain | Form::Whole | Form::Prefix | Form::Glob => Query::Phrase(field, word.terms.clone()),

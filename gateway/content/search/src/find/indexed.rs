@@ -1,6 +1,6 @@
 //! The results that the index proposes. Each is checked against the current state before it counts.
 
-use super::{Criteria, Cursor, Finder, engine_query, near_hits};
+use super::{Criteria, Cursor, Finder, engine_query};
 use crate::{
     SearchResult, SortOrder, mode, node_states, passage,
     record::{Record, content_key, keyword},
@@ -73,7 +73,6 @@ impl Finder {
             return Ok(false);
         };
         self.next = (visible.len() > end).then_some(Cursor { shown: end, ..Cursor::default() });
-        self.exact_nodes = Some(near_hits::nodes(&visible));
         let mut page: Vec<Visible> = visible.into_iter().take(end).skip(self.shown).collect();
         // If the engine fails, results stay without a passage.
         let matching = self.with_any(&*engine, &page, &words).await.unwrap_or_default();

@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 const FOLDERS_MAX: usize = 200;
 const PATH_WORDS_MAX: usize = 6;
 
-pub fn nodes(hits: &[Visible]) -> BTreeSet<NodeId> {
+fn nodes(hits: &[Visible]) -> BTreeSet<NodeId> {
     hits.iter().map(|hit| hit.result.entry.node).collect()
 }
 
@@ -41,9 +41,9 @@ impl Finder {
             return Ok(());
         }
         // Not excluded in the engine: a file's absence would tell that a content matches which the caller may not read.
-        let seen = match self.exact_nodes.take() {
-            Some(seen) => Some(seen),
-            None => self
+        let seen = match exact_results.unwrap_or(self.shown) {
+            0 => Some(BTreeSet::new()),
+            _ => self
                 .visible_hits(&*engine, &exact, &scope, RESULTS_MAX, BTreeSet::new())
                 .await?
                 .as_deref()

@@ -24,6 +24,13 @@ const FUZZY_LETTERS_MIN: usize = 5;
 /// The longest IBAN.
 const NUMBER_CHARS_MAX: usize = 34;
 
+/// The lengths of French, Italian, Spanish and German IBANs, and where the parts of their national account numbers begin.
+const NATIONAL_CUTS: [(usize, &[usize]); 4] =
+    [(27, &[4, 9, 14, 25]), (27, &[4, 5, 10, 15]), (24, &[4, 8, 12, 14]), (22, &[4, 12])];
+
+/// The shorter half of a word that is written as two.
+const HALF_LETTERS_MIN: usize = 3;
+
 /// A number up to this long is also cut in every two places.
 const SHORT_NUMBER_CHARS: usize = 12;
 
@@ -44,7 +51,7 @@ fn other_spellings(typed: &str, term: &str) -> Vec<String> {
     let spelled =
         umlauts.iter().fold(typed.to_lowercase(), |text, (umlaut, pair)| text.replace(umlaut, pair));
     let joined = umlauts.iter().fold(term.to_owned(), |text, (_, pair)| text.replace(pair, &pair[..1]));
-    // In "Steuererklaerung", the first pair is no umlaut.
+    // In "Steuererklaerung", the first pair is no umlaut, and in "geoeffnet" it is one. So both readings are tried.
     let after_vowel = |at: usize| term[..at].ends_with(['a', 'e', 'q']);
     let is_silent = |at: usize| at > 0 && term[..at].ends_with(['a', 'o', 'u']) && !after_vowel(at - 1);
     let likely = term
@@ -97,6 +104,17 @@ fn of_letters(word: &Word, term: &str) -> Vec<Word> {
     forms
 }
 
+/// The word as two: a compound with a hyphen or a space, or a word that a PDF has split.
+fn halves(word: &Word, term: &str, budget: &mut usize) -> Vec<Word> {
+    let starts = Vec::from_iter(term.char_indices().map(|(at, _)| at));
+    let cuts =
+        starts.get(HALF_LETTERS_MIN..=starts.len().saturating_sub(HALF_LETTERS_MIN)).unwrap_or_default();
+    let pair = |at: &usize| form(Form::Whole, vec![term[..*at].to_owned(), term[*at..].to_owned()], word);
+    let forms = Vec::from_iter(cuts.iter().take(*budget).map(pair));
+    *budget -= forms.len();
+    forms
+}
+
 /// The ways to write the letters and digits of `number` in groups, the usual ones first.
 fn groupings(number: &str) -> Vec<Vec<String>> {
     let (end, bytes) = (number.len(), number.as_bytes());
@@ -109,6 +127,7 @@ fn groupings(number: &str) -> Vec<Vec<String>> {
         (1..end).filter(|at| (end - at).is_multiple_of(3)).collect(),
         (2..end).step_by(2).collect(),
     ];
+    cuts.extend(NATIONAL_CUTS.iter().filter(|(length, _)| *length == end).map(|(_, cuts)| cuts.to_vec()));
     cuts.extend((1..end).map(|at| vec![at]));
     if end <= SHORT_NUMBER_CHARS {
         // Groups of one character are rare.
@@ -222,6 +241,14 @@ pub fn widen(words: &[Word]) -> Vec<Word> {
             }
         }
     }
+    // Numbers come first in the budget.
+    for (word, wide) in words.iter().zip(&mut wide).filter(|(word, _)| word.form == Form::Plain) {
+        if let [term] = &word.terms[..]
+            && is_word(term)
+        {
+            wide.others.extend(halves(word, term, &mut budget));
+        }
+    }
     wide
 }
 
@@ -256,6 +283,8 @@ mod tests {
             ("DE00 9999 8888 7777 6666 55", "DE00999988887777666655", true),
             ("202400123", "2024-001-23", true),
             ("GB29 NWBK 6016 1331 9268 19", "GB29NWBK60161331926819", true),
+            ("FR76 1111 1222 2233 3333 3333 344", "FR76 11111 22222 33333333333 44", true),
+            ("Stromrechnung", "Strom-Rechnung", true),
             ("RE 2024 0815", "RE2024-0815", true),
             ("Rechnungen", "Reisekostenabrechnung", true),
             ("taxes", "tax", true),
