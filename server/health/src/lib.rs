@@ -23,6 +23,7 @@ mod members;
 pub mod model;
 pub mod partitions;
 pub mod quorum;
+mod search;
 #[cfg(test)]
 pub(crate) mod tests;
 
@@ -135,6 +136,7 @@ codes! {
     EventsFailing "events_failing" Warning,
     DeliveryBehind "delivery_behind" Warning,
     MailFailing "mail_failing" Warning,
+    SearchFailing "search_failing" Warning,
     CollectionStopped "collection_stopped" Warning,
     AcmeFailing "acme_failing" Warning,
     AcmePending "acme_pending" Warning,
@@ -233,6 +235,7 @@ impl Reason {
                 | Code::EventsFailing
                 | Code::DeliveryBehind
                 | Code::MailFailing
+                | Code::SearchFailing
                 | Code::AcmeOverdue
                 | Code::AcmeFailing
                 | Code::AcmePending
@@ -305,6 +308,7 @@ pub fn assess(facts: &Facts) -> Health {
     reasons.extend(delivery::check(facts));
     reasons.extend(delivery::gaps(facts));
     reasons.extend(mail::check(facts, &live));
+    reasons.extend(search::check(facts, &live));
     reasons.extend(acme::check(facts, &live));
     reasons.extend(backup::check(facts, &live));
     Health::of(reasons)

@@ -6,6 +6,7 @@ mod host_load;
 mod key_service;
 mod mail;
 mod metrics;
+mod search;
 
 use crate::system::SystemError;
 use arc_swap::{ArcSwap, ArcSwapOption};

@@ -42,6 +42,9 @@ const PAUSE_MAX: Duration = Duration::from_secs(15);
 /// The longest pause before a rebuild, which a bad disk could otherwise cause without end.
 const REBUILD_PAUSE_MAX: Duration = Duration::from_secs(600);
 
+/// A rebuild after damage, or a restart of OpenSearch, is no health warning at once.
+const RETRIES_BEFORE_WARNING: u32 = 2;
+
 /// The shortest time between two writes of the status.
 const PUBLISH_EVERY: Duration = Duration::from_secs(2);
 
@@ -115,7 +118,8 @@ async fn publish(search: Search, status: watch::Receiver<IndexStatus>) {
     }
 }
 
-fn show_failure(status: &Status, error: String) {
+fn show_failure(search: &Search, status: &Status, error: String, is_lasting: bool) {
+    search.0.lasting_failure.send_replace(is_lasting.then(|| error.clone()));
     tracing::warn!(error, "cannot update the search index: will retry");
     status.send_modify(|status| (status.state, status.error) = (IndexState::Failing, Some(error)));
 }
@@ -126,7 +130,7 @@ async fn open_engine(search: &Search, status: &Status) -> Option<Arc<dyn Engine>
         let settings = search.0.settings.clone();
         match spawn_background(move || settings.open()).await.unwrap_or_else(|error| Err(error.to_string())) {
             Ok(engine) => return engine,
-            Err(error) => show_failure(status, error),
+            Err(error) => show_failure(search, status, error, true),
         }
         sleep(REBUILD_PAUSE_MAX).await;
     }
@@ -141,11 +145,12 @@ async fn supervise(search: Search, status: Status) {
         let Err(failure) = attempt(&search, &engine, &status, &mut must_reset).await else { continue };
         let is_damaged = matches!(failure, Failure::Index(IndexError::Damaged(_)));
         must_reset |= is_damaged;
-        show_failure(&status, failure.to_string());
         let longest = if is_damaged { REBUILD_PAUSE_MAX } else { PAUSE_MAX };
         if started.elapsed() > longest * 4 {
             retries = 0;
         }
+        let is_lasting = retries >= RETRIES_BEFORE_WARNING && matches!(failure, Failure::Index(_));
+        show_failure(&search, &status, failure.to_string(), is_lasting);
         sleep(Backoff::new(PAUSE, longest).pause(retries)).await;
         retries += 1;
     }

@@ -68,6 +68,8 @@ struct Inner {
     is_damaged: AtomicBool,
     /// The indexer cannot update the index, so even a small backlog stays.
     is_failing: AtomicBool,
+    /// The indexer's last failure, if the index caused it and retries did not help.
+    lasting_failure: tokio::sync::watch::Sender<Option<String>>,
 }
 
 impl EngineSettings {
@@ -119,12 +121,18 @@ impl Search {
             metrics: Metrics::new(registry)?,
             is_damaged: AtomicBool::new(false),
             is_failing: AtomicBool::new(false),
+            lasting_failure: tokio::sync::watch::Sender::default(),
         })))
     }
 
     /// Keeps the index up to date until `stop`. Failures are retried and shown in the [`status`].
     pub async fn run(self, stop: impl Future<Output = ()> + Send) {
         indexer::run(self, Box::pin(stop)).await;
+    }
+
+    /// Why the index cannot be updated, once that has lasted some seconds. Outages of the metadata do not count.
+    pub fn lasting_failure(&self) -> Option<String> {
+        self.0.lasting_failure.borrow().clone().filter(|_| self.is_failing())
     }
 
     pub(crate) fn files(&self) -> &Files {

@@ -58,3 +58,19 @@ pub fn run(engine: &Engine) {
     });
     until_rebuilt(&world, &alice);
 }
+
+#[test]
+fn a_failing_index_is_a_health_warning_until_it_works_again() {
+    let mut world = World::new();
+    let (mut alice, index) = (Web::alice(&world), world.data().join("cache/search-index"));
+    restart(&mut world, &mut alice, || {
+        let _perhaps_not_created = fs::remove_dir_all(&index);
+        fs::create_dir_all(index.parent().expect("a parent")).expect("the cache");
+        fs::write(&index, "in the way").expect("a file");
+    });
+    let warning = "holdfast_health_reasons{code=\"search_failing\"} 1";
+    let warns = || world.server.as_ref().expect("a running server").metrics_page().contains(warning);
+    holdfast_e2e::eventually("the health warns", warns);
+    fs::remove_file(&index).expect("the file is removed");
+    holdfast_e2e::eventually("the warning ends", || !warns());
+}
