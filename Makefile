@@ -195,9 +195,11 @@ check-cross: ## Run clippy on hf for Windows and macOS
 	@deploy/cross.sh lint-windows
 	@deploy/cross.sh macos
 
-deny: ## Check the licences and sources of dependencies
+deny: ## Check the licences, sources and security advisories of dependencies
 	@command -v cargo-deny >/dev/null || cargo install --locked cargo-deny
 	@cargo deny --locked check licenses bans sources
+	@if cargo deny --locked fetch db; then cargo deny --locked check advisories; \
+		else echo "make deny: advisories are NOT checked, because their database cannot be reached" >&2; fi
 
 # Longer runs and benchmarks, with release builds
 
