@@ -3,10 +3,11 @@
 ARG HOLDFAST_IMAGE=holdfast:0.3.0
 FROM ${HOLDFAST_IMAGE} AS server
 
-FROM docker.io/library/debian:12-slim
+FROM docker.io/library/debian:13-slim
 # LibreOffice needs an entry for its user in /etc/passwd.
 RUN apt-get update \
     && apt-get install -y --no-install-recommends ca-certificates poppler-utils poppler-data libheif-examples librsvg2-bin ffmpeg \
+        libheif-plugin-libde265 libheif-plugin-dav1d \
         tesseract-ocr libreoffice-writer-nogui libreoffice-calc-nogui libreoffice-impress-nogui fonts-liberation fonts-noto-cjk \
     && rm -rf /var/lib/apt/lists/* \
     && groupadd --gid 10001 holdfast \

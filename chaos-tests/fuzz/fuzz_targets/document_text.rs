@@ -1,12 +1,16 @@
-//! Text extraction from plain text, HTML, mail and zipped documents.
+//! Text extraction from plain text, HTML, mail and zipped documents, and the conversion of TIFF files.
 #![no_main]
 
 use std::io::Write;
 
 #[path = "../../../gateway/content/convert/src/format.rs"]
 mod format;
+#[path = "../../../gateway/content/convert/src/picture.rs"]
+mod picture;
 #[path = "../../../gateway/content/convert/src/text/mod.rs"]
 mod text;
+#[path = "../../../gateway/content/convert/src/render/tiff.rs"]
+mod tiff_pdf;
 
 use format::Format;
 
@@ -54,6 +58,7 @@ libfuzzer_sys::fuzz_target!(|data: &[u8]| {
         &[Format::Text, Format::Html, Format::Mail, Format::Outlook, Format::Office, Format::LegacyOffice],
         data,
     );
+    assert!(tiff_pdf::to_pdf(data.to_vec()).ok().is_none_or(|pdf| pdf.starts_with(b"%PDF-")));
     let mut slides = cfb::CompoundFile::create(std::io::Cursor::new(Vec::new())).unwrap();
     slides.create_stream("PowerPoint Document").unwrap().write_all(data).unwrap();
     slides.flush().unwrap();

@@ -69,6 +69,8 @@ pub struct SearchConfig {
     pub scratch_dir: PathBuf,
     /// The limit of one converter process.
     pub converter_memory_bytes: u64,
+    /// The limit of all of them together.
+    pub converter_shared_memory_bytes: u64,
 }
 
 /// The flags of `holdfast dev`. They are checked as the keys of the same names.
@@ -110,7 +112,7 @@ pub struct SearchArgs {
     /// Space for cached thumbnails and previews; 0 turns the cache off [default: 1GiB]
     #[arg(long, value_name = "SIZE", env = "HOLDFAST_PREVIEW_CACHE_SIZE")]
     preview_cache_size: Option<String>,
-    /// Memory limit of each process that extracts text or renders a preview [default: 2GiB]
+    /// Memory limit of each process that extracts text or renders a preview [default: a third of the memory, at most 2GiB]
     #[arg(long, value_name = "SIZE", env = "HOLDFAST_CONVERTER_MEMORY")]
     converter_memory: Option<String>,
 }
@@ -209,6 +211,10 @@ impl File<'_> {
         let [search_dir, preview_dir] =
             ["search_dir", "preview_dir"].map(|key| self.path(key).unwrap_or_else(|| data.join(CACHE_DIR)));
         let memory = |text: &str| size_between(text, CONVERTER_MEMORY_MIN, CONVERTER_MEMORY_MAX);
+        // The server's own budgets and its base take over half of a small host's memory.
+        let shared_memory = (crate::memory::limit() / 3).max(CONVERTER_MEMORY_MIN);
+        let converter_memory_bytes =
+            self.size("converter_memory", memory).unwrap_or(CONVERTER_MEMORY_DEFAULT.min(shared_memory));
         SearchConfig {
             engine,
             index_dir: search_dir.join("search-index"),
@@ -219,7 +225,8 @@ impl File<'_> {
                 .size("preview_cache_size", preview_cache_size)
                 .unwrap_or(PREVIEW_CACHE_DEFAULT),
             scratch_dir: preview_dir.join("converter-scratch"),
-            converter_memory_bytes: self.size("converter_memory", memory).unwrap_or(CONVERTER_MEMORY_DEFAULT),
+            converter_memory_bytes,
+            converter_shared_memory_bytes: shared_memory.max(converter_memory_bytes),
         }
     }
 

@@ -152,3 +152,22 @@ fn a_default_web_port_in_use_is_only_a_warning() {
     assert_eq!(server.web, None);
     assert!(server.log().contains("the web app is off"));
 }
+
+#[test]
+fn users_can_download_the_client_packages_and_no_other_file_of_the_host() {
+    let world = World::new();
+    let (alice, folder) = (Web::alice(&world), world.data().join("client-packages"));
+    assert_eq!(ok(alice.get("/client-packages", &[])), json!({ "packages": [] }));
+    let package = holdfast_e2e::noise(1, 200_000);
+    std::fs::create_dir_all(folder.join("old")).expect("a folder");
+    std::fs::write(folder.join("hf 1.deb"), &package).expect("a package");
+    std::fs::write(world.data().join("secret"), "secret").expect("a file");
+    std::os::unix::fs::symlink("../secret", folder.join("link")).expect("a link");
+    let listed = ok(alice.get("/client-packages", &[]));
+    assert_eq!(listed, json!({ "packages": [{ "name": "hf 1.deb", "bytes": 200_000 }] }));
+    assert!(alice.get("/client-packages/hf%201.deb", &[]).body == package);
+    for name in ["link", "old", "..%2Fsecret"] {
+        assert_eq!(alice.get(&format!("/client-packages/{name}"), &[]).status, 404, "{name}");
+    }
+    assert_eq!(Web::stranger(world.web()).get("/client-packages/hf%201.deb", &[]).status, 401);
+}

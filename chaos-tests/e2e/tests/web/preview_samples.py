@@ -1,7 +1,9 @@
-"""Writes the sample files of previews.rs into a directory. Every readable sample is red."""
+"""Writes the sample files of previews.rs into a directory. Every readable picture is red."""
 
+import io
 import struct
 import sys
+import zipfile
 import zlib
 from pathlib import Path
 
@@ -50,6 +52,47 @@ def tiff() -> bytes:
     return head + pixels + struct.pack("<H", len(tags)) + directory + bytes(4)
 
 
+def fax() -> bytes:
+    """Three pages: red, Group 3 with a black right half and tall pixels, and one whose data is missing."""
+    bits = ("000000000001" + "00011011" + "000001101010") * HEIGHT
+    lines = bytes(int(bits[at : at + 8][::-1], 2) for at in range(0, len(bits), 8))
+    first = tiff()[:-4]
+    start = len(first) + 4
+    file = first + struct.pack("<I", start + len(lines) + 16) + lines + struct.pack("<4I", 200, 1, 100, 1)
+    for offset in start, 1 << 20:
+        tags = [(256, 4, WIDTH), (257, 4, HEIGHT), (259, 3, 3), (262, 3, 0), (266, 3, 2), (273, 4, offset)]
+        tags += [(279, 4, len(lines)), (282, 5, start + len(lines)), (283, 5, start + len(lines) + 8)]
+        file += struct.pack("<H", len(tags)) + b"".join(struct.pack("<HHII", tag, kind, 1, n) for tag, kind, n in tags)
+        file += struct.pack("<I", len(file) + 4 if offset == start else 0)
+    return file
+
+
+def workbook() -> bytes:
+    """A sheet with each kind of value, and a hidden one with cells beyond the limits."""
+    sheets = [
+        '<row r="2"><c r="B2" t="inlineStr"><is><t>Größe</t></is></c><c r="C2"><v>0.30000000000000004</v></c>'
+        '<c r="D2" s="1"><v>45366</v></c><c r="E2"><f>SUM(C2)</f></c><c r="F2" t="b"><v>1</v></c></row>',
+        '<row r="1"><c r="A1"><v>1</v></c></row><row r="1048576"><c r="XFD1048576"><v>2</v></c></row>',
+    ]
+    kind = "http://schemas.openxmlformats.org/officeDocument/2006/relationships"
+    links = "".join(f'<Relationship Id="r{n}" Type="{kind}/worksheet" Target="worksheets/{n}.xml"/>' for n in (0, 1))
+    parts = {
+        "_rels/.rels": f'<Relationships><Relationship Type="{kind}/officeDocument" Target="xl/workbook.xml"/>'
+        "</Relationships>",
+        "xl/workbook.xml": f'<workbook xmlns:r="{kind}"><sheets><sheet name="Orders" r:id="r0"/>'
+        '<sheet name="Old" state="hidden" r:id="r1"/></sheets></workbook>',
+        "xl/_rels/workbook.xml.rels": f"<Relationships>{links}</Relationships>",
+        "xl/styles.xml": '<styleSheet><cellXfs><xf numFmtId="0"/><xf numFmtId="14"/></cellXfs></styleSheet>',
+    }
+    for number, rows in enumerate(sheets):
+        parts[f"xl/worksheets/{number}.xml"] = f"<worksheet><sheetData>{rows}</sheetData></worksheet>"
+    file = io.BytesIO()
+    with zipfile.ZipFile(file, "w") as archive:
+        for name, text in parts.items():
+            archive.writestr(name, text)
+    return file.getvalue()
+
+
 def pdf(trailer: str = "") -> bytes:
     page = f"1 0 0 rg 0 0 {WIDTH} {HEIGHT} re f"
     objects = [
@@ -80,6 +123,8 @@ SAMPLES = {
     "plain.png": png(RED),
     "profile.png": png(BLUE, b"iCCPswapped\0\0" + zlib.compress(swapped_profile())),
     "scan.tiff": tiff(),
+    "fax.tif": fax(),
+    "orders.xlsx": workbook(),
     "drawing.svg": SVG.encode(),
     "page.pdf": pdf(),
     "protected.pdf": pdf("/Encrypt 5 0 R/ID[<00><00>]"),

@@ -1,4 +1,4 @@
-//! Thumbnails of all formats, PDF previews, their cache, and both behind links.
+//! Thumbnails of all formats, other previews, their cache, and both behind links.
 
 use crate::client::{Web, ok, refused};
 use holdfast_e2e::{client::Response, devices::World};
@@ -75,7 +75,79 @@ fn every_format_has_a_thumbnail_and_a_bad_file_costs_only_its_own() {
         body(alice.get("/thumbnail", &at(to)), "image/");
     }
     assert_eq!(cached(&world), entries);
-    assert!(refused(alice.get("/preview", &at("scan.tiff")), 400).contains("not supported"));
+    assert!(refused(alice.get("/preview", &at("profile.png")), 400).contains("not supported"));
+}
+
+#[test]
+fn a_preview_shows_all_pages_and_cells_or_says_what_it_leaves_out() {
+    let world = World::new();
+    let (alice, directory) = (Web::alice(&world), world.dir.path());
+    write_samples(directory);
+    for name in ["fax.tif", "orders.xlsx"] {
+        alice.put("docs", name, &fs::read(directory.join(name)).expect("a sample"));
+    }
+    let pdf = body(alice.get("/preview", &at("fax.tif")), "application/pdf");
+    fs::write(directory.join("fax.pdf"), pdf).expect("it is written");
+    // The size of the page, and the pixels a quarter from the left and from the right.
+    let drawn = |page: &str| {
+        let picture = run(directory, "pdftoppm", &["-f", page, "-l", page, "-scale-to", "40", "fax.pdf"]);
+        let (header, pixels) = picture.split_at("P6\n40 20\n255\n".len());
+        let pixel = |column: usize| [0, 1, 2].map(|color| pixels[(400 + column) * 3 + color] > 127);
+        (String::from_utf8_lossy(&header[3..8]).into_owned(), pixel(10), pixel(30))
+    };
+    assert_eq!(drawn("1"), ("40 20".into(), [true, false, false], [true, false, false]));
+    assert_eq!(drawn("2"), ("40 40".into(), [true; 3], [false; 3]));
+    assert!(
+        run(directory, "pdftotext", &["-f", "3", "fax.pdf", "-"]).starts_with(b"This page cannot be shown")
+    );
+
+    let sheets = json!({ "kind": "sheets", "sheets": [
+        { "name": "Orders", "is_hidden": false, "is_cut": false,
+          "rows": [[], ["", "Größe", "0.3", "2024-03-15", "=SUM(C2)", "TRUE"]] },
+        { "name": "Old", "is_hidden": true, "is_cut": true, "rows": [["1"]] },
+    ] });
+    assert_eq!(ok(alice.get("/preview/data", &at("orders.xlsx"))), sheets);
+    alice.put("docs", "note.eml", b"Subject: Hello\n\nText");
+    assert_eq!(ok(alice.get("/preview/data", &at("note.eml")))["messages"][0]["subject"], "Hello");
+    alice.put(
+        "docs",
+        "list",
+        b"\xd1\xf7\xe5\xf2 \xe7\xe0 \xef\xee\xf1\xf2\xe0\xe2\xea\xf3 \xf2\xee\xe2\xe0\xf0\xee\xe2",
+    );
+    assert_eq!(ok(alice.get("/preview/data", &at("list")))["encoding"], "windows-1251");
+    alice.put("docs", "broken.xlsx", b"PK and no more");
+    assert!(refused(alice.get("/preview/data", &at("broken.xlsx")), 400).contains("damaged"));
+
+    let stranger = Web::stranger(world.web());
+    let through = |downloads: Option<u32>| {
+        let new =
+            json!({ "space": "docs", "path": "orders.xlsx", "kind": "download", "downloads": downloads });
+        let link = ok(alice.json("POST", "/links", new));
+        stranger.raw("GET", &format!("{}?data", link["url_path"].as_str().expect("a path")), b"")
+    };
+    assert_eq!((ok(through(None)), through(Some(1)).status), (sheets, 403));
+    assert_eq!(Web::new_user(&world, "bob").get("/preview/data", &at("orders.xlsx")).status, 404);
+}
+
+/// libheif reads a picture that belongs to two items only since 1.18. Photos of iOS 18 have one.
+#[test]
+fn a_photo_that_is_too_new_for_the_converter_is_not_called_damaged() {
+    let world = World::new();
+    let (alice, directory) = (Web::alice(&world), world.dir.path());
+    write_samples(directory);
+    run(directory, "ffmpeg", &["-i", "plain.png", "-s", "128x128", "-pix_fmt", "rgba", "alpha.png"]);
+    run(directory, "heif-enc", &["-o", "photo.heic", "alpha.png"]);
+    let mut photo = fs::read(directory.join("photo.heic")).expect("a sample");
+    let find = |name: &[u8]| photo.windows(4).position(|found| found == name).expect("a box") - 4;
+    let (meta, references, data) = (find(b"meta"), find(b"iref"), find(b"mdat"));
+    // A copy of the description follows the data, so that no offset changes. It ends with the references.
+    let mut copy =
+        [&photo[meta..references], b"\0\0\0\x1ciref\0\0\0\0\0\0\0\x10auxl\0\x02\0\x02\0\x01\0\x01"].concat();
+    copy[..4].copy_from_slice(&((data - meta + 2) as u32).to_be_bytes());
+    photo[meta + 4..meta + 8].copy_from_slice(b"free");
+    alice.put("docs", "new.heic", &[photo, copy].concat());
+    let response = alice.get("/thumbnail", &at("new.heic"));
+    assert!(response.status == 200 || response.text().contains("outdated_program"), "{}", response.text());
 }
 
 /// The server encrypts, so the one conversion must not reach the disk.
@@ -85,6 +157,7 @@ fn an_office_file_is_converted_once_and_links_bind_its_previews() {
     let (alice, stranger) = (Web::alice(&world), Web::stranger(world.web()));
     write_samples(world.dir.path());
     alice.put("docs", "out/letter.rtf", LETTER);
+    alice.put("docs", "out/plain.png", &fs::read(world.dir.path().join("plain.png")).expect("a sample"));
     alice.put("docs", "out/scan.tiff", &fs::read(world.dir.path().join("scan.tiff")).expect("a sample"));
 
     // A second conversion would give other bytes, because a PDF has a time and an id.
@@ -115,7 +188,7 @@ fn an_office_file_is_converted_once_and_links_bind_its_previews() {
         assert!(get(&open, &format!("{name}?view")).text().contains("?thumbnail=large"), "{name}");
         body(get(&open, &format!("{name}?thumbnail")), "image/");
     }
-    assert_eq!(get(&open, "/scan.tiff?pdf").headers["x-holdfast-preview-error"], "unsupported");
+    assert_eq!(get(&open, "/plain.png?pdf").headers["x-holdfast-preview-error"], "unsupported");
     for rest in ["/letter.rtf?pdf", "/letter.rtf?thumbnail"] {
         assert!(get(&locked, rest).text().contains("needs a password"), "{rest}");
     }
@@ -123,12 +196,12 @@ fn an_office_file_is_converted_once_and_links_bind_its_previews() {
     alice.put("docs", "out/broken.doc", &[0, 1, 2, 3].repeat(100));
     let head = |link: &str, rest: &str| stranger.raw("HEAD", &format!("{link}{rest}"), b"");
     assert_eq!(head(&open, "/broken.doc?pdf").status, 400);
-    for (rest, status) in [("/broken.doc?pdf", 200), ("/letter.rtf?pdf", 200), ("/scan.tiff?pdf", 400)] {
+    for (rest, status) in [("/broken.doc?pdf", 200), ("/letter.rtf?pdf", 200), ("/plain.png?pdf", 400)] {
         assert_eq!(head(&limited, rest).status, status, "{rest}");
     }
     for (rest, status) in [
         ("/letter.rtf?thumbnail", 403),
-        ("/scan.tiff?pdf", 400),
+        ("/plain.png?pdf", 400),
         ("/letter.rtf?pdf", 200),
         ("/letter.rtf?pdf", 410),
     ] {

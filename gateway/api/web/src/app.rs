@@ -40,6 +40,8 @@ pub struct Endpoints {
     pub public_sync_address: Option<String>,
     /// The web port speaks the protocol of Nextcloud's apps.
     pub nextcloud_apps: bool,
+    /// The directory with the installers that the account page offers. It need not exist.
+    pub client_packages: std::path::PathBuf,
 }
 
 /// A request to the admin API from a signed-in administrator.

@@ -5,7 +5,8 @@
 //! | `GET` of the URL itself, or of `FOLDER/` | A page; with `?zip`, the folder as an archive |
 //! | `GET NAME` | The file; with `?view`, its page; with `?preview`, its bytes for that page |
 //! | `GET NAME?thumbnail`, `GET NAME?open` | A small picture of the file; a PDF for the browser's viewer |
-//! | `GET NAME?pdf` | An Office file as a PDF |
+//! | `GET NAME?pdf` | An Office or TIFF file as a PDF |
+//! | `GET NAME?data` | The cells of a spreadsheet, the messages of a mail file, or a text's encoding |
 //! | `GET` of a page or a file with `?json` | The page's data |
 //! | `POST` | A password, or the form of an upload link |
 //! | `PUT NAME` | A file for an upload link |
@@ -110,6 +111,7 @@ enum Target {
     /// With the name of its size.
     Thumbnail(Vec<u8>),
     Pdf,
+    Data,
 }
 
 /// A request for a valid link.
@@ -146,6 +148,8 @@ impl Visit {
             Target::Thumbnail(size)
         } else if self.parameter("pdf").is_some() {
             Target::Pdf
+        } else if self.parameter("data").is_some() {
+            Target::Data
         } else if rest.is_empty() || self.parameter("view").is_some() || self.wants_json() {
             Target::FilePage
         } else {
@@ -228,7 +232,7 @@ impl Links {
             Target::FolderPage | Target::FilePage => Work::Listing,
             Target::Archive | Target::Content => Work::Download(u64::MAX),
             // These reserve their work when they are rendered.
-            Target::Thumbnail(_) | Target::Pdf => return Ok(()),
+            Target::Thumbnail(_) | Target::Pdf | Target::Data => return Ok(()),
         };
         gateway.admit(&Party::anonymous(visit.peer), work).await
     }
@@ -259,6 +263,8 @@ impl Links {
             self.send_thumbnail(visit, &file, size).await
         } else if target == Target::Pdf {
             self.send_pdf(visit, &file).await
+        } else if target == Target::Data {
+            self.send_data(visit, &file).await
         } else if target == Target::FilePage {
             browse::file(visit, &file).await
         } else {

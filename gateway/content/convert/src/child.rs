@@ -36,6 +36,7 @@ fn refusals() -> impl Iterator<Item = (i32, Refusal)> {
         Refusal::TooSlow,
         Refusal::Protected,
         Refusal::Damaged,
+        Refusal::OutdatedProgram(Program::Libheif),
     ];
     let failures = [CANNOT_START, NO_LANGUAGE, NO_SPACE].map(Refusal::failed);
     (FIRST_REFUSAL_CODE..)

@@ -1,14 +1,16 @@
 //! The server's side: checks what can be converted, stores the input and runs the child.
 
 use crate::{
-    Format, Job, Output, Priority, Program, Refusal,
+    Format, Job, Output, PreviewData, Priority, Program, Refusal,
+    budget::Budget,
     child::Request,
     job::{TEXT_HEAD_BYTES, VIDEO_HEAD_BYTES, VIDEO_TAIL_BYTES, check_size},
     process,
     program::Tools,
-    render::INPUT,
+    render::{INPUT, text_bytes},
     sandbox::Support,
     scratch::JobDirectory,
+    text::encoding::{decode_text, encoding_of},
 };
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -34,6 +36,8 @@ pub struct Settings {
     pub ocr_languages: Option<String>,
     /// The memory limit of one child.
     pub memory_bytes: u64,
+    /// The memory limit of all children together.
+    pub shared_memory_bytes: u64,
 }
 
 /// The things that this host lacks.
@@ -50,6 +54,7 @@ pub struct Converter(Arc<Shared>);
 struct Shared {
     settings: Settings,
     support: Support,
+    budget: Arc<Budget>,
     tools: Mutex<Option<(Instant, Arc<Tools>)>>,
     cleanup: Once,
 }
@@ -76,6 +81,7 @@ impl Input {
 impl Converter {
     pub fn new(settings: Settings) -> Self {
         Self(Arc::new(Shared {
+            budget: Arc::new(Budget::new(settings.shared_memory_bytes)),
             settings,
             support: Support::probe(),
             tools: Mutex::new(None),
@@ -164,16 +170,18 @@ impl Converter {
         let Input { format, bytes, file, directory } = input;
         self.supports(format, job, bytes)?;
         if format == Format::Text {
-            let head = blocking(move || {
+            let result = blocking(move || {
                 let mut head = vec![0; bytes as usize];
                 file.read_exact_at(&mut head, 0)?;
-                Ok(crate::decode_text(&head))
+                Ok(match job {
+                    Job::Data => encoding_of(&head, None)
+                        .map(|encoding| PreviewData::Text { encoding: encoding.name() }.into_json()),
+                    Job::Text | Job::Ocr | Job::Thumbnail { .. } | Job::Pdf => {
+                        decode_text(&head).map(text_bytes).map(Ok)
+                    }
+                })
             });
-            return process::output(
-                job,
-                crate::render::text_bytes(head.await?.ok_or(Refusal::Damaged)?),
-                false,
-            );
+            return process::output(job, result.await?.ok_or(Refusal::Damaged)??, false);
         }
         let request = Request {
             format,
@@ -184,7 +192,7 @@ impl Converter {
             ocr_languages: self.0.settings.ocr_languages.clone(),
             tools: Tools::clone(&self.tools()),
         };
-        process::run(request, directory).await
+        process::run(request, directory, self.0.budget.clone()).await
     }
 }
 

@@ -36,8 +36,10 @@ pub enum Job {
     Ocr,
     /// An upright sRGB picture that fits into a square: a PNG if it has transparency, or else a JPEG.
     Thumbnail { side: u32 },
-    /// An Office file as a PDF.
+    /// An Office file, or all pages of a TIFF file, as a PDF.
     Pdf,
+    /// [`PreviewData`](crate::PreviewData) as JSON.
+    Data,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -70,7 +72,8 @@ impl Job {
                 return Err(Refusal::Unsupported);
             }
             (Self::Text, Text | Html | Mail | Outlook | Office | Slides)
-            | (Self::Thumbnail { .. }, Image) => &[],
+            | (Self::Data, Text | Mail | Outlook | Office | LegacyOffice)
+            | (Self::Thumbnail { .. } | Self::Pdf, Image) => &[],
             (Self::Text, LegacyOffice) | (Self::Pdf, Office | LegacyOffice | Slides) => {
                 &[Program::LibreOffice]
             }
@@ -91,7 +94,7 @@ impl Job {
     pub(crate) fn output_bytes_max(self) -> usize {
         match self {
             Self::Text | Self::Ocr => TEXT_BYTES_MAX,
-            Self::Thumbnail { .. } | Self::Pdf => OUTPUT_BYTES_MAX,
+            Self::Thumbnail { .. } | Self::Pdf | Self::Data => OUTPUT_BYTES_MAX,
         }
     }
 

@@ -2,8 +2,10 @@
 //!
 //! The child is the running binary, so `main` must call [`run_child_if_asked`] first.
 
+mod budget;
 mod child;
 mod converter;
+mod data;
 mod format;
 mod free_space;
 mod job;
@@ -19,13 +21,15 @@ mod text;
 pub use self::{
     child::run_child_if_asked,
     converter::{Capabilities, Converter, Input, Settings},
+    data::{PreviewData, Sheet},
     format::Format,
     free_space::check_free_space,
     job::{Job, Output, Priority},
     program::Program,
     refusal::Refusal,
+    render::tiff_to_pdf,
     sandbox::{Access, confine},
-    text::{decode_text, extract as extract_text},
+    text::{decode_text, extract as extract_text, mail::Mail},
 };
 
 /// Longer texts are cut. This is about 700 printed pages.

@@ -4,6 +4,7 @@ use crate::Refusal;
 use image::{
     DynamicImage, ImageDecoder, ImageError, ImageReader, Limits, RgbImage, RgbaImage,
     codecs::{jpeg::JpegEncoder, png::PngEncoder},
+    error::{UnsupportedError, UnsupportedErrorKind},
     metadata::Orientation,
 };
 use moxcms::{ColorProfile, DataColorSpace, Layout, TransformOptions};
@@ -26,7 +27,14 @@ pub(crate) enum Rotation {
 }
 
 fn refusal(error: ImageError) -> Refusal {
-    if matches!(error, ImageError::Limits(_)) { Refusal::TooLarge } else { Refusal::Damaged }
+    let is_unknown_format = |lack: &UnsupportedError| matches!(lack.kind(), UnsupportedErrorKind::Format(_));
+    if matches!(error, ImageError::Limits(_)) {
+        Refusal::TooLarge
+    } else if matches!(&error, ImageError::Unsupported(lack) if !is_unknown_format(lack)) {
+        Refusal::Unsupported
+    } else {
+        Refusal::Damaged
+    }
 }
 
 /// An upright sRGB copy that fits into a square of `side` pixels. A smaller picture keeps its size.

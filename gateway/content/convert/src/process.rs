@@ -4,6 +4,7 @@
 
 use crate::{
     Job, Output, Refusal,
+    budget::{Budget, CHECK_EVERY},
     child::{ARGUMENT, Request, refusal_of_code},
     scratch::JobDirectory,
 };
@@ -20,6 +21,7 @@ use std::{
     },
     path::Path,
     process::{Command, ExitStatus, Stdio},
+    sync::Arc,
 };
 
 /// Landlock confines only threads that start later, so the allocator must start none. Retained mappings would count
@@ -35,16 +37,20 @@ impl Drop for Cancel {
     }
 }
 
-pub(crate) async fn run(request: Request, directory: JobDirectory) -> Result<Output, Refusal> {
+pub(crate) async fn run(
+    request: Request,
+    directory: JobDirectory,
+    budget: Arc<Budget>,
+) -> Result<Output, Refusal> {
     let (job, priority) = (request.job, request.priority);
     let (ours, theirs) = UnixStream::pair().map_err(Refusal::failed)?;
     let _cancel = Cancel(ours.try_clone().map_err(Refusal::failed)?);
     // The kernel kills the child when the thread that started it ends, so one thread starts it and waits for it.
     let supervisor =
-        tokio::task::spawn_blocking(move || supervise(&request, directory.path(), &ours, theirs));
+        tokio::task::spawn_blocking(move || supervise(&request, directory.path(), &ours, theirs, &budget));
     let ended =
         tokio::time::timeout(job.wall_time(priority), supervisor).await.map_err(|_| Refusal::TooSlow)?;
-    let (status, mut bytes) = ended.map_err(Refusal::failed)?.map_err(Refusal::failed)?;
+    let (status, mut bytes) = ended.map_err(Refusal::failed)?.map_err(Refusal::failed)??;
     if bytes.len() > job.output_bytes_max() + 1 {
         return Err(Refusal::TooLarge);
     }
@@ -68,7 +74,9 @@ fn supervise(
     directory: &Path,
     ours: &UnixStream,
     theirs: UnixStream,
-) -> io::Result<(ExitStatus, Vec<u8>)> {
+    budget: &Budget,
+) -> io::Result<Result<(ExitStatus, Vec<u8>), Refusal>> {
+    ours.set_read_timeout(Some(CHECK_EVERY))?;
     // This path names the running binary even after an upgrade has replaced its file.
     let mut child = Command::new("/proc/self/exe")
         .arg0("holdfast")
@@ -81,15 +89,24 @@ fn supervise(
         .stdout(OwnedFd::from(theirs))
         .stderr(Stdio::null())
         .spawn()?;
-    let mut bytes = Vec::new();
-    let read = ours.take(request.job.output_bytes_max() as u64 + 2).read_to_end(&mut bytes);
+    let (group, mut bytes) = (Pid::from_child(&child), Vec::new());
+    let mut answer = ours.take(request.job.output_bytes_max() as u64 + 2);
+    let read = loop {
+        match answer.read_to_end(&mut bytes) {
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
+            read => break read.map(|_| Ok(())),
+        }
+        if let Err(refusal) = budget.check(group) {
+            break Ok(Err(refusal));
+        }
+    };
     // The child is not reaped yet, so its id cannot name another group. A child that is exiting keeps its status.
-    let group = Pid::from_child(&child);
     let _already_ended = kill_process_group(group, Signal::KILL);
+    budget.release(group);
     let status = child.wait()?;
     // As the first process of a container, the server inherits the child's children.
     while waitpgid(group, WaitOptions::empty()).is_ok() {}
-    read.map(|_| (status, bytes))
+    Ok(read?.map(|()| (status, bytes)))
 }
 
 /// Checks that the bytes have the type that the job asked for.
@@ -99,7 +116,8 @@ pub(crate) fn output(job: Job, bytes: Vec<u8>, has_scans: bool) -> Result<Output
         Job::Thumbnail { .. } if bytes.starts_with(b"\x89PNG\r\n\x1a\n") => "image/png",
         Job::Thumbnail { .. } if bytes.starts_with(b"\xff\xd8\xff") => "image/jpeg",
         Job::Pdf if bytes.starts_with(b"%PDF-") => "application/pdf",
-        Job::Text | Job::Ocr | Job::Thumbnail { .. } | Job::Pdf => return Err(Refusal::Damaged),
+        Job::Data if bytes.starts_with(b"{") => "application/json",
+        Job::Text | Job::Ocr | Job::Thumbnail { .. } | Job::Pdf | Job::Data => return Err(Refusal::Damaged),
     };
     Ok(Output { bytes, media_type, has_scans: has_scans && job == Job::Text })
 }

@@ -23,6 +23,9 @@ pub enum Refusal {
     /// A fault of the server, such as a full disk. The text is the cause, and never comes from the file.
     #[error("The server could not process the file: {0}. Try again later.")]
     Failed(String),
+    /// The search index never stores this, because released gateways could not read it.
+    #[error("This file needs a newer or more complete {} than the server has.", .0.name())]
+    OutdatedProgram(Program),
 }
 
 impl Refusal {
@@ -37,6 +40,7 @@ impl Refusal {
             Self::Protected => "protected",
             Self::Damaged => "damaged",
             Self::Failed(_) => "failed",
+            Self::OutdatedProgram(_) => "outdated_program",
         }
     }
 

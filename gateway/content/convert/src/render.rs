@@ -4,10 +4,13 @@ mod media;
 mod ocr;
 mod office;
 mod pdf;
+mod tiff;
 mod tool;
 
+pub use self::tiff::to_pdf as tiff_to_pdf;
+
 use crate::{
-    Access, Format, Job, Refusal, TEXT_BYTES_MAX,
+    Access, Format, Job, PreviewData, Refusal, TEXT_BYTES_MAX,
     child::Request,
     confine,
     picture::{self, Rotation},
@@ -55,6 +58,14 @@ pub(crate) fn run(request: &Request) -> Result<(Vec<u8>, bool), Refusal> {
             let (file, rotation) = picture_of(request, format, side)?;
             confine(Access::OpenFiles)?;
             picture::encode(picture::decode(file, side, rotation)?)?
+        }
+        Job::Data => {
+            confine(Access::OpenFiles)?;
+            PreviewData::read(format, &input)?.into_json()?
+        }
+        Job::Pdf if format == Format::Image => {
+            confine(Access::OpenFiles)?;
+            tiff_to_pdf(read(input, usize::MAX)?)?
         }
         Job::Pdf => read(office::to_pdf(tools, office::Pages::All)?, request.job.output_bytes_max() + 1)?,
     };

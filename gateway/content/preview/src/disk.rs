@@ -34,7 +34,7 @@ const ENTRIES_MAX: usize = 250_000;
 const BLOCK_BYTES: u64 = 4096;
 
 /// Entries store a position in this list.
-const MEDIA_TYPES: [&str; 3] = ["image/jpeg", "image/png", "application/pdf"];
+const MEDIA_TYPES: [&str; 4] = ["image/jpeg", "image/png", "application/pdf", "application/json"];
 
 const HEADER_BYTES: usize = blake3::OUT_LEN + 1;
 

@@ -37,6 +37,7 @@ impl Key {
         let job = match job {
             Job::Thumbnail { side } => side.to_string(),
             Job::Pdf => "pdf".to_owned(),
+            Job::Data => "data".to_owned(),
             Job::Text => "text".to_owned(),
             Job::Ocr => "ocr".to_owned(),
         };

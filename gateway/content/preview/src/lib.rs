@@ -1,4 +1,4 @@
-//! Thumbnails of stored files, and PDF previews of Office files, with a cache by content.
+//! Thumbnails and other previews of stored files, with a cache by content.
 //!
 //! A preview is made of an [`OpenFile`], so the caller is authorized before the cache is asked.
 
@@ -10,7 +10,7 @@ mod rendition;
 mod single_flight;
 
 pub use self::formats::{Extensions, is_photo_or_video};
-pub use holdfast_gateway_convert::Refusal;
+pub use holdfast_gateway_convert::{PreviewData, Refusal};
 
 use self::{
     disk::DiskCache,
@@ -51,7 +51,7 @@ pub struct Settings {
     pub cache_bytes: u64,
 }
 
-/// A thumbnail or a PDF that is ready to be sent.
+/// A preview that is ready to be sent.
 pub struct Preview {
     pub media_type: &'static str,
     pub bytes: u64,
@@ -145,16 +145,28 @@ impl Previews {
         request.deliver(request.obtain(Job::Thumbnail { side }).await?).await
     }
 
-    /// The Office file `name` as a PDF. It is logged as a read.
+    /// The Office or TIFF file `name` as a PDF. It is logged as a read.
     ///
     /// # Errors
     /// If the file cannot be converted or read, or the queue is too long.
     #[boxed]
     pub async fn pdf(&self, party: &Party, file: &OpenFile, name: &str) -> Result<Preview, Failure> {
-        let format = formats::of(name).ok_or(Refusal::Unsupported)?;
-        self.check_pdf(format, file.version.bytes)?;
+        let format = formats::of_pdf(name).ok_or(Refusal::Unsupported)?;
+        self.check(format, Job::Pdf, file.version.bytes)?;
         let request = self.request(party, file, format).await?;
         request.deliver(request.obtain(Job::Pdf).await?).await
+    }
+
+    /// The [`PreviewData`] of the file `name` as JSON. It is logged as a read.
+    ///
+    /// # Errors
+    /// If the file cannot be parsed or read, or the queue is too long.
+    #[boxed]
+    pub async fn data(&self, party: &Party, file: &OpenFile, name: &str) -> Result<Preview, Failure> {
+        let format = formats::of_data(name);
+        self.check(format, Job::Data, file.version.bytes)?;
+        let request = self.request(party, file, format).await?;
+        request.deliver(request.obtain(Job::Data).await?).await
     }
 
     async fn request<'a>(
@@ -178,7 +190,7 @@ impl Request<'_> {
             return Ok(outcome?);
         }
         let is_slow = matches!(job, Job::Pdf);
-        let pdf = match !is_slow && formats::is_office(self.format) {
+        let pdf = match matches!(job, Job::Thumbnail { .. }) && formats::is_office(self.format) {
             true => Some(self.obtain(Job::Pdf).await?),
             false => None,
         };

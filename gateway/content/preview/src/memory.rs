@@ -50,7 +50,7 @@ impl MemoryCache {
             Ok(_) | Err(Refusal::Unsupported | Refusal::TooLarge | Refusal::Protected | Refusal::Damaged) => {
                 LIFETIME
             }
-            Err(Refusal::TooSlow) => TIMEOUT_LIFETIME,
+            Err(Refusal::TooSlow | Refusal::OutdatedProgram(_)) => TIMEOUT_LIFETIME,
             Err(Refusal::MissingProgram(_) | Refusal::NoSandbox | Refusal::Failed(_)) => return,
         };
         if weight(&outcome) > CAPACITY_BYTES / 2 {

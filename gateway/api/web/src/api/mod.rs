@@ -3,6 +3,7 @@
 mod account;
 mod app_login;
 mod auth;
+mod client_packages;
 mod comments;
 mod console;
 pub(crate) mod content;
@@ -56,6 +57,7 @@ fn protected_routes() -> OpenApiRouter<App> {
     OpenApiRouter::new()
         .merge(account::routes())
         .merge(app_login::routes())
+        .merge(client_packages::routes())
         .merge(comments::routes())
         .merge(content::routes())
         .merge(details::routes())

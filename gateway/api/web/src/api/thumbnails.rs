@@ -1,4 +1,4 @@
-//! Serves thumbnails, and PDF previews of Office files.
+//! Serves thumbnails and other previews.
 
 use super::{
     content::{Binary, last_name, open, tag},
@@ -13,13 +13,16 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use holdfast_gateway_bucket::admission::Party;
-use holdfast_gateway_preview::{Failure, Preview, Previews, REVISION, Refusal, SIDES};
+use holdfast_gateway_preview::{Failure, Preview, PreviewData, Previews, REVISION, Refusal, SIDES};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 pub(super) fn routes() -> OpenApiRouter<App> {
-    OpenApiRouter::new().routes(routes!(get_thumbnail)).routes(routes!(get_preview))
+    OpenApiRouter::new()
+        .routes(routes!(get_thumbnail))
+        .routes(routes!(get_preview))
+        .routes(routes!(get_preview_data))
 }
 
 /// The extensions that have previews on this gateway, in lower case and without the dot.
@@ -80,15 +83,15 @@ async fn get_thumbnail(
 struct PreviewQuery {
     space: String,
     path: String,
-    /// With a version, the browser can keep the PDF without asking again.
+    /// With a version, the browser can keep the preview without asking again.
     version: Option<String>,
 }
 
-/// Get an Office file as a PDF
+/// Get an Office or TIFF file as a PDF
 ///
 /// The session lists the extensions. The first request waits for the conversion. The response is an attachment, and has no ranges.
-/// A file without a preview gives 400 with one of the codes unsupported, missing_program, no_sandbox, too_large, too_slow,
-/// protected and damaged. A fault of the server gives 503 with the code failed.
+/// A file without a preview gives 400 with one of the codes unsupported, missing_program, outdated_program, no_sandbox,
+/// too_large, too_slow, protected and damaged. A fault of the server gives 503 with the code failed.
 #[utoipa::path(get, path = "/preview", params(PreviewQuery),
     responses((status = 200, body = inline(Binary), content_type = "application/pdf")))]
 async fn get_preview(
@@ -105,6 +108,21 @@ async fn get_preview(
     let (party, name) = (Party::User(user.caller.user.clone()), last_name(&query.path));
     let pdf = app.previews.pdf(&party, &file, name).await.map_err(refused)?;
     Ok(send(headers, name, pdf))
+}
+
+/// Get the cells of a spreadsheet, the messages of a mail file, or the encoding of any other file
+///
+/// Errors are those of /preview.
+#[utoipa::path(get, path = "/preview/data", params(PreviewQuery), responses((status = 200, body = PreviewData)))]
+async fn get_preview_data(
+    State(app): State<App>,
+    user: User,
+    Query(query): Query<PreviewQuery>,
+) -> ApiResult<Response> {
+    let file = open(&user, &query.space, &query.path, query.version.as_deref()).await?;
+    let (party, name) = (Party::User(user.caller.user.clone()), last_name(&query.path));
+    let data = app.previews.data(&party, &file, name).await.map_err(refused)?;
+    Ok(send(cache_headers(false), name, data))
 }
 
 fn cache_headers(has_version: bool) -> HeaderMap {

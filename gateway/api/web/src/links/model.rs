@@ -65,7 +65,7 @@ pub(super) struct Entry {
     pub bytes: Option<u64>,
     modified_ms: Option<u64>,
     pub has_thumbnail: bool,
-    /// An Office file that `?pdf` converts.
+    /// An Office or TIFF file that `?pdf` converts.
     pub has_pdf: bool,
 }
 

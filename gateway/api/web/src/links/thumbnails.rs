@@ -1,4 +1,4 @@
-//! Thumbnails and PDF previews of the files behind a download link.
+//! Thumbnails and other previews of the files behind a download link.
 //!
 //! A thumbnail counts neither as a view nor as a download. A PDF is the whole content, so it counts against a download limit.
 
@@ -59,6 +59,20 @@ impl Links {
         }
     }
 
+    pub(super) async fn send_data(&self, visit: &Visit, file: &OpenFile) -> Result<Reply, GatewayError> {
+        let (site, texts) = (&visit.site, visit.site.texts);
+        if !visit.allows_previews() {
+            return Ok(html::message(site, StatusCode::FORBIDDEN, Icon::Alert, texts.no_pdf, texts.limited));
+        }
+        let mut response = Response::new(s3s::Body::empty());
+        html::protect(response.headers_mut());
+        let (party, name) = (Party::anonymous(visit.peer), visit.name_at(&visit.address.rest));
+        match self.previews.data(&party, file, &name).await {
+            Ok(data) => Ok(with_content(response, visit, &name, data)),
+            Err(failure) => failed(visit, texts.no_pdf, failure),
+        }
+    }
+
     pub(super) async fn send_pdf(&self, visit: &Visit, file: &OpenFile) -> Result<Reply, GatewayError> {
         let limit = visit.found.link.downloads;
         if limit == Some(0) {
@@ -115,9 +129,10 @@ fn failed(visit: &Visit, title: &str, failure: Failure) -> Result<Reply, Gateway
         Failure::Read(error) => return Err(error),
     };
     let (status, why) = match &refusal {
-        Refusal::Unsupported | Refusal::MissingProgram(_) | Refusal::NoSandbox => {
-            (StatusCode::BAD_REQUEST, texts.preview_unsupported)
-        }
+        Refusal::Unsupported
+        | Refusal::MissingProgram(_)
+        | Refusal::OutdatedProgram(_)
+        | Refusal::NoSandbox => (StatusCode::BAD_REQUEST, texts.preview_unsupported),
         Refusal::TooLarge | Refusal::TooSlow => (StatusCode::BAD_REQUEST, texts.preview_too_large),
         Refusal::Protected => (StatusCode::BAD_REQUEST, texts.preview_protected),
         Refusal::Damaged => (StatusCode::BAD_REQUEST, texts.preview_damaged),

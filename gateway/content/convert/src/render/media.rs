@@ -2,7 +2,7 @@
 
 use super::{INPUT, contains, open, read, tool};
 use crate::{
-    Refusal,
+    Program, Refusal,
     program::{Tool, Tools},
 };
 use std::fs::File;
@@ -12,13 +12,28 @@ const HEIF_HEADER_BYTES: usize = 64 << 10;
 const HEIF_ALPHA_TYPES: [&[u8]; 2] =
     [b"urn:mpeg:hevc:2015:auxid:1", b"urn:mpeg:mpegB:cicp:systems:auxiliary:alpha"];
 
+/// What libheif says without a codec's plugin, and before 1.18 of the HDR photos of iOS 18.
+const HEIF_LACKS: [&str; 4] = [
+    "Unsupported feature",
+    "No decoding plugin",
+    "Too many auxiliary image references",
+    "Metadata not correctly assigned",
+];
+
 /// Containers that hold their own data. Playlists and lists of other files are left out.
 const VIDEO_DEMUXERS: &str = "mov,matroska,avi,asf,flv,mpeg,mpegts,mpegvideo,ogg";
 
 /// The result is upright, although it may keep the original's orientation in its metadata.
 pub(super) fn heif(tools: &Tools) -> Result<File, Refusal> {
     let convert = |extension: &str| {
-        tool::convert(tools, Tool::HeifConvert, &["-q", "95", INPUT, &format!("photo.{extension}")])?;
+        let arguments = ["-q", "95", INPUT, &format!("photo.{extension}")];
+        let finished = tool::run(tools, Tool::HeifConvert, &arguments, tool::MESSAGES_BYTES_MAX)?;
+        if finished.code != Some(0)
+            && HEIF_LACKS.iter().any(|text| contains(&finished.errors, text.as_bytes()))
+        {
+            return Err(Refusal::OutdatedProgram(Program::Libheif));
+        }
+        finished.success()?;
         // The pictures are numbered if the file has several.
         open(&format!("photo.{extension}")).or_else(|_| open(&format!("photo-1.{extension}")))
     };

@@ -20,16 +20,14 @@ pub fn decode_text(bytes: &[u8]) -> Option<String> {
 
 /// The declared encoding counts only if the bytes are not Unicode, because declarations are often wrong.
 pub(super) fn decode<'a>(bytes: &'a [u8], declared: Option<&'static Encoding>) -> Option<Cow<'a, str>> {
-    if let Some((encoding, _)) = Encoding::for_bom(bytes) {
-        let text = encoding.decode_with_bom_removal(bytes).0;
-        return (!is_binary(sample(text.as_bytes()))).then_some(text);
-    }
-    let encoding = match utf16(sample(bytes)) {
-        Some(encoding) => encoding,
-        None if is_binary(sample(bytes)) => return None,
-        None => detect(bytes, declared),
-    };
-    Some(encoding.decode_without_bom_handling(bytes).0)
+    let text = encoding_of(bytes, declared)?.decode_with_bom_removal(bytes).0;
+    (Encoding::for_bom(bytes).is_none() || !is_binary(sample(text.as_bytes()))).then_some(text)
+}
+
+/// `None` for binary data.
+pub(crate) fn encoding_of(bytes: &[u8], declared: Option<&'static Encoding>) -> Option<&'static Encoding> {
+    let unicode = Encoding::for_bom(bytes).map(|(encoding, _)| encoding).or_else(|| utf16(sample(bytes)));
+    unicode.or_else(|| (!is_binary(sample(bytes))).then(|| detect(bytes, declared)))
 }
 
 /// The encoding of text that is not UTF-16.

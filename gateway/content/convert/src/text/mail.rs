@@ -1,8 +1,12 @@
-//! The text of a MIME message or of a mailbox in mbox format.
+//! Reads a MIME message, or a mailbox in mbox format.
 
 use mail_parser::{
-    Encoding, Message, MessageParser, MessagePart, MimeHeaders, PartType, mailbox::mbox::MessageIterator,
+    Address, Encoding, Message, MessageParser, MessagePart, MimeHeaders, PartType,
+    mailbox::mbox::MessageIterator,
 };
+use serde::Serialize;
+use std::ops::ControlFlow;
+use utoipa::ToSchema;
 
 use super::{encoding, html, sink::Sink};
 use crate::Refusal;
@@ -10,59 +14,105 @@ use crate::Refusal;
 /// Messages that are attached more deeply are left out.
 pub(super) const DEPTH_MAX: usize = 8;
 
-pub(super) fn extract(bytes: &[u8], sink: &mut Sink) -> Result<(), Refusal> {
+#[derive(Debug, Default, PartialEq, Eq, Serialize, ToSchema)]
+#[schema(as = PreviewMail)]
+pub struct Mail {
+    pub subject: String,
+    pub from: Vec<String>,
+    pub to: Vec<String>,
+    pub cc: Vec<String>,
+    pub bcc: Vec<String>,
+    #[schema(required)]
+    pub date_ms: Option<i64>,
+    /// Plain text, also of an HTML message.
+    pub text: String,
+    /// Their names.
+    pub attachments: Vec<String>,
+    /// The message is attached to an earlier one.
+    pub is_attached: bool,
+    #[serde(skip)]
+    pub is_cut: bool,
+}
+
+/// Takes each message, and after it those that are attached to it.
+pub(crate) type Visit<'a> = &'a mut dyn FnMut(Mail) -> ControlFlow<()>;
+
+pub(super) fn read(bytes: &[u8], visit: Visit<'_>) -> Result<(), Refusal> {
     let bytes = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(bytes).trim_ascii_start();
-    let parser = MessageParser::new();
-    if bytes.starts_with(b"From ") {
-        for message in MessageIterator::new(bytes).map_while(Result::ok) {
-            push_raw_message(&parser, message.contents(), sink);
-            if sink.is_full() {
-                break;
+    let (parser, mut is_empty) = (MessageParser::new(), true);
+    let mut read_one = |bytes: &[u8]| {
+        let Some(message) = parser.parse(bytes) else { return ControlFlow::Continue(()) };
+        read_message(&message, 0, &mut |mail| {
+            if mail == Mail::default() {
+                return ControlFlow::Continue(());
             }
-        }
+            is_empty = false;
+            visit(mail)
+        })
+    };
+    let _is_stopped = if bytes.starts_with(b"From ") {
+        MessageIterator::new(bytes).map_while(Result::ok).try_for_each(|message| read_one(message.contents()))
     } else {
-        push_raw_message(&parser, bytes, sink);
-    }
-    if sink.is_empty() {
+        read_one(bytes)
+    };
+    if is_empty {
         // A message that was saved without headers, or in UTF-16.
-        sink.push_lines(&encoding::decode(bytes, None).ok_or(Refusal::Damaged)?);
+        let text = encoding::decode(bytes, None).ok_or(Refusal::Damaged)?.into_owned();
+        let _is_stopped = visit(Mail { text, ..Mail::default() });
     }
     Ok(())
 }
 
-fn push_raw_message(parser: &MessageParser, bytes: &[u8], sink: &mut Sink) {
-    if let Some(message) = parser.parse(bytes) {
-        push_message(&message, 0, sink);
+/// `Name <address>`, or the one that is known.
+pub(super) fn person(name: &str, address: &str) -> Option<String> {
+    match (name.trim(), address.trim()) {
+        ("", "") => None,
+        (only, "") | ("", only) => Some(only.to_owned()),
+        (name, address) if name == address => Some(address.to_owned()),
+        (name, address) => Some(format!("{name} <{address}>")),
     }
 }
 
-/// Adds a message, and the messages that are attached to it.
-fn push_message(message: &Message<'_>, depth: usize, sink: &mut Sink) {
+fn people(list: Option<&Address<'_>>) -> Vec<String> {
+    let all = list.into_iter().flat_map(Address::iter);
+    all.filter_map(|one| person(one.name().unwrap_or_default(), one.address().unwrap_or_default())).collect()
+}
+
+fn read_message(message: &Message<'_>, depth: usize, visit: Visit<'_>) -> ControlFlow<()> {
     if depth > DEPTH_MAX || message.parts.is_empty() {
-        return;
+        return ControlFlow::Continue(());
     }
-    sink.push_lines(message.subject().unwrap_or_default());
-    for people in [message.from(), message.to(), message.cc(), message.bcc()].into_iter().flatten() {
-        for word in people.iter().flat_map(|person| [person.name(), person.address()]).flatten() {
-            sink.push(word);
-            sink.end_word();
-        }
-        sink.end_line();
-    }
+    let mut mail = Mail {
+        subject: message.subject().unwrap_or_default().to_owned(),
+        from: people(message.from()),
+        to: people(message.to()),
+        cc: people(message.cc()),
+        bcc: people(message.bcc()),
+        date_ms: message.date().map(|date| date.to_timestamp().saturating_mul(1000)),
+        is_attached: depth > 0,
+        ..Mail::default()
+    };
     // Mail programs show the HTML alternative, and the plain one is often a stub. This list has the plain
     // parts if there is no HTML.
     for part in message.html_body.iter().filter_map(|&id| message.part(id)) {
-        push_body(message, part, sink);
+        add_body(message, part, &mut mail);
     }
+    for (id, part) in (0..).zip(&message.parts) {
+        // An attachment without a name, such as an invitation, is listed by its type.
+        let kind = part.content_type().filter(|_| !part.is_message() && message.attachments.contains(&id));
+        let kind = kind.map(|kind| format!("{}/{}", kind.ctype(), kind.subtype().unwrap_or_default()));
+        mail.attachments.extend(part.attachment_name().map(str::to_owned).or(kind));
+    }
+    visit(mail)?;
     for part in &message.parts {
-        sink.push_lines(part.attachment_name().unwrap_or_default());
         if let PartType::Message(attached) = &part.body {
-            push_message(attached, depth + 1, sink);
+            read_message(attached, depth + 1, visit)?;
         }
     }
+    ControlFlow::Continue(())
 }
 
-fn push_body(message: &Message<'_>, part: &MessagePart<'_>, sink: &mut Sink) {
+fn add_body(message: &Message<'_>, part: &MessagePart<'_>, mail: &mut Mail) {
     let (PartType::Text(text) | PartType::Html(text)) = &part.body else { return };
     // The parser assumes UTF-8 where no charset is declared.
     let is_misread = part.encoding == Encoding::None
@@ -71,9 +121,30 @@ fn push_body(message: &Message<'_>, part: &MessagePart<'_>, sink: &mut Sink) {
     let raw = message.raw_message.get(part.offset_body as usize..part.offset_end as usize);
     let detected = raw.filter(|_| is_misread).and_then(|raw| encoding::decode(raw, None));
     let text: &str = detected.as_deref().unwrap_or(text);
-    if part.is_text_html() {
-        html::push(text, sink);
-    } else {
-        sink.push_lines(text);
+    if part.is_text_html() { mail.add_html(text) } else { mail.add_text(text) }
+}
+
+impl Mail {
+    pub(super) fn add_text(&mut self, text: &str) {
+        self.text.extend((!self.text.is_empty()).then_some('\n'));
+        self.text.push_str(text.replace("\r\n", "\n").trim_end());
+    }
+
+    pub(super) fn add_html(&mut self, page: &str) {
+        let mut sink = Sink::default();
+        html::push(page, &mut sink);
+        self.is_cut |= sink.is_full();
+        self.add_text(&sink.finish());
+    }
+
+    /// Adds the words by which the message can be found.
+    pub(super) fn push_to(&self, sink: &mut Sink) -> ControlFlow<()> {
+        sink.push_lines(&self.subject);
+        for people in [&self.from, &self.to, &self.cc, &self.bcc] {
+            sink.push_lines(&people.join(" ").replace(['<', '>'], ""));
+        }
+        sink.push_lines(&self.text);
+        self.attachments.iter().for_each(|name| sink.push_lines(name));
+        if sink.is_full() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
     }
 }

@@ -99,7 +99,9 @@ impl Package<'_> {
             Some("htm" | "html" | "xhtml") => {
                 html::extract(&self.archive.read(part), sink).unwrap_or_default()
             }
-            Some("mht" | "mhtml") => mail::extract(&self.archive.read(part), sink).unwrap_or_default(),
+            Some("mht" | "mhtml") => {
+                mail::read(&self.archive.read(part), &mut |mail| mail.push_to(sink)).unwrap_or_default()
+            }
             _ => push_part(self.archive, part, sink, role),
         }
         self.push_related(part, depth, sink);

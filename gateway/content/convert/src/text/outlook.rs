@@ -1,15 +1,19 @@
-//! The text of an Outlook message: a compound file with one stream for each property (MS-OXMSG).
+//! Reads an Outlook message: a compound file with one stream for each property (MS-OXMSG).
 
 use std::{
     fs::File,
     io::Read,
+    ops::ControlFlow,
     path::{Path, PathBuf},
 };
 
 use cfb::CompoundFile;
 use encoding_rs::{BIG5, EUC_KR, Encoding, GBK, SHIFT_JIS, UTF_16LE};
 
-use super::{MAIL_BYTES_MAX, MARKUP_BYTES_MAX, encoding, html, mail, read_start, sink::Sink};
+use super::{
+    MARKUP_BYTES_MAX, encoding, html,
+    mail::{self, Mail, Visit},
+};
 use crate::Refusal;
 
 const PROPERTY_TABLE: &str = "__properties_version1.0";
@@ -17,8 +21,11 @@ const PROPERTY_TABLE: &str = "__properties_version1.0";
 // Property ids (MS-OXPROPS). Of a list, the first one that has a value is used.
 const SUBJECT: u16 = 0x0037;
 const BODY: u16 = 0x1000;
+const RTF_BODY: u16 = 0x1009;
 const HTML_BODY: u16 = 0x1013;
 const ATTACHED_DATA: u16 = 0x3701;
+const RECIPIENT_TYPE: u16 = 0x0c15;
+const DATE: &[u16] = &[0x0039, 0x0e06];
 const SENDER_NAME: &[u16] = &[0x0c1a, 0x0042];
 const SENDER_ADDRESS: &[u16] = &[0x5d01, 0x0c1f];
 const RECIPIENT_NAME: &[u16] = &[0x3001];
@@ -32,66 +39,90 @@ const INTEGER: u16 = 0x0003;
 const STORAGE: u16 = 0x000d;
 const LEGACY_STRING: u16 = 0x001e;
 const UNICODE_STRING: u16 = 0x001f;
+const TIME: u16 = 0x0040;
 const BINARY: u16 = 0x0102;
 
-pub(super) fn extract(input: &File, sink: &mut Sink) -> Result<(), Refusal> {
-    let Ok(file) = CompoundFile::open(input) else {
-        // Other mail programs use the same extension for MIME messages.
-        return mail::extract(&read_start(input, MAIL_BYTES_MAX)?, sink);
-    };
+/// Times count units of 100 ns since 1601.
+const UNIX_EPOCH_MS: i64 = 11_644_473_600_000;
+
+pub(super) fn read(file: CompoundFile<&File>, visit: Visit<'_>) -> Result<(), Refusal> {
     if !file.is_stream(PROPERTY_TABLE) {
         return Err(Refusal::Damaged);
     }
-    Properties(file).push_message(Path::new("/"), 0, sink);
+    let _is_stopped = Properties(file).read_message(Path::new("/"), 0, visit);
     Ok(())
 }
 
 struct Properties<'a>(CompoundFile<&'a File>);
 
 impl Properties<'_> {
-    fn push_message(&mut self, message: &Path, depth: usize, sink: &mut Sink) {
+    fn read_message(&mut self, message: &Path, depth: usize, visit: Visit<'_>) -> ControlFlow<()> {
         let legacy = [SUBJECT, BODY].map(|id| self.bytes(message, id, LEGACY_STRING).unwrap_or_default());
         let legacy = encoding::detect(&legacy.join(&b"\n"[..]), self.code_page(message, STRING_CODE_PAGE));
-        for ids in [&[SUBJECT], SENDER_NAME, SENDER_ADDRESS] {
-            push_field(&self.string(message, ids, legacy), sink);
-        }
+        let date = DATE.iter().find_map(|id| self.number(message, *id, TIME));
+        let mut mail = Mail {
+            subject: self.string(message, &[SUBJECT], legacy),
+            from: Vec::from_iter(self.person(message, [SENDER_NAME, SENDER_ADDRESS], legacy)),
+            date_ms: date.map(|units| (units / 10_000) as i64 - UNIX_EPOCH_MS),
+            is_attached: depth > 0,
+            ..Mail::default()
+        };
         for recipient in self.children(message, "__recip_") {
-            for ids in [RECIPIENT_NAME, RECIPIENT_ADDRESS] {
-                push_field(&self.string(&recipient, ids, legacy), sink);
-            }
+            let list = match self.number(&recipient, RECIPIENT_TYPE, INTEGER).map(|kind| kind & 3) {
+                Some(2) => &mut mail.cc,
+                Some(3) => &mut mail.bcc,
+                _ => &mut mail.to,
+            };
+            list.extend(self.person(&recipient, [RECIPIENT_NAME, RECIPIENT_ADDRESS], legacy));
         }
         let body = self.string(message, &[BODY], legacy);
         if !body.is_empty() {
-            sink.push_lines(&body);
+            mail.add_text(&body);
         } else if let Some(page) = self.bytes(message, HTML_BODY, BINARY) {
             let declared = self.code_page(message, HTML_CODE_PAGE).or_else(|| html::declared_encoding(&page));
-            html::push(&encoding::decode(&page, declared).unwrap_or_default(), sink);
+            mail.add_html(&encoding::decode(&page, declared).unwrap_or_default());
         } else {
-            html::push(&self.string(message, &[HTML_BODY], legacy), sink);
+            mail.add_html(&self.string(message, &[HTML_BODY], legacy));
         }
-        for attachment in self.children(message, "__attach_") {
-            sink.push_lines(&self.string(&attachment, ATTACHMENT_NAME, legacy));
+        mail.is_cut |= mail.text.is_empty() && self.0.is_stream(property_path(message, RTF_BODY, BINARY));
+        let attachments = self.children(message, "__attach_");
+        let names = attachments.iter().map(|attachment| self.string(attachment, ATTACHMENT_NAME, legacy));
+        mail.attachments = names.filter(|name| !name.is_empty()).collect();
+        visit(mail)?;
+        for attachment in attachments {
             let attached = property_path(&attachment, ATTACHED_DATA, STORAGE);
-            if depth < mail::DEPTH_MAX && !sink.is_full() && self.0.is_storage(&attached) {
-                self.push_message(&attached, depth + 1, sink);
+            if depth < mail::DEPTH_MAX && self.0.is_storage(&attached) {
+                self.read_message(&attached, depth + 1, visit)?;
             }
         }
+        ControlFlow::Continue(())
     }
 
-    /// A declared encoding. Numbers are in a table with rows of 16 bytes: type, id, flags
-    /// and value. The length of its header is a multiple of 8.
+    /// Leaves out the internal addresses of Exchange, which users never see.
+    fn person(&mut self, storage: &Path, ids: [&[u16]; 2], legacy: &'static Encoding) -> Option<String> {
+        let [name, address] = ids.map(|ids| {
+            let text = self.string(storage, ids, legacy);
+            if text.starts_with("/O=") || text.starts_with("/o=") { String::new() } else { text }
+        });
+        mail::person(&name, &address)
+    }
+
+    /// Numbers are in a table with rows of 16 bytes: type, id, flags and value. The length of its header is a multiple of 8.
+    fn number(&mut self, storage: &Path, id: u16, kind: u16) -> Option<u64> {
+        let table = self.stream(&storage.join(PROPERTY_TABLE))?;
+        let tag = [kind.to_le_bytes(), id.to_le_bytes()].concat();
+        let row = table.windows(16).step_by(8).find(|row| row.starts_with(&tag))?;
+        Some(u64::from_le_bytes(*row.last_chunk()?))
+    }
+
+    /// A declared encoding.
     fn code_page(&mut self, message: &Path, ids: &[u16]) -> Option<&'static Encoding> {
-        let table = self.stream(&message.join(PROPERTY_TABLE))?;
-        ids.iter().find_map(|id| {
-            let tag = [INTEGER.to_le_bytes(), id.to_le_bytes()].concat();
-            let row = table.windows(16).step_by(8).find(|row| row.starts_with(&tag))?;
-            match u16::from_le_bytes([row[8], row[9]]) {
-                932 => Some(SHIFT_JIS),
-                936 => Some(GBK),
-                949 => Some(EUC_KR),
-                950 => Some(BIG5),
-                number => Encoding::for_label(format!("windows-{number}").as_bytes()),
-            }
+        ids.iter().find_map(|id| match self.number(message, *id, INTEGER)? as u16 {
+            932 => Some(SHIFT_JIS),
+            936 => Some(GBK),
+            949 => Some(EUC_KR),
+            950 => Some(BIG5),
+            number => Encoding::for_label(format!("windows-{number}").as_bytes()),
         })
     }
 
@@ -108,7 +139,7 @@ impl Properties<'_> {
             ids.iter().flat_map(|&id| [(id, UNICODE_STRING, UTF_16LE), (id, LEGACY_STRING, legacy)]);
         streams
             .filter_map(|(id, kind, encoding)| {
-                Some(encoding.decode(&self.bytes(storage, id, kind)?).0.into_owned())
+                Some(encoding.decode(&self.bytes(storage, id, kind)?).0.trim_end_matches('\0').to_owned())
             })
             .find(|text| text.contains(|character: char| !character.is_whitespace() && character != '\0'))
             .unwrap_or_default()
@@ -123,13 +154,6 @@ impl Properties<'_> {
         let stream = self.0.open_stream(path).ok()?;
         stream.take(MARKUP_BYTES_MAX).read_to_end(&mut bytes).ok()?;
         Some(bytes)
-    }
-}
-
-/// Leaves out the internal addresses of Exchange, which users never see.
-fn push_field(text: &str, sink: &mut Sink) {
-    if !text.starts_with("/O=") && !text.starts_with("/o=") {
-        sink.push_lines(text);
     }
 }
 

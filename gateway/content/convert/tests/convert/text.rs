@@ -3,7 +3,9 @@
 use std::io::{Cursor, Write};
 
 use encoding_rs::{EUC_KR, GBK, ISO_2022_JP, KOI8_R, SHIFT_JIS, UTF_8, WINDOWS_1251, WINDOWS_1252};
-use holdfast_gateway_convert::{Format, Refusal, TEXT_BYTES_MAX, decode_text, extract_text};
+use holdfast_gateway_convert::{
+    Format, Mail, PreviewData, Refusal, TEXT_BYTES_MAX, decode_text, extract_text,
+};
 use proptest::{
     prelude::*,
     sample::Index,
@@ -313,6 +315,47 @@ fn outlook_messages_give_the_same_fields() {
         ("__substg1.0_0C1F001E", b"/O=EXAMPLE/CN=SALES".into()),
     ]);
     assert_eq!(extract(Format::Outlook, &with_code_page).as_deref(), Ok("да!"));
+}
+
+fn messages(format: Format, bytes: &[u8]) -> (Vec<Mail>, bool) {
+    let mut file = tempfile::tempfile().expect("a temporary file");
+    file.write_all(bytes).expect("the file is written");
+    match PreviewData::read(format, &file) {
+        Ok(PreviewData::Mail { messages, is_cut }) => (messages, is_cut),
+        other => panic!("no mail: {other:?}"),
+    }
+}
+
+#[test]
+fn a_preview_of_mail_has_its_fields_and_says_when_it_is_cut() {
+    let (mail, is_cut) = messages(Format::Mail, MAIL.as_bytes());
+    let first = Mail {
+        subject: "Grüße".into(),
+        from: vec!["Sales <sales@example.org>".into()],
+        to: vec!["office@example.org".into()],
+        text: "Köln invoice".into(),
+        attachments: vec!["offer.pdf".into()],
+        ..Mail::default()
+    };
+    let attached =
+        Mail { subject: "Forwarded".into(), text: "inner".into(), is_attached: true, ..Mail::default() };
+    assert_eq!((mail, is_cut), (vec![first, attached], false));
+
+    let row = |tag: &[u8; 4], value: u64| [&[0; 8][..], tag, &[0; 4], &value.to_le_bytes()].concat();
+    let outlook = compound_file(&[
+        ("__properties_version1.0", row(b"\x40\0\x39\0", 116_444_736_010_000_000)),
+        ("__substg1.0_10090102", b"compressed RTF".into()),
+        ("__recip_version1.0_#00000000/__properties_version1.0", row(b"\x03\0\x15\x0c", 2)),
+        ("__recip_version1.0_#00000000/__substg1.0_3001001E", b"Sales\0".into()),
+    ]);
+    let (mail, is_cut) = messages(Format::Outlook, &outlook);
+    assert_eq!((mail[0].date_ms, &mail[0].cc[..], is_cut), (Some(1000), &["Sales".to_owned()][..], true));
+
+    let one = "From a@example.org Sat Jan  3 01:05:34 1996\nSubject: One\n\nFirst\n\nSecond\n\n";
+    for (count, is_cut) in [(200, false), (201, true)] {
+        let (mail, is_said) = messages(Format::Mail, one.repeat(count).as_bytes());
+        assert_eq!((mail.len(), mail[199].text.as_str(), is_said), (200, "First\n\nSecond", is_cut));
+    }
 }
 
 #[test]

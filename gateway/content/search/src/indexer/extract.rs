@@ -171,6 +171,7 @@ fn is_passing(refusal: &Refusal, converter: &Converter) -> bool {
         Refusal::Unsupported
         | Refusal::TooLarge
         | Refusal::TooSlow
+        | Refusal::OutdatedProgram(_)
         | Refusal::Protected
         | Refusal::Damaged => false,
     }
@@ -197,6 +198,9 @@ async fn outcome_of(search: &Search, work: Work, round: u64) -> Outcome {
         }
         // The extension is supported, so the content does not match it.
         Err(Problem::Refused(Refusal::Unsupported)) => outcome.state = TextState::Refused(Refusal::Damaged),
+        Err(Problem::Refused(Refusal::OutdatedProgram(_))) => {
+            outcome.state = TextState::Refused(Refusal::Unsupported);
+        }
         Err(Problem::Refused(refusal)) => outcome.state = TextState::Refused(refusal),
         Err(Problem::Passing(error)) => outcome.error = Some(error),
         Err(Problem::TimedOut) => outcome.count_timeout(round),

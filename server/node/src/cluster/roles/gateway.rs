@@ -60,8 +60,9 @@ pub(super) async fn start(
     let (search, previews) = super::search::start(host, &files, duties)?;
     let public_sync_address = host.config.door.public_sync_address.clone();
     let nextcloud_apps = host.config.door.nextcloud_apps;
+    let (s3_url, client_packages) = (host.config.door.url(address), host.config.data.join("client-packages"));
     let mut endpoints =
-        Endpoints { s3_url: host.config.door.url(address), sync: None, public_sync_address, nextcloud_apps };
+        Endpoints { s3_url, sync: None, public_sync_address, nextcloud_apps, client_packages };
     let mut tunnels = None;
     if let Some(bound) = sync {
         let (endpoint, sender) = start_sync(host, &files, search.clone(), bound, ready, duties).await?;

@@ -23,6 +23,7 @@ pub(super) fn start(
         ocr: config.ocr,
         ocr_languages: config.ocr_languages.clone(),
         memory_bytes: config.converter_memory_bytes,
+        shared_memory_bytes: config.converter_shared_memory_bytes,
     });
     let cache =
         preview::Settings { directory: config.preview_dir.clone(), cache_bytes: config.preview_cache_bytes };
@@ -38,6 +39,7 @@ pub(super) fn start(
     }
     let search =
         Search::new(files.clone(), converter, engine, host.id, host.config.name.clone(), &host.registry)?;
+    duties.spawn(host.watch.monitor.clone().watch_search(search.clone()));
     // A duty that ends stops the host, which the end of the indexer must not do.
     let indexer = Box::pin(search.clone().run(until(host.stopped.clone())));
     duties.spawn(indexer.then(|()| std::future::pending()));

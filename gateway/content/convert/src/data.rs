@@ -1,0 +1,70 @@
+//! The result of [`Job::Data`](crate::Job::Data): a file's content in a form that the web app lays out itself.
+
+mod sheets;
+
+use crate::{Format, Mail, Refusal, text};
+use serde::Serialize;
+use std::{fs::File, ops::ControlFlow};
+use utoipa::ToSchema;
+
+/// Limits of the messages of one file.
+const MESSAGES_MAX: usize = 200;
+const MAIL_BYTES_MAX: usize = 4 << 20;
+
+#[derive(Debug, PartialEq, Eq, Serialize, ToSchema)]
+#[serde(tag = "kind", rename_all = "snake_case")]
+pub enum PreviewData {
+    Sheets {
+        sheets: Vec<Sheet>,
+    },
+    Mail {
+        messages: Vec<Mail>,
+        /// Later messages, or the end of a text, are left out.
+        is_cut: bool,
+    },
+    Text {
+        /// A name from the Encoding Standard.
+        encoding: &'static str,
+    },
+}
+
+#[derive(Debug, Default, PartialEq, Eq, Serialize, ToSchema)]
+#[schema(as = PreviewSheet)]
+pub struct Sheet {
+    pub name: String,
+    pub is_hidden: bool,
+    /// The values from A1 on, without number formats. A row ends with its last value.
+    pub rows: Vec<Vec<String>>,
+    /// Cells are left out, because they are beyond the limits or cannot be read.
+    pub is_cut: bool,
+}
+
+impl PreviewData {
+    /// Reads a spreadsheet or mail. This parses untrusted input, so the server calls it only in the sandbox.
+    ///
+    /// # Errors
+    /// [`Refusal::Protected`] or [`Refusal::Damaged`] if nothing can be read, and [`Refusal::Unsupported`] for other formats.
+    pub fn read(format: Format, input: &File) -> Result<Self, Refusal> {
+        if matches!(format, Format::Office | Format::LegacyOffice) {
+            return Ok(Self::Sheets { sheets: sheets::read(&text::read_start(input, u64::MAX)?)? });
+        }
+        let (mut messages, mut left) = (Vec::new(), MAIL_BYTES_MAX);
+        let mut is_cut = input.metadata().map_err(Refusal::failed)?.len() > text::MAIL_BYTES_MAX;
+        text::read_mail(format, input, &mut |mut message| {
+            if messages.len() == MESSAGES_MAX || left == 0 {
+                is_cut = true;
+                return ControlFlow::Break(());
+            }
+            is_cut |= message.is_cut || message.text.len() > left;
+            message.text.truncate(message.text.floor_char_boundary(left));
+            left -= message.text.len();
+            messages.push(message);
+            ControlFlow::Continue(())
+        })?;
+        Ok(Self::Mail { messages, is_cut })
+    }
+
+    pub(crate) fn into_json(self) -> Result<Vec<u8>, Refusal> {
+        serde_json::to_vec(&self).map_err(Refusal::failed)
+    }
+}
