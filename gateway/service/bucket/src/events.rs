@@ -26,7 +26,7 @@ pub struct Entry<'a> {
     pub number: u64,
     pub record: &'a JournalRecord,
     pub version: Option<&'a (Version, Extra)>,
-    /// What was made, where that was written down.
+    /// The details of the new version, if the journal has them.
     pub made: Option<&'a Made>,
 }
 
@@ -37,7 +37,7 @@ pub struct Event<'a> {
     pub record: &'a JournalRecord,
     pub name: &'static str,
     pub version: Option<(&'a Version, &'a Extra)>,
-    /// What was made: the version may be gone.
+    /// The details of the new version, which may have been deleted since.
     pub made: Option<Made>,
     /// The record is about its version, and not about one above it that went.
     pub is_own: bool,
@@ -182,7 +182,7 @@ pub fn events<'a>(
             // What its key names since then is no news.
             return None;
         }
-        // What was written down before this was told in lines is known as long as it is there.
+        // An older journal record lacks the details, so they come from the version while it exists.
         let told = told.cloned().or_else(|| version.map(|(version, extra)| Made::of(version, extra)));
         let name = name_of(record, version, told.as_ref(), is_apart || is_new)?;
         let version = version.map(|(version, extra)| (version, extra));

@@ -104,7 +104,7 @@ impl Requests {
         }
     }
 
-    /// The records that a trace has not read yet. Records are made only while somebody calls this every few seconds.
+    /// The records after the query's position. Records are made only while somebody calls this every few seconds.
     pub fn trace(&self, query: &TraceQuery) -> TraceBatch {
         self.trace.read(query, Instant::now())
     }

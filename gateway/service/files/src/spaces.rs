@@ -258,7 +258,7 @@ impl Files {
         for owner in principal.groups.iter().chain([&principal.canonical]) {
             buckets.extend(meta.buckets(Some(owner)).await?);
         }
-        for ids in Vec::from_iter(principal.teams.keys().copied()).chunks(LOOKUPS_AT_ONCE) {
+        for ids in Vec::from_iter(principal.listed_in()).chunks(LOOKUPS_AT_ONCE) {
             let lookups: Vec<_> = ids.iter().map(|&id| meta.ask(BucketById { id })).collect();
             buckets.extend(futures::future::try_join_all(lookups).await?.into_iter().flatten());
         }
