@@ -1,4 +1,4 @@
-import { button, checkScreen, expect, goTo, row, rowAction, test } from './fixtures.ts';
+import { button, checkScreen, expect, field, goTo, row, rowAction, test } from './fixtures.ts';
 
 test('the editor keeps the format of a file, and loses no text in a conflict @desktop', async ({
   page,
@@ -52,5 +52,26 @@ test('the editor keeps the format of a file, and loses no text in a conflict @de
     await expect(row(page, 'notes (2).txt')).toBeVisible();
     await expect(text).toBeHidden();
     expect(await stored('notes (2).txt')).toBe(hex('\ufeffmine\r\n'));
+  });
+
+  await test.step('a wrong encoding changes no bytes, and a conversion asks', async () => {
+    const polish = '5a61bff3b3e62067ea9c6cb9206a619ff1';
+    await api.put(space, 'old.txt', Buffer.from(polish, 'hex'));
+    await rowAction(page, 'old.txt', 'Edit');
+    await expect(text).toHaveValue('Zażółć gęślą jaźń');
+    await field(page, 'Text encoding').selectOption('windows-1251');
+    await expect(text).toHaveValue(/^Zaї/);
+    await text.fill(`${await text.inputValue()}!`);
+    await button(page, 'Save').click();
+    await expect.poll(() => stored('old.txt')).toBe(`${polish}21`);
+
+    await field(page, 'Text encoding').selectOption('windows-1250');
+    await expect(text).toHaveValue('Zażółć gęślą jaźń!');
+    await text.fill('Zażółć 😀');
+    await button(page, 'Save').click();
+    await expect(page.getByRole('alert')).toContainText('cannot be stored in WINDOWS-1250');
+    await checkScreen(page, 'editor-encoding');
+    await button(page, 'Save as UTF-8').click();
+    await expect.poll(() => stored('old.txt')).toBe(hex('Zażółć 😀'));
   });
 });

@@ -9,6 +9,7 @@ import {
   test,
   viewer,
 } from './fixtures.ts';
+import { xlsx } from './support/office.ts';
 import { audio, image, pdf, video } from './support/samples.ts';
 
 test('documents have a preview @phone', async ({ page, user }) => {
@@ -95,6 +96,13 @@ test('an Office file has a thumbnail and a preview, also behind a link @long', a
   await openRow(page, 'letter.rtf');
   await expect(page.getByRole('group', { name: 'Page 1' })).toContainText('Dear customer', conversion);
   await checkScreen(page, 'preview-office');
+
+  await user.api.put(user.space, 'orders.xlsx', xlsx('Orders'));
+  await button(page, 'Close').click();
+  await openRow(page, 'orders.xlsx');
+  await button(page, 'Print layout').click();
+  await expect(page.getByRole('group', { name: 'Page 1' })).toContainText('Orders', conversion);
+
   const visitor = await otherPage();
   await visitor.goto(await user.api.createLink(user.space, 'letter.rtf'));
   await expect(visitor.getByRole('group', { name: 'Page 1' })).toContainText('Dear customer', conversion);

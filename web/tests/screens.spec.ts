@@ -21,8 +21,9 @@ import {
 import { image, pdf } from './support/samples.ts';
 
 const FOLDER = 'Samples';
-const PAGES = /\.(pdf|docx?|xlsx?|pptx?|od[tsp]|rtf)$/i;
-const PICTURES = /\.(jpe?g|png|gif|webp|avif|heic|heif|tiff?|svg)$/i;
+const SHEETS = /\.(xlsx?|ods)$/i;
+const PAGES = /\.(pdf|tiff?|docx?|xlsx?|pptx?|od[tsp]|rtf)$/i;
+const PICTURES = /\.(jpe?g|png|gif|webp|avif|heic|heif|svg)$/i;
 const VIDEOS = /\.(mp4|mov|webm|mkv|avi)$/i;
 /** The first preview of a file is converted on request. */
 const CONVERSION = { timeout: 120_000 };
@@ -52,7 +53,8 @@ async function samples(page: Page): Promise<Map<string, string | Buffer>> {
 
 async function checkViewer(page: Page, name: string, screen: string) {
   await expect(viewer(page)).toBeVisible();
-  if (PAGES.test(name)) await expect(viewer(page).locator('canvas').first()).toBeVisible(CONVERSION);
+  if (SHEETS.test(name)) await expect(viewer(page).getByRole('table')).toBeVisible(CONVERSION);
+  else if (PAGES.test(name)) await expect(viewer(page).locator('canvas').first()).toBeVisible(CONVERSION);
   if (PICTURES.test(name)) await expect(viewer(page).getByRole('img', { name })).toBeVisible(CONVERSION);
   // A browser without the codec shows a frame.
   if (VIDEOS.test(name)) await expect(viewer(page).locator('video, img')).toBeVisible(CONVERSION);

@@ -118,11 +118,13 @@ test('a result opens at its match @desktop', async ({ page, user }) => {
     'b.txt': `${filler(200)}The VAT receipt\n${filler(200)}`,
     'c.md': `${filler(200)}The **VAT** receipt\n\n${filler(200)}`,
     'd.csv': `${filler(4000)}${'wide,'.repeat(30)}The VAT receipt\n${filler(500)}`,
+    'e.xlsx': xlsx('Private', 'The VAT receipt'),
+    'f.eml': `From: ada@example.org\nSubject: Private\n\n${filler(200)}The VAT receipt`,
   };
   for (const [name, content] of Object.entries(files)) await user.api.put(user.space, name, content);
   await expect(async () => {
     await page.goto('/search?q=vat+reciept');
-    await expect(page.getByRole('listitem').filter({ hasText: 'Near match' })).toHaveCount(4, {
+    await expect(page.getByRole('listitem').filter({ hasText: 'Near match' })).toHaveCount(6, {
       timeout: 2000,
     });
   }).toPass({ timeout: 30_000 });

@@ -9,6 +9,7 @@ import {
   test,
   viewer,
 } from './fixtures.ts';
+import { xlsx } from './support/office.ts';
 import { CHINESE, image, pdf } from './support/samples.ts';
 
 test('the viewers decode, find and zoom @desktop', async ({ page, user }) => {
@@ -72,6 +73,54 @@ test('the viewers decode, find and zoom @desktop', async ({ page, user }) => {
     await page.getByRole('button', { name: /^Reset zoom/ }).click();
     await expect.poll(width).toBe(640);
   });
+});
+
+const MAIL = `From: Ada <ada@example.org>
+To: bob@example.org
+Subject: =?utf-8?q?Gr=C3=BC=C3=9Fe?=
+Content-Type: multipart/mixed; boundary=part
+
+--part
+Content-Type: text/html
+
+<p>The <b>offer</b> is &lt;b&gt;final.</p>
+--part
+Content-Type: application/pdf
+Content-Disposition: attachment; filename=offer.pdf
+
+%PDF
+--part--
+`;
+
+test('sheets, mail and legacy text are shown in the app and behind a link @desktop', async ({
+  page,
+  user,
+}) => {
+  const files = { 'a.xlsx': xlsx('Orders', 'Margins'), 'b.eml': MAIL, 'c.txt': CHINESE.gbk };
+  for (const [name, content] of Object.entries(files))
+    await user.api.put(user.space, `Offer/${name}`, content);
+  const link = await user.api.createLink(user.space, 'Offer');
+  const preview = viewer(page);
+
+  for (const url of [link, folderUrl(user.space, 'Offer')]) {
+    await page.goto(url);
+    await page.getByRole('link', { name: 'a.xlsx' }).first().click();
+    await expect(preview.getByRole('columnheader')).toHaveText(['Row', 'A']);
+    await expect(preview.getByRole('cell')).toHaveText('Orders');
+    await expect(page.getByRole('tab')).toHaveText(['Sheet1', 'Sheet2Hidden']);
+    await page.getByRole('tab', { name: 'Sheet1' }).press('ArrowRight');
+    await expect(preview.getByRole('cell')).toHaveText('Margins');
+    if (url === link) await checkScreen(page, 'preview-sheets');
+
+    await button(page, 'Next file').click();
+    await expect(preview.getByRole('heading')).toHaveText('Grüße');
+    await expect(preview.getByRole('definition')).toHaveText([/ada@example/, 'bob@example.org', 'offer.pdf']);
+    await expect(preview).toContainText('The offer is <b>final.');
+    if (url === link) await checkScreen(page, 'preview-mail');
+
+    await button(page, 'Next file').click();
+    await expect(preview).toHaveText(CHINESE.text);
+  }
 });
 
 test('a link shows a PDF on the web port and on the S3 port @phone', async ({ user, otherPage }) => {

@@ -10,9 +10,14 @@ export function thumbnailUrl(space: Pick<Space, 'id'>, path: string, version?: s
   return `${BASE}/api/v1/thumbnail${queryString({ space: space.id, path, version, size })}`;
 }
 
-/** An Office file as a PDF. */
+/** An Office file or a TIFF as a PDF. */
 export function pdfPreviewUrl(space: Pick<Space, 'id'>, path: string, version?: string): string {
   return `${BASE}/api/v1/preview${queryString({ space: space.id, path, version })}`;
+}
+
+/** A spreadsheet's cells, a mail file's messages, or a text's encoding. */
+export function previewDataUrl(space: Pick<Space, 'id'>, path: string, version?: string): string {
+  return `${BASE}/api/v1/preview/data${queryString({ space: space.id, path, version })}`;
 }
 
 /** A ZIP of the folder `path`, or of only those of its children that are named. */

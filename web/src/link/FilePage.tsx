@@ -40,6 +40,7 @@ function Content({ model: { link, file } }: { model: FileModel }) {
       downloadUrl: url,
       thumbnailUrl: hasThumbnail && prefersThumbnail(name, bytes) ? `${url}?thumbnail=large` : undefined,
       pdfUrl: hasPdf ? `${url}?pdf` : undefined,
+      dataUrl: `${url}?data`,
       tree: root === undefined ? undefined : treeOf(root, url),
     }),
     [name, bytes, url, hasThumbnail, hasPdf, root],

@@ -29,9 +29,9 @@ function zip(files: Record<string, string>): Buffer {
   return Buffer.concat([body, directory, numbers(4, 0x06054b50), ...end]);
 }
 
-function relationships(targets: Record<string, string>): string {
-  const all = Object.entries(targets).map(
-    ([kind, target], index) =>
+function relationships(...targets: string[][]): string {
+  const all = targets.map(
+    ([kind = '', target = ''], index) =>
       `<Relationship Id="rId${index}" Type="${OPEN_XML}/officeDocument/2006/relationships/${kind}" Target="${target}"/>`,
   );
   return `<Relationships xmlns="${OPEN_XML}/package/2006/relationships">${all.join('')}</Relationships>`;
@@ -42,7 +42,7 @@ function officeFile(mainType: string, parts: Record<string, string>): Buffer {
   const [main = ''] = Object.keys(parts);
   return zip({
     '[Content_Types].xml': `<Types xmlns="${OPEN_XML}/package/2006/content-types"><Override PartName="/${main}" ContentType="application/vnd.openxmlformats-officedocument.${mainType}.main+xml"/></Types>`,
-    '_rels/.rels': relationships({ officeDocument: main }),
+    '_rels/.rels': relationships(['officeDocument', main]),
     ...parts,
   });
 }
@@ -53,15 +53,21 @@ export function docx(text: string): Buffer {
   });
 }
 
-export function xlsx(text: string): Buffer {
+/** Each text is the first cell of a sheet. Sheets after the first are hidden. */
+export function xlsx(...texts: string[]): Buffer {
   const namespace = `xmlns="${OPEN_XML}/spreadsheetml/2006/main"`;
+  const each = (part: (index: number) => string) => texts.map((_, index) => part(index)).join('');
+  const sheet = (index: number) =>
+    `<worksheet ${namespace}><sheetData><row r="1"><c r="A1" t="s"><v>${index}</v></c></row></sheetData></worksheet>`;
+  const tab = (index: number) =>
+    `<sheet name="Sheet${index + 1}" sheetId="${index + 1}" r:id="rId${index + 1}" state="${index ? 'hidden' : 'visible'}"/>`;
   return officeFile('spreadsheetml.sheet', {
-    'xl/workbook.xml': `<workbook ${namespace} xmlns:r="${OPEN_XML}/officeDocument/2006/relationships"><sheets><sheet name="Sheet1" sheetId="1" r:id="rId0"/></sheets></workbook>`,
-    'xl/_rels/workbook.xml.rels': relationships({
-      worksheet: 'worksheets/sheet1.xml',
-      sharedStrings: 'sharedStrings.xml',
-    }),
-    'xl/worksheets/sheet1.xml': `<worksheet ${namespace}><sheetData><row r="1"><c r="A1" t="s"><v>0</v></c></row></sheetData></worksheet>`,
-    'xl/sharedStrings.xml': `<sst ${namespace}><si><t>${text}</t></si></sst>`,
+    'xl/workbook.xml': `<workbook ${namespace} xmlns:r="${OPEN_XML}/officeDocument/2006/relationships"><sheets>${each(tab)}</sheets></workbook>`,
+    'xl/_rels/workbook.xml.rels': relationships(
+      ['sharedStrings', 'sharedStrings.xml'],
+      ...texts.map((_, index) => ['worksheet', `worksheets/sheet${index + 1}.xml`]),
+    ),
+    ...Object.fromEntries(texts.map((_, index) => [`xl/worksheets/sheet${index + 1}.xml`, sheet(index)])),
+    'xl/sharedStrings.xml': `<sst ${namespace}>${texts.map((text) => `<si><t>${text}</t></si>`).join('')}</sst>`,
   });
 }

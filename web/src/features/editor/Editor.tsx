@@ -13,7 +13,7 @@ import { spaceTree } from '../preview/server-source';
 import { ConflictDialog } from './ConflictDialog';
 import { draftKey, dropDraft, keepDraft, type Draft } from './drafts';
 import { EditorFrame } from './EditorFrame';
-import { encodeText, isLegacy, savedFormat } from './encode';
+import { encodeLike, encodeText, isLegacy, unicodeFormat } from './encode';
 import { baseOf, save, saveCopy, type Base, type Found, type Loaded } from './file';
 import { useBack } from './useBack';
 
@@ -33,7 +33,12 @@ export function Editor({ space, user, loaded, draft, onClose }: Props) {
   // A draft of an older version keeps that version as its base, so that saving it is a conflict.
   const isDraftOlder = draft !== undefined && draft.base.version !== loaded.base.version;
   const [file, setFile] = useState<Loaded>(
-    isDraftOlder ? { base: draft.base, decoded: loaded.decoded } : loaded,
+    isDraftOlder
+      ? {
+          base: draft.base,
+          decoded: { ...loaded.decoded, encoding: draft.encoding ?? loaded.decoded.encoding },
+        }
+      : loaded,
   );
   const [savedText, setSavedText] = useState(() => normalizeNewlines(loaded.decoded.text));
   const [text, setText] = useState(draft?.text ?? savedText);
@@ -44,16 +49,26 @@ export function Editor({ space, user, loaded, draft, onClose }: Props) {
   const isClosing = useRef(false);
   /** "Save and close" was chosen, and the user has not returned to the text since. */
   const wantsClose = useRef(false);
+  /** The user has chosen "Save as UTF-8". It lasts through a conflict. */
+  const converts = useRef(false);
   const keptKey = useRef(draft && draftKey(user, space.id, draft.base));
 
   const { base, decoded } = file;
   const name = baseName(base.path);
-  const format = savedFormat(decoded, name);
+  const unicode = unicodeFormat(decoded, name);
   const isNew = base.version === undefined;
 
   const saving = useMutation({
     mutationFn: async (target: Base | 'copy') => {
-      const bytes = encodeText(text, format);
+      const format = converts.current ? unicode : decoded;
+      const bytes = encodeLike(text, format, file.bytes);
+      if (!bytes) {
+        const message = t(
+          'This text cannot be stored in {encoding}. Check it before you save it as UTF-8: characters that look wrong now will stay wrong.',
+          { encoding: encodingName(format.encoding) },
+        );
+        throw new ApiError(400, 'encoding', message);
+      }
       if (bytes.length > EDITABLE_BYTES) {
         const size = formatBytes(EDITABLE_BYTES);
         throw new ApiError(413, 'too_large', t('Only files up to {size} can be edited here.', { size }));
@@ -90,7 +105,7 @@ export function Editor({ space, user, loaded, draft, onClose }: Props) {
   function keepText() {
     forgetText();
     keptKey.current = draftKey(user, space.id, base);
-    keepDraft(keptKey.current, { base, text });
+    keepDraft(keptKey.current, { base, text, encoding: isLegacy(decoded) ? decoded.encoding : undefined });
   }
 
   function keepEditing() {
@@ -125,12 +140,18 @@ export function Editor({ space, user, loaded, draft, onClose }: Props) {
   }
 
   function submit() {
-    if (isDirty || isNew || isLegacy(decoded)) start(base);
+    if (isDirty || isNew) start(base);
+  }
+
+  function convert() {
+    converts.current = true;
+    start(base);
   }
 
   function show(next: Loaded) {
     const nextText = normalizeNewlines(next.decoded.text);
     unconfirmed.current = [];
+    converts.current = false;
     saving.reset();
     setConflict(undefined);
     setFile(next);
@@ -146,7 +167,9 @@ export function Editor({ space, user, loaded, draft, onClose }: Props) {
 
   function download() {
     const url = URL.createObjectURL(
-      new Blob([encodeText(text, format)], { type: 'application/octet-stream' }),
+      new Blob([encodeLike(text, decoded, file.bytes) ?? encodeText(text, unicode)], {
+        type: 'application/octet-stream',
+      }),
     );
     startDownload(url, name);
     setTimeout(() => URL.revokeObjectURL(url), 60_000);
@@ -226,7 +249,7 @@ export function Editor({ space, user, loaded, draft, onClose }: Props) {
       onClose={requestClose}
       actions={
         <Button variant="primary" isPending={saving.isPending} onPress={submit}>
-          {isLegacy(decoded) ? t('Save as UTF-8') : t('Save')}
+          {t('Save')}
         </Button>
       }
     >
@@ -234,9 +257,9 @@ export function Editor({ space, user, loaded, draft, onClose }: Props) {
       {isLegacy(decoded) && (
         <Notice tone="warning">
           <div className="row wrap">
-            <p className="grow">
+            <p className="editor-reason">
               {t(
-                'This file seems to use {encoding}. Saving converts it to UTF-8. If the text looks wrong, choose another encoding first.',
+                'This file seems to use {encoding}. If the text looks wrong, choose another encoding before you edit it.',
                 {
                   encoding: encodingName(decoded.encoding),
                 },
@@ -253,10 +276,13 @@ export function Editor({ space, user, loaded, draft, onClose }: Props) {
       {saving.error && (
         <Notice tone="danger">
           <div className="row wrap">
-            <p className="grow">{t('Saving failed. {reason}', { reason: errorMessage(saving.error) })}</p>
+            <p className="editor-reason">
+              {t('Saving failed. {reason}', { reason: errorMessage(saving.error) })}
+            </p>
             {isApiError(saving.error, 'locked') && (
               <Button onPress={() => start('copy')}>{t('Save as a copy')}</Button>
             )}
+            {isApiError(saving.error, 'encoding') && <Button onPress={convert}>{t('Save as UTF-8')}</Button>}
             <Button onPress={download}>{t('Download my text')}</Button>
           </div>
         </Notice>
@@ -299,7 +325,7 @@ export function Editor({ space, user, loaded, draft, onClose }: Props) {
               <Button onPress={keepEditing}>{t('Keep editing')}</Button>
               <Button onPress={close}>{t('Discard changes')}</Button>
               <Button variant="primary" isPending={saving.isPending} onPress={saveAndClose}>
-                {isLegacy(decoded) ? t('Save as UTF-8') : t('Save and close')}
+                {t('Save and close')}
               </Button>
             </div>
           }

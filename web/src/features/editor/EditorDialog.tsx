@@ -29,9 +29,9 @@ export function EditorDialog({ onClose, ...props }: Props) {
     useCallback(
       (signal: AbortSignal): Promise<Loaded> =>
         entry
-          ? load(space, { path, id: entry.id }, signal)
+          ? load(space, { path, id: entry.id }, signal, draft)
           : Promise.resolve({ base: { path }, decoded: NEW_FILE }),
-      [space, path, entry],
+      [space, path, entry, draft],
     ),
   );
   if (data) return <Editor space={space} user={user} loaded={data} draft={draft} onClose={onClose} />;

@@ -6,6 +6,8 @@ import type { Base } from './file';
 export interface Draft {
   base: Base;
   text: string;
+  /** The encoding in which the base was read, if that was a guess. */
+  encoding?: string;
 }
 
 /** The id finds the draft after a rename. */

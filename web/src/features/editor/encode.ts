@@ -1,15 +1,16 @@
 // Turns edited text back into a file like the one that was loaded.
 import type { Decoded } from '../preview/decode';
+import { encodeLegacy, roundTrips } from './legacy';
 
 export const NEW_FILE: Decoded = { text: '', encoding: 'utf-8', hasBom: false, isClean: true };
 
-/** Browsers cannot write these encodings, so such a file becomes UTF-8. */
+/** Such an encoding is a guess, and lacks most characters. */
 export function isLegacy({ encoding }: Decoded): boolean {
   return !encoding.startsWith('utf-');
 }
 
-/** The format that a file is saved in. Excel reads a table as UTF-8 only if it has a byte order mark. */
-export function savedFormat(original: Decoded, name: string): Decoded {
+/** The format that a legacy file is converted to. Excel reads a table as UTF-8 only if it has a byte order mark. */
+export function unicodeFormat(original: Decoded, name: string): Decoded {
   return isLegacy(original) ? { ...original, encoding: 'utf-8', hasBom: /\.[ct]sv$/i.test(name) } : original;
 }
 
@@ -35,7 +36,7 @@ function restoreNewlines(text: string, original: string): string {
     .join('');
 }
 
-/** `text` has "\n" as its line ending, as a text area gives it. */
+/** Writes UTF-8 or UTF-16. `text` has "\n" as its line ending, as a text area gives it. */
 export function encodeText(text: string, original: Decoded): Uint8Array<ArrayBuffer> {
   const whole = (original.hasBom ? '\ufeff' : '') + restoreNewlines(text, original.text);
   if (!original.encoding.startsWith('utf-16')) return new TextEncoder().encode(whole);
@@ -44,4 +45,14 @@ export function encodeText(text: string, original: Decoded): Uint8Array<ArrayBuf
     view.setUint16(index * 2, whole.charCodeAt(index), original.encoding === 'utf-16le');
   }
   return new Uint8Array(view.buffer);
+}
+
+/**
+ * Writes the file's own encoding. Unchanged text keeps its bytes, even if the encoding was guessed wrongly. Returns
+ * undefined where that is not possible. `stored` is the content that `original` was read from.
+ */
+export function encodeLike(text: string, original: Decoded, stored: Uint8Array | undefined) {
+  if (!isLegacy(original)) return encodeText(text, original);
+  if (!stored || !roundTrips(stored, original.encoding)) return undefined;
+  return encodeLegacy(restoreNewlines(text, original.text), original.encoding);
 }

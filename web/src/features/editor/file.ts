@@ -6,6 +6,7 @@ import {
   contentUrl,
   isApiError,
   offlineError,
+  previewDataUrl,
   spaceChanged,
   unwrap,
   type Entry,
@@ -15,8 +16,10 @@ import { formatBytes } from '../../lib/format';
 import { t } from '../../lib/i18n';
 import { queryString } from '../../lib/query-string';
 import { withBase } from '../../lib/base';
+import { fetchEncoding } from '../preview/converted';
 import { decodeText, type Decoded } from '../preview/decode';
 import { EDITABLE_BYTES } from '../preview/kind';
+import type { Draft } from './drafts';
 
 type Bytes = Uint8Array<ArrayBuffer>;
 
@@ -75,11 +78,14 @@ export interface Loaded {
 }
 
 /** Loads the current version, or fails with the reason why it cannot be edited. */
-export async function load(space: Space, base: Base, signal?: AbortSignal): Promise<Loaded> {
+export async function load(space: Space, base: Base, signal?: AbortSignal, draft?: Draft): Promise<Loaded> {
   const file = await locate(space, base);
   if (!file) throw new Error(t('The file was deleted or moved.'));
   const bytes = await read(space, file, signal);
-  const decoded = await decodeText(bytes);
+  // Another guess than the draft's would change its text on saving.
+  const encoding = draft?.base.version === file.entry.version ? draft?.encoding : undefined;
+  const guess = () => fetchEncoding(previewDataUrl(space, file.path, file.entry.version), signal);
+  const decoded = await decodeText(bytes, { encoding, guess });
   if (!decoded) throw new Error(t('This is not a text file.'));
   if (!decoded.isClean) throw new Error(t('Some characters cannot be read, and saving would damage them.'));
   return { base: baseOf(file), bytes, decoded };

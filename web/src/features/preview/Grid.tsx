@@ -1,6 +1,6 @@
 // The cells of a CSV file or of a sheet.
 import { useVirtualizer } from '@tanstack/react-virtual';
-import { memo, useEffect, useMemo, useRef } from 'react';
+import { memo, useEffect, useMemo, useRef, type KeyboardEvent } from 'react';
 import { t } from '../../lib/i18n';
 import { hasMatch } from './find';
 import { Marked, revealMark } from './Marked';
@@ -95,10 +95,17 @@ export function Grid({ rows, hasHeading = false, pattern }: Props) {
     revealMark(row ?? region.current);
   }, [firstMatch, hasRows]);
 
+  /** The browser's own scrolling would stop at the first row that is higher than estimated. */
+  function jump(event: KeyboardEvent) {
+    if (!isVirtual || (event.key !== 'Home' && event.key !== 'End')) return;
+    event.preventDefault();
+    virtualizer.scrollToIndex(event.key === 'Home' ? 0 : body.length - 1, { align: 'end' });
+  }
+
   const spacer = (height: number) => height > 0 && <tr aria-hidden style={{ height }} />;
-  const cellWidth = (characters: number) => ({ width: `calc(${characters}ch + 2 * var(--space-3))` });
+  const cellWidth = (characters: number) => ({ width: `min(${characters}ch + 2 * var(--space-3), 55vw)` });
   return (
-    <Region ref={region} className="preview-grid">
+    <Region ref={region} className="preview-grid" onKeyDown={jump}>
       <table className="preview-table" aria-rowcount={body.length + 1}>
         <thead>
           <tr aria-rowindex={1}>

@@ -42,7 +42,7 @@ export function PreviewFrame({
       // Players use the arrow keys to seek, and a dialog on top has its own keys.
       if (!(target instanceof Element) || target instanceof HTMLMediaElement) return;
       if (target !== document.body && !target.closest('.preview')) return;
-      if (target.closest('input, textarea, select, .preview-panel')) return;
+      if (target.closest('input, textarea, select, [role=tab], .preview-panel')) return;
       if (scrollsSideways(target)) return;
       if (event.key === 'ArrowLeft') onPrevious?.();
       if (event.key === 'ArrowRight') onNext?.();

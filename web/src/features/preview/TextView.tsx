@@ -3,6 +3,7 @@ import { useCallback, useState } from 'react';
 import { formatBytes } from '../../lib/format';
 import { t } from '../../lib/i18n';
 import { Button, EmptyState, ErrorState } from '../../ui';
+import { fetchEncoding } from './converted';
 import { decodeText, normalizeNewlines } from './decode';
 import { EncodingSelect } from './EncodingSelect';
 import { MARKDOWN_BYTES } from './kind';
@@ -14,7 +15,7 @@ import { useLoad } from './useLoad';
 const TEXT_BYTES = 1_000_000;
 
 export function TextView({ source, kind }: { source: Source; kind: 'text' | 'markdown' | 'table' }) {
-  const { url, blob, bytes } = source;
+  const { url, dataUrl, blob, bytes } = source;
   const truncated = bytes > TEXT_BYTES;
   const [encoding, setEncoding] = useState<string>();
   const [isPlain, setPlain] = useState(false);
@@ -26,7 +27,11 @@ export function TextView({ source, kind }: { source: Source; kind: 'text' | 'mar
           kind === 'markdown' && bytes <= MARKDOWN_BYTES ? import('./MarkdownView') : undefined,
           kind === 'table' ? import('./TableView') : undefined,
         ]);
-        const decoded = await decodeText(start, { truncated, encoding });
+        const decoded = await decodeText(start, {
+          truncated,
+          encoding,
+          guess: () => fetchEncoding(dataUrl, signal),
+        });
         return {
           text: normalizeNewlines(decoded?.text ?? ''),
           encoding: decoded?.encoding,
@@ -34,7 +39,7 @@ export function TextView({ source, kind }: { source: Source; kind: 'text' | 'mar
           Table: table?.TableView,
         };
       },
-      [url, blob, bytes, kind, truncated, encoding],
+      [url, dataUrl, blob, bytes, kind, truncated, encoding],
     ),
   );
 

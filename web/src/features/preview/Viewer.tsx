@@ -2,19 +2,30 @@ import { useState } from 'react';
 import { t } from '../../lib/i18n';
 import { extension } from '../../lib/paths';
 import { displayName, ErrorState, FileIcon } from '../../ui';
+import { AsMail, AsPdf, AsSheets } from './ConvertedView';
 import { ImageView } from './ImageView';
 import { previewKind } from './kind';
-import { OfficeView } from './OfficeView';
 import type { Source } from './source';
 import { DownloadButton, Loading, NoPreview, Region } from './states';
 import { TextView } from './TextView';
 import { useLoad } from './useLoad';
 
+const SHEETS = ['xlsx', 'xlsm', 'xltx', 'xltm', 'xls', 'xlt', 'xlsb', 'ods', 'ots'];
+const MAIL = ['eml', 'mbox', 'msg'];
+
 /** Shows one file, and fills a flex column. Give it a new `key` for another file. */
 export function Viewer({ source }: { source: Source }) {
+  const { name, dataUrl, pdfUrl } = source;
+  const plain = <Unconverted source={source} />;
+  if (dataUrl && SHEETS.includes(extension(name))) return <AsSheets source={source} url={dataUrl} />;
+  if (dataUrl && MAIL.includes(extension(name)))
+    return <AsMail source={source} url={dataUrl} fallback={plain} />;
   // A .dot file is more often Graphviz text than a Word template.
-  if (source.pdfUrl && extension(source.name) !== 'dot')
-    return <OfficeView source={source} pdfUrl={source.pdfUrl} />;
+  if (!pdfUrl || extension(name) === 'dot') return plain;
+  return <AsPdf source={source} url={pdfUrl} fallback={previewKind(name) === 'image' && plain} />;
+}
+
+function Unconverted({ source }: { source: Source }) {
   const kind = previewKind(source.name);
   switch (kind) {
     case 'image':
@@ -83,7 +94,7 @@ function LazyPdf({ source }: { source: Source }) {
   return (
     <Region>
       {error ? (
-        <ErrorState error={new Error(t('The PDF viewer could not be loaded.'))} onRetry={retry} />
+        <ErrorState error={new Error(t('The viewer could not be loaded.'))} onRetry={retry} />
       ) : (
         <Loading />
       )}

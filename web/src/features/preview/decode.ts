@@ -15,6 +15,8 @@ interface Options {
   truncated?: boolean;
   /** The user's choice. */
   encoding?: string;
+  /** Asks the server. It is called only for text that is neither UTF-8 nor UTF-16. */
+  guess?: () => Promise<string | undefined>;
   languages?: readonly string[];
 }
 
@@ -35,10 +37,10 @@ const LANGUAGE_ENCODINGS: [RegExp, string][] = [
   [/^th\b/, 'windows-874'],
 ];
 const FALLBACK = 'windows-1252';
-/** Added to chardet's confidence (0 to 100), which is low and unreliable for short texts. */
-const LANGUAGE_BONUS = 40;
-const FALLBACK_BONUS = 10;
-const SAMPLE_BYTES = 32_768;
+/** With more bytes outside ASCII than this, the server's guess is more reliable than the user's language. */
+const SHORT_BYTES = 16;
+/** A Latin letter beside a letter of another script, as when German is read as Russian. */
+const MIXED_WORD = /[a-z][^\P{L}\p{sc=Latin}]|[^\P{L}\p{sc=Latin}][a-z]/iu;
 /** In UTF-16, far more of the bytes are NUL or invalid as UTF-8. */
 const MAX_DAMAGED_SHARE = 0.1;
 
@@ -78,41 +80,22 @@ function hasStrayNuls(text: string): boolean {
   return count(text, /[\0\ufffd]/g) <= text.length * MAX_DAMAGED_SHARE;
 }
 
-function standardName(name: string): string | undefined {
-  try {
-    return new TextDecoder(name).encoding;
-  } catch {
-    return undefined;
-  }
+async function legacy(bytes: Uint8Array, options: Options): Promise<Decoded> {
+  const { truncated = false, guess, languages = navigator.languages } = options;
+  const local = languages
+    .flatMap((tag) => LANGUAGE_ENCODINGS.find(([pattern]) => pattern.test(tag))?.[1] ?? [])
+    .map((encoding) => decodeAs(bytes, encoding, truncated))
+    .find(({ isClean }) => isClean);
+  const isShort = bytes.filter((byte) => byte > 0x7f).length <= SHORT_BYTES;
+  if (local && isShort && !MIXED_WORD.test(local.text)) return local;
+  // GBK and GB18030 have the same decoder. The server may see Unicode in bytes that are not valid here.
+  const guessed = (await guess?.())?.toLowerCase().replace('gbk', 'gb18030');
+  if (guessed && !guessed.startsWith('utf-')) return decodeAs(bytes, guessed, truncated);
+  return local ?? decodeAs(bytes, FALLBACK, truncated);
 }
 
-async function legacy(bytes: Uint8Array, truncated: boolean, languages: readonly string[]): Promise<Decoded> {
-  const start = Math.max(0, bytes.findIndex((byte) => byte > 0x7f) - 100);
-  // Without the module, such as when offline, the languages decide alone.
-  const matches = await import('chardet').then(
-    ({ analyse }) => analyse(bytes.subarray(start, start + SAMPLE_BYTES)),
-    () => [],
-  );
-  const scores = new Map<string, number>();
-  for (const { name, confidence } of matches) {
-    const encoding = standardName(name);
-    if (encoding && !encoding.startsWith('utf-') && !scores.has(encoding)) scores.set(encoding, confidence);
-  }
-  const favour = (encoding: string, bonus: number) =>
-    scores.set(encoding, (scores.get(encoding) ?? 0) + bonus);
-  const hints = languages.flatMap(
-    (tag) => LANGUAGE_ENCODINGS.find(([pattern]) => pattern.test(tag))?.[1] ?? [],
-  );
-  for (const encoding of new Set(hints)) favour(encoding, LANGUAGE_BONUS);
-  favour(FALLBACK, FALLBACK_BONUS);
-  for (const [encoding] of [...scores].sort((a, b) => b[1] - a[1])) {
-    const decoded = decodeAs(bytes, encoding, truncated);
-    if (decoded.isClean) return decoded;
-  }
-  return decodeAs(bytes, FALLBACK, truncated);
-}
-
-async function detect(bytes: Uint8Array, truncated: boolean, languages: readonly string[]) {
+async function detect(bytes: Uint8Array, options: Options) {
+  const { truncated = false } = options;
   if (bytes[0] === 0xff && bytes[1] === 0xfe) return decodeAs(bytes, 'utf-16le', truncated);
   if (bytes[0] === 0xfe && bytes[1] === 0xff) return decodeAs(bytes, 'utf-16be', truncated);
   const utf8 = decodeAs(bytes, 'utf-8', truncated);
@@ -120,14 +103,14 @@ async function detect(bytes: Uint8Array, truncated: boolean, languages: readonly
   if (utf8.isClean || utf8.hasBom) return utf8;
   // Legacy text is seldom valid UTF-8 by chance, so this is UTF-8 with a few damaged bytes.
   if (count(utf8.text, /[\u0080-\ufffc]/g) > 2 * count(utf8.text, /\ufffd/g)) return utf8;
-  return legacy(bytes, truncated, languages);
+  return legacy(bytes, options);
 }
 
 /** Returns undefined for binary data, unless an encoding is given. */
 export async function decodeText(bytes: Uint8Array, options: Options = {}): Promise<Decoded | undefined> {
-  const { truncated = false, encoding, languages = navigator.languages } = options;
+  const { truncated = false, encoding } = options;
   if (encoding) return decodeAs(bytes, encoding, truncated);
-  const decoded = await detect(bytes, truncated, languages);
+  const decoded = await detect(bytes, options);
   // UTF-32 and some binary formats start like UTF-16.
   return decoded?.encoding.startsWith('utf-16') && decoded.text.includes('\0') ? undefined : decoded;
 }

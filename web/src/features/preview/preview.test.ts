@@ -10,6 +10,18 @@ test('legacy text follows the language, and binary data is not text', async () =
   expect(await decodeText(Uint8Array.of(0, 0, 1, 2))).toBeUndefined();
 });
 
+test.each([
+  ['K\xf5r\xf6s', 'hu', 'windows-1252', 'windows-1250'],
+  ['K\xf5r\xf6s '.repeat(9), 'hu', 'windows-1252', 'windows-1252'],
+  ['Gr\xfc\xdfe', 'ru', 'windows-1252', 'windows-1252'],
+  ['\xc4\xe3\xba\xc3', 'en', 'GBK', 'gb18030'],
+  ['\xcc\xe8\xf0 '.repeat(9), 'ru', undefined, 'windows-1251'],
+])('%j for a reader of %s, with the guess %s, is %s', async (text, language, guessed, encoding) => {
+  const bytes = Uint8Array.from(text, (one) => one.charCodeAt(0));
+  const options = { languages: [language], guess: () => Promise.resolve(guessed) };
+  expect(await decodeText(bytes, options)).toMatchObject({ encoding });
+});
+
 test('UTF-8 with a damaged byte is not taken for a legacy encoding', async () => {
   const bytes = Uint8Array.of(...new TextEncoder().encode('Grüße aus Köln'), 0xff);
   expect(await decodeText(bytes)).toMatchObject({ encoding: 'utf-8', isClean: false });

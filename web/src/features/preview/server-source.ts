@@ -3,6 +3,7 @@ import {
   hasPdfPreview,
   hasThumbnail,
   pdfPreviewUrl,
+  previewDataUrl,
   thumbnailUrl,
   type Entry,
   type Space,
@@ -32,6 +33,7 @@ export function serverSource(space: Space, path: string, entry: Entry, version?:
         ? thumbnailUrl(space, path, version, 1600)
         : undefined,
     pdfUrl: hasPdfPreview(name) ? pdfPreviewUrl(space, path, version) : undefined,
+    dataUrl: previewDataUrl(space, path, version),
     tree: spaceTree(space, path),
   };
 }

@@ -30,8 +30,10 @@ export interface Source {
   downloadUrl?: string;
   /** A reduced picture, which is shown until the user zooms in or plays the video. See `prefersThumbnail`. */
   thumbnailUrl?: string;
-  /** An Office file as a PDF. */
+  /** An Office file or a TIFF as a PDF. */
   pdfUrl?: string;
+  /** A spreadsheet's cells, a mail file's messages, or a text's encoding. */
+  dataUrl?: string;
   /** Set for a copy on this device. The Content-Security-Policy does not allow fetching its URL. */
   blob?: Blob;
   /** Without it, relative images and links in Markdown stay text. */
