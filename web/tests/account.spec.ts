@@ -1,3 +1,5 @@
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import {
   button,
   checkScreen,
@@ -55,6 +57,29 @@ test('app passwords, S3 keys and devices are created and revoked @phone', async 
     await expect(button(page, `Revoke ${name}`)).toBeHidden();
   }
   expect(await status()).toBe(401);
+});
+
+test('the installers on the server are offered by system @desktop', async ({ page, user, server, admin }) => {
+  await admin.callAdmin('PATCH', `/users/${user.name}`, { data: { role: 'administrator' } });
+  await page.goto('/account?tab=apps');
+  await expect(page.getByText('To offer installers here')).toBeVisible();
+
+  const folder = join(server.directory, 'data', 'client-packages');
+  await mkdir(folder, { recursive: true });
+  for (const name of ['hf-setup.exe', 'hf_1.deb', 'read me #1.txt'])
+    await writeFile(join(folder, name), name);
+  await page.reload();
+  await expect(page.getByRole('definition')).toContainText([
+    'hf-setup.exe',
+    'hf_1.deb',
+    '',
+    'read me #1.txt',
+  ]);
+  const [download] = await Promise.all([
+    page.waitForEvent('download'),
+    page.getByRole('link', { name: 'read me #1.txt' }).click(),
+  ]);
+  expect(await readFile(await download.path(), 'utf8')).toBe('read me #1.txt');
 });
 
 test('change the password, sign out and sign in @desktop', async ({ page, user }) => {

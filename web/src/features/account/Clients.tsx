@@ -1,17 +1,14 @@
-// How to get and connect the clients. The server offers no downloads, so this names the files to ask for.
-import type { ReactNode } from 'react';
+// How to get and connect the clients.
 import type { Profile, Schemas } from '../../api';
-import { rich, t } from '../../lib/i18n';
+import { t } from '../../lib/i18n';
 import { routes } from '../../lib/router';
 import { CopyField, LinkButton, Notice } from '../../ui';
 import { appAddress, reachable, shellWord } from './addresses';
 import { ConnectApp } from './ConnectApp';
+import { Installers } from './Installers';
 import { Section } from './parts';
 
-const code = (text: ReactNode) => <code>{text}</code>;
-
 export function Clients({ user, account }: { user: Profile; account: Schemas['Account'] }) {
-  const version = account.server_version;
   const manage = (
     <LinkButton href={routes.account}>
       {user.guest ? t('Manage app passwords') : t('Manage passwords and keys')}
@@ -25,31 +22,7 @@ export function Clients({ user, account }: { user: Profile; account: Schemas['Ac
       >
         {account.sync_address ? (
           <>
-            <p>
-              {t(
-                'There is no public download. Ask your administrator for the installer. This server has version {version}.',
-                { version },
-              )}
-            </p>
-            <dl className="clients">
-              <dt>{t('Windows')}</dt>
-              <dd>
-                {rich(
-                  'Run {file}. It needs no administrator rights. It is not signed, so Windows may show a warning.',
-                  {
-                    file: code(`hf-${version}-windows-x64-setup.exe`),
-                  },
-                )}
-              </dd>
-              <dt>{t('Linux')}</dt>
-              <dd>
-                {rich('On Debian, run {command}. For other distributions there is a tarball.', {
-                  command: code('sudo apt install ./holdfast-hf_*.deb'),
-                })}
-              </dd>
-              <dt>{t('macOS')}</dt>
-              <dd>{t('There is no installer. hf must be built from source, and is untested there.')}</dd>
-            </dl>
+            <Installers version={account.server_version} isAdministrator={user.role === 'administrator'} />
             <p>
               {t(
                 'Then start Holdfast from the applications menu and enter the server address, or run the command.',
