@@ -32,6 +32,7 @@ export function OverviewPage() {
   const isOutage = useOutage();
   return (
     <Page title={t('Overview')}>
+      {!isOutage && health.data?.level !== 'critical' && <Checklist />}
       <Loaded query={health} rows={2}>
         {(data) => <HealthCard health={data} isOutage={isOutage} />}
       </Loaded>
@@ -39,7 +40,6 @@ export function OverviewPage() {
         <OutageGuide />
       ) : (
         <>
-          <Checklist />
           <div className="card-grid">
             <CapacityCards />
             <DurabilityCard />
