@@ -53,7 +53,7 @@ def tiff() -> bytes:
 
 
 def fax() -> bytes:
-    """Three pages: red, Group 3 with a black right half and tall pixels, and one whose data is missing."""
+    """Three pages: red, Group 3 with a black right half and tall pixels but upside down, and one whose data is missing."""
     bits = ("000000000001" + "00011011" + "000001101010") * HEIGHT
     lines = bytes(int(bits[at : at + 8][::-1], 2) for at in range(0, len(bits), 8))
     first = tiff()[:-4]
@@ -61,7 +61,7 @@ def fax() -> bytes:
     file = first + struct.pack("<I", start + len(lines) + 16) + lines + struct.pack("<4I", 200, 1, 100, 1)
     for offset in start, 1 << 20:
         tags = [(256, 4, WIDTH), (257, 4, HEIGHT), (259, 3, 3), (262, 3, 0), (266, 3, 2), (273, 4, offset)]
-        tags += [(279, 4, len(lines)), (282, 5, start + len(lines)), (283, 5, start + len(lines) + 8)]
+        tags += [(274, 3, 3), (279, 4, len(lines)), (282, 5, start + len(lines)), (283, 5, start + len(lines) + 8)]
         file += struct.pack("<H", len(tags)) + b"".join(struct.pack("<HHII", tag, kind, 1, n) for tag, kind, n in tags)
         file += struct.pack("<I", len(file) + 4 if offset == start else 0)
     return file

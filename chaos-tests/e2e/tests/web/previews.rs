@@ -96,7 +96,7 @@ fn a_preview_shows_all_pages_and_cells_or_says_what_it_leaves_out() {
         (String::from_utf8_lossy(&header[3..8]).into_owned(), pixel(10), pixel(30))
     };
     assert_eq!(drawn("1"), ("40 20".into(), [true, false, false], [true, false, false]));
-    assert_eq!(drawn("2"), ("40 40".into(), [true; 3], [false; 3]));
+    assert_eq!(drawn("2"), ("40 40".into(), [false; 3], [true; 3]));
     assert!(
         run(directory, "pdftotext", &["-f", "3", "fax.pdf", "-"]).starts_with(b"This page cannot be shown")
     );

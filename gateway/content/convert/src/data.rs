@@ -11,6 +11,9 @@ use utoipa::ToSchema;
 const MESSAGES_MAX: usize = 200;
 const MAIL_BYTES_MAX: usize = 4 << 20;
 
+/// People in one header, or attachments of one message.
+const LIST_MAX: usize = 500;
+
 #[derive(Debug, PartialEq, Eq, Serialize, ToSchema)]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub enum PreviewData {
@@ -55,9 +58,17 @@ impl PreviewData {
                 is_cut = true;
                 return ControlFlow::Break(());
             }
-            is_cut |= message.is_cut || message.text.len() > left;
-            message.text.truncate(message.text.floor_char_boundary(left));
-            left -= message.text.len();
+            is_cut |= message.is_cut;
+            message.words = String::new();
+            let Mail { subject, from, to, cc, bcc, attachments, text, .. } = &mut message;
+            let mut lists = [from, to, cc, bcc, attachments];
+            is_cut |= lists.iter().any(|list| list.len() > LIST_MAX);
+            lists.iter_mut().for_each(|list| list.truncate(LIST_MAX));
+            for text in [subject].into_iter().chain(lists.into_iter().flatten()).chain([text]) {
+                is_cut |= text.len() > left;
+                text.truncate(text.floor_char_boundary(left));
+                left -= text.len();
+            }
             messages.push(message);
             ControlFlow::Continue(())
         })?;

@@ -77,24 +77,47 @@ impl Grid {
 
 fn shown(value: &Data) -> String {
     match value {
+        Data::Float(number) if *number != 0.0 && !(1e-9..1e21).contains(&number.abs()) => {
+            format!("{number:e}")
+        }
         // Spreadsheets show 15 digits, which hides the errors of binary fractions.
         Data::Float(number) => format!("{number:.14e}").parse().unwrap_or(*number).to_string(),
         Data::Bool(value) => value.to_string().to_uppercase(),
         Data::DateTime(time) => shown_time(time),
         Data::DateTimeIso(time) => time.replace('T', " "),
-        Data::DurationIso(time) => time.replace("PT", "").replace(['H', 'M'], ":").replace('S', ""),
+        Data::DurationIso(time) => iso_seconds(time).map_or_else(|| time.clone(), shown_duration),
         Data::Int(_) | Data::String(_) | Data::Error(_) | Data::Empty => value.to_string(),
     }
 }
 
+/// The seconds of a duration such as `P1DT2H30M`.
+fn iso_seconds(duration: &str) -> Option<f64> {
+    let (days, time) = duration.trim_start_matches('-').strip_prefix('P')?.split_once('T')?;
+    let mut seconds =
+        if days.is_empty() { 0.0 } else { days.strip_suffix('D')?.parse::<f64>().ok()? * 86_400.0 };
+    for part in time.split_inclusive(['H', 'M', 'S']) {
+        let units = [('H', 3600.0), ('M', 60.0), ('S', 1.0)];
+        seconds += units
+            .iter()
+            .find_map(|(unit, size)| Some(part.strip_suffix(*unit)?.parse::<f64>().ok()? * size))?;
+    }
+    Some(if duration.starts_with('-') { -seconds } else { seconds })
+}
+
+fn shown_duration(seconds: f64) -> String {
+    let (sign, ms) = (if seconds < 0.0 { "-" } else { "" }, (seconds.abs() * 1000.0).round() as u64);
+    let text =
+        format!("{sign}{:02}:{:02}:{:02}.{:03}", ms / 3_600_000, ms / 60_000 % 60, ms / 1000 % 60, ms % 1000);
+    text.trim_end_matches(".000").to_owned()
+}
+
 fn shown_time(time: &ExcelDateTime) -> String {
     let days = time.as_f64();
-    if time.is_duration() || days < 1.0 {
-        let (sign, seconds) = (if days < 0.0 { "-" } else { "" }, (days.abs() * 86_400.0).round() as u64);
-        return format!("{sign}{:02}:{:02}:{:02}", seconds / 3600, seconds / 60 % 60, seconds % 60);
+    if time.is_duration() || (0.0..1.0).contains(&days) {
+        return shown_duration(days * 86_400.0);
     }
-    // The year 10,000. A number in a cell with a date format can be anything.
-    if days >= 2_958_466.0 {
+    // Excel has no dates before its epoch or after the year 9999, but a cell with a date format can hold any number.
+    if !(0.0..2_958_466.0).contains(&days) {
         return days.to_string();
     }
     match time.to_ymd_hms_milli() {
@@ -127,4 +150,27 @@ pub(super) fn read(bytes: &[u8]) -> Result<Vec<Sheet>, Refusal> {
         }
     }
     if is_readable { Ok(sheets) } else { Err(Refusal::Damaged) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use calamine::ExcelDateTimeType;
+
+    #[test]
+    fn values_are_not_shown_as_others() {
+        let date = |days| Data::DateTime(ExcelDateTime::new(days, ExcelDateTimeType::DateTime, false));
+        for (value, expected) in [
+            (date(45_366.5), "2024-03-15 12:00:00"),
+            (date(83.456 / 86_400.0), "00:01:23.456"),
+            (date(-18_140.0), "-18140"),
+            (Data::DurationIso("PT2H30M".into()), "02:30:00"),
+            (Data::DurationIso("-P1DT2H0.5S".into()), "-26:00:00.500"),
+            (Data::DurationIso("P1Y".into()), "P1Y"),
+            (Data::Float(1e300), "1e300"),
+            (Data::Float(0.0), "0"),
+        ] {
+            assert_eq!(shown(&value), expected);
+        }
+    }
 }

@@ -5,14 +5,14 @@ use crate::{
     picture::{self, Rotation},
 };
 use image::{DynamicImage, Rgba, RgbaImage, imageops::overlay};
-use pdf_writer::{Content, Filter, Finish, Name, Pdf, Rect, Ref, Str};
+use pdf_writer::{Content, Filter, Name, Pdf, Rect, Ref, Str};
 use std::{
     io::Cursor,
     ops::Range,
     time::{Duration, Instant},
 };
 use tiff::{
-    decoder::{Decoder, IfdDecoder},
+    decoder::{Decoder, IfdDecoder, ifd::Value},
     tags::Tag,
 };
 
@@ -24,8 +24,22 @@ const TIME_MAX: Duration = Duration::from_secs(30);
 /// Pixels of the longer side of a decoded page: about 260 dpi for A4.
 const SIDE: u32 = 3000;
 
+const T4_OPTIONS: Tag = Tag::Unknown(292);
+
 /// The size of A4 in points.
 const PAPER: [f32; 2] = [595.0, 842.0];
+
+/// For each of TIFF's orientations, the matrix that turns the unit square upright. The last four exchange the axes.
+const UPRIGHT: [[f32; 6]; 8] = [
+    [1.0, 0.0, 0.0, 1.0, 0.0, 0.0],
+    [-1.0, 0.0, 0.0, 1.0, 1.0, 0.0],
+    [-1.0, 0.0, 0.0, -1.0, 1.0, 1.0],
+    [1.0, 0.0, 0.0, -1.0, 0.0, 1.0],
+    [0.0, -1.0, -1.0, 0.0, 1.0, 1.0],
+    [0.0, -1.0, 1.0, 0.0, 0.0, 1.0],
+    [0.0, 1.0, 1.0, 0.0, 0.0, 0.0],
+    [0.0, 1.0, -1.0, 0.0, 1.0, 0.0],
+];
 
 #[derive(Default)]
 struct Page {
@@ -33,39 +47,48 @@ struct Page {
     directory: Option<u64>,
     /// The height of a pixel over its width. It is 2 in many faxes.
     stretch: Option<f32>,
-    fax: Option<Fax>,
+    /// A position in [`UPRIGHT`].
+    orientation: usize,
+    coded: Option<CodedPage>,
 }
 
-/// A page in CCITT coding, which a PDF holds as it is. The built-in decoder lacks Group 3.
-struct Fax {
+/// A page that a PDF holds as it is. The built-in decoder lacks Group 3 and YCbCr.
+struct CodedPage {
     width: i32,
     height: i32,
     strip_rows: i32,
     strips: Vec<Range<usize>>,
-    /// PDF's name for the kind of coding.
-    k: i32,
-    is_aligned: bool,
-    is_low_bit_first: bool,
-    is_inverted: bool,
+    coding: Coding,
 }
 
-impl Fax {
+enum Coding {
+    /// `k` is PDF's name for the kind of CCITT coding.
+    Fax { k: i32, is_aligned: bool, is_low_bit_first: bool, is_inverted: bool },
+    /// The tables are a JPEG file without a picture, which all strips share.
+    Jpeg { tables: Vec<u8> },
+}
+
+impl CodedPage {
     fn of(tags: &mut IfdDecoder<'_>) -> Option<Self> {
+        let tables = tags.get_tag(Tag::JPEGTables).and_then(Value::into_u8_vec).unwrap_or_default();
         let mut number = |tag| tags.find_tag_unsigned::<i32>(tag).ok().flatten();
-        let (k, is_aligned) = match number(Tag::Compression)? {
-            2 => (0, true),
-            3 => (number(Tag::Unknown(292)).unwrap_or(0) & 1, false),
-            4 if number(Tag::Orientation).is_none_or(|orientation| orientation == 1) => (-1, false),
+        let (colors, is_low_bit_first) =
+            (number(Tag::PhotometricInterpretation), number(Tag::FillOrder) == Some(2));
+        let fax =
+            |k, is_aligned| Coding::Fax { k, is_aligned, is_low_bit_first, is_inverted: colors == Some(1) };
+        let coding = match number(Tag::Compression)? {
+            2 => fax(0, true),
+            3 => fax(number(T4_OPTIONS).unwrap_or(0) & 1, false),
+            4 => fax(-1, false),
+            7 if colors == Some(6) && number(Tag::PlanarConfiguration) != Some(2) => Coding::Jpeg { tables },
             _ => return None,
         };
         let (width, height) = (number(Tag::ImageWidth)?.max(1), number(Tag::ImageLength)?.max(1));
         let strip_rows = number(Tag::RowsPerStrip).unwrap_or(height).clamp(1, height);
-        let is_low_bit_first = number(Tag::FillOrder) == Some(2);
-        let is_inverted = number(Tag::PhotometricInterpretation) == Some(1);
         let mut list = |tag| tags.find_tag_unsigned_vec::<usize>(tag).ok().flatten();
         let strips = list(Tag::StripOffsets)?.into_iter().zip(list(Tag::StripByteCounts)?);
         let strips = strips.map(|(start, bytes)| start..start.saturating_add(bytes)).collect();
-        Some(Self { width, height, strip_rows, strips, k, is_aligned, is_low_bit_first, is_inverted })
+        Some(Self { width, height, strip_rows, strips, coding })
     }
 }
 
@@ -81,11 +104,14 @@ fn pages(file: &[u8]) -> (Vec<Page>, bool) {
         let kind = tags.find_tag_unsigned::<u32>(Tag::NewSubfileType).ok().flatten();
         let is_reduced_copy = kind.is_some_and(|kind| kind & 1 == 1) && !pages.is_empty();
         let [across, down] = [Tag::XResolution, Tag::YResolution].map(|tag| match tags.get_tag(tag) {
-            Ok(tiff::decoder::ifd::Value::Rational(dots, length)) => dots as f32 / length as f32,
+            Ok(Value::Rational(dots, length)) => dots as f32 / length as f32,
             _ => f32::NAN,
         });
         let stretch = Some(across / down).filter(|stretch| (0.25..=4.0).contains(stretch));
-        let page = Page { directory: Some(pointer.0), stretch, fax: Fax::of(&mut tags) };
+        let orientation =
+            tags.get_tag_unsigned::<usize>(Tag::Orientation).ok().filter(|number| (1..=8).contains(number));
+        let (orientation, coded) = (orientation.map_or(0, |number| number - 1), CodedPage::of(&mut tags));
+        let page = Page { directory: Some(pointer.0), stretch, orientation, coded };
         pages.extend((!is_reduced_copy).then_some(page));
     }
     (pages, next.is_none())
@@ -101,7 +127,8 @@ fn decode(file: &mut [u8], directory: Option<u64>) -> Result<DynamicImage, Refus
             field.reverse();
         }
     }
-    let image = picture::decode(Cursor::new(&*file), SIDE, Rotation::FromMetadata)?;
+    let rotation = if directory.is_some() { Rotation::Applied } else { Rotation::FromMetadata };
+    let image = picture::decode(Cursor::new(&*file), SIDE, rotation)?;
     if !image.color().has_alpha() {
         return Ok(image);
     }
@@ -134,52 +161,75 @@ impl Writer {
     /// Adds a page of pictures that lie below each other. Each comes with its number of rows.
     fn add_pictures(&mut self, page: &Page, columns: i32, pictures: &[(Ref, i32)]) {
         let rows: f32 = pictures.iter().map(|(_, rows)| *rows as f32).sum();
-        let size = [columns as f32, rows * page.stretch.unwrap_or(1.0)];
+        let mut size = [columns as f32, rows * page.stretch.unwrap_or(1.0)];
+        size.rotate_left(page.orientation / 4);
         let [width, height] = size.map(|side| (side * PAPER[1] / size[0].max(size[1])).max(3.0));
-        let (mut content, mut images, mut bottom) = (Content::new(), Vec::new(), height);
+        let (mut content, mut images, mut rows_below) = (Content::new(), Vec::new(), rows);
+        content.transform([width, 0.0, 0.0, height, 0.0, 0.0]).transform(UPRIGHT[page.orientation]);
         for (id, own_rows) in pictures {
-            let (name, own_height) = (format!("P{}", id.get()), height * *own_rows as f32 / rows);
-            bottom -= own_height;
-            content.save_state().transform([width, 0.0, 0.0, own_height, 0.0, bottom]);
+            let name = format!("P{}", id.get());
+            rows_below -= *own_rows as f32;
+            content.save_state().transform([1.0, 0.0, 0.0, *own_rows as f32 / rows, 0.0, rows_below / rows]);
             content.x_object(Name(name.as_bytes())).restore_state();
             images.push((name, *id));
         }
         self.add_page([width, height], content, &images);
     }
 
-    fn add_fax(&mut self, file: &[u8], page: &Page, fax: &Fax) -> Result<(), Refusal> {
-        let (mut pictures, mut rows_left) = (Vec::new(), fax.height);
-        for strip in &fax.strips {
-            let (id, rows) = (self.next.bump(), fax.strip_rows.min(rows_left));
+    fn add_jpeg(&mut self, jpeg: &[u8], width: i32, height: i32) -> Ref {
+        let id = self.next.bump();
+        let mut image = self.pdf.image_xobject(id, jpeg);
+        image.width(width).height(height).bits_per_component(8).filter(Filter::DctDecode);
+        image.color_space().device_rgb();
+        id
+    }
+
+    fn add_strip(&mut self, coding: &Coding, strip: &[u8], width: i32, rows: i32) -> Ref {
+        match *coding {
+            Coding::Jpeg { ref tables } => {
+                let joined = tables.strip_suffix(b"\xff\xd9").zip(strip.strip_prefix(b"\xff\xd8"));
+                self.add_jpeg(
+                    &joined.map_or_else(|| strip.to_vec(), |(head, rest)| [head, rest].concat()),
+                    width,
+                    rows,
+                )
+            }
+            Coding::Fax { k, is_aligned, is_low_bit_first, is_inverted } => {
+                let in_order = |byte: &u8| if is_low_bit_first { byte.reverse_bits() } else { *byte };
+                let (id, bytes) = (self.next.bump(), Vec::from_iter(strip.iter().map(in_order)));
+                let mut image = self.pdf.image_xobject(id, &bytes);
+                image.width(width).height(rows).bits_per_component(1).filter(Filter::CcittFaxDecode);
+                image.color_space().device_gray();
+                let mut options = image.insert(Name(b"DecodeParms")).dict();
+                options.pair(Name(b"K"), k).pair(Name(b"Columns"), width).pair(Name(b"Rows"), rows);
+                options.pair(Name(b"EncodedByteAlign"), is_aligned).pair(Name(b"BlackIs1"), is_inverted);
+                id
+            }
+        }
+    }
+
+    fn add_coded(&mut self, file: &[u8], page: &Page, coded: &CodedPage) -> Result<(), Refusal> {
+        let (mut pictures, mut rows_left) = (Vec::new(), coded.height);
+        for strip in &coded.strips {
+            let rows = coded.strip_rows.min(rows_left);
             if rows == 0 || self.pdf.len() > BYTES_MAX {
                 break;
             }
-            let mut bytes = file.get(strip.clone()).ok_or(Refusal::Damaged)?.to_vec();
-            bytes.iter_mut().filter(|_| fax.is_low_bit_first).for_each(|byte| *byte = byte.reverse_bits());
-            let mut image = self.pdf.image_xobject(id, &bytes);
-            image.width(fax.width).height(rows).bits_per_component(1).filter(Filter::CcittFaxDecode);
-            image.color_space().device_gray();
-            let mut coding = image.insert(Name(b"DecodeParms")).dict();
-            coding.pair(Name(b"K"), fax.k).pair(Name(b"Columns"), fax.width).pair(Name(b"Rows"), rows);
-            coding.pair(Name(b"EncodedByteAlign"), fax.is_aligned).pair(Name(b"BlackIs1"), fax.is_inverted);
-            pictures.push((id, rows));
+            let strip = file.get(strip.clone()).ok_or(Refusal::Damaged)?;
+            pictures.push((self.add_strip(&coded.coding, strip, coded.width, rows), rows));
             rows_left -= rows;
         }
         if rows_left > 0 {
-            return Err(Refusal::Damaged);
+            return Err(if self.pdf.len() > BYTES_MAX { Refusal::TooLarge } else { Refusal::Damaged });
         }
-        self.add_pictures(page, fax.width, &pictures);
+        self.add_pictures(page, coded.width, &pictures);
         Ok(())
     }
 
     fn add_decoded(&mut self, file: &mut [u8], page: &Page) -> Result<(), Refusal> {
         let decoded = decode(file, page.directory)?;
-        let (id, width, height) = (self.next.bump(), decoded.width() as i32, decoded.height() as i32);
-        let jpeg = picture::encode(decoded)?;
-        let mut image = self.pdf.image_xobject(id, &jpeg);
-        image.width(width).height(height).bits_per_component(8).filter(Filter::DctDecode);
-        image.color_space().device_rgb();
-        image.finish();
+        let (width, height) = (decoded.width() as i32, decoded.height() as i32);
+        let id = self.add_jpeg(&picture::encode(decoded)?, width, height);
         self.add_pictures(page, width, &[(id, height)]);
         Ok(())
     }
@@ -205,8 +255,8 @@ pub fn to_pdf(mut file: Vec<u8>) -> Result<Vec<u8>, Refusal> {
             is_whole = false;
             break;
         }
-        let added = match &page.fax {
-            Some(fax) => writer.add_fax(&file, page, fax),
+        let added = match &page.coded {
+            Some(coded) => writer.add_coded(&file, page, coded),
             None => writer.add_decoded(&mut file, page),
         };
         if added.is_err() {

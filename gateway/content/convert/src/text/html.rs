@@ -45,6 +45,36 @@ pub(super) fn declared_encoding(bytes: &[u8]) -> Option<&'static Encoding> {
 }
 
 pub(super) fn push(html: &str, sink: &mut Sink) {
+    walk(html, sink, |_, _, _| {});
+}
+
+/// Like [`push`], with marks for the formatting without which a reader would misread the text.
+pub(super) fn push_marked(html: &str, sink: &mut Sink) {
+    let (mut address, mut is_first_cell) = (None, true);
+    walk(html, sink, |tag, is_start, sink| {
+        let name = tag.split(|letter: char| !letter.is_ascii_alphanumeric()).next().unwrap_or_default();
+        match (name.to_ascii_lowercase().as_str(), is_start) {
+            ("sup", true) => sink.push("^"),
+            ("s" | "strike" | "del", _) => sink.push("~~"),
+            ("li", true) => sink.push("• "),
+            ("blockquote", true) => sink.push("“"),
+            ("blockquote", false) => sink.push_lines("”"),
+            ("tr", _) => is_first_cell = true,
+            ("td" | "th", true) if !std::mem::take(&mut is_first_cell) => sink.push("| "),
+            ("a", true) => address = link_address(tag).map(str::to_owned),
+            ("a", false) => address.take().into_iter().for_each(|to| push_text(&format!(" ({to})"), sink)),
+            _ => {}
+        }
+    });
+}
+
+fn link_address(tag: &str) -> Option<&str> {
+    let value = &tag[tag.to_ascii_lowercase().find("href=")? + "href=".len()..];
+    value.trim_start_matches(['"', '\'']).split(['"', '\'', ' ']).next().filter(|to| to.starts_with("http"))
+}
+
+/// Calls `mark` after each tag, with the tag from its name on, and whether it starts an element.
+fn walk(html: &str, sink: &mut Sink, mut mark: impl FnMut(&str, bool, &mut Sink)) {
     let mut rest = html;
     let mut is_phonetic = false;
     sink.end_line();
@@ -77,6 +107,7 @@ pub(super) fn push(html: &str, sink: &mut Sink) {
                 } else if !is_one_of(INLINE) && !is_one_of(HIDDEN) {
                     sink.end_line();
                 }
+                mark(inside, has_content, sink);
                 after
             }
         } else {

@@ -1,9 +1,6 @@
 //! Reads a MIME message, or a mailbox in mbox format.
 
-use mail_parser::{
-    Address, Encoding, Message, MessageParser, MessagePart, MimeHeaders, PartType,
-    mailbox::mbox::MessageIterator,
-};
+use mail_parser::{Address, Encoding, Message, MessageParser, MessagePart, MimeHeaders, PartType};
 use serde::Serialize;
 use std::ops::ControlFlow;
 use utoipa::ToSchema;
@@ -32,6 +29,9 @@ pub struct Mail {
     pub is_attached: bool,
     #[serde(skip)]
     pub is_cut: bool,
+    /// The text for search, without the marks for HTML's formatting.
+    #[serde(skip)]
+    pub words: String,
 }
 
 /// Takes each message, and after it those that are attached to it.
@@ -50,17 +50,31 @@ pub(super) fn read(bytes: &[u8], visit: Visit<'_>) -> Result<(), Refusal> {
             visit(mail)
         })
     };
-    let _is_stopped = if bytes.starts_with(b"From ") {
-        MessageIterator::new(bytes).map_while(Result::ok).try_for_each(|message| read_one(message.contents()))
-    } else {
-        read_one(bytes)
-    };
+    let _is_stopped =
+        if bytes.starts_with(b"From ") { try_each_of_mailbox(bytes, &mut read_one) } else { read_one(bytes) };
     if is_empty {
         // A message that was saved without headers, or in UTF-16.
-        let text = encoding::decode(bytes, None).ok_or(Refusal::Damaged)?.into_owned();
-        let _is_stopped = visit(Mail { text, ..Mail::default() });
+        let mut mail = Mail::default();
+        mail.add_text(&encoding::decode(bytes, None).ok_or(Refusal::Damaged)?);
+        let _is_stopped = visit(mail);
     }
     Ok(())
+}
+
+/// Some programs do not escape a line of text that begins with `From `, so a separator must also have a time.
+fn try_each_of_mailbox(bytes: &[u8], read: &mut dyn FnMut(&[u8]) -> ControlFlow<()>) -> ControlFlow<()> {
+    let is_time = |part: &[u8]| matches!(part, [b'0'..=b'9', b':', _, _, b':', b'0'..=b'9']);
+    let mut message = Vec::new();
+    for line in bytes.split_inclusive(|byte| *byte == b'\n').skip(1) {
+        let quotes = line.iter().take_while(|byte| **byte == b'>').count();
+        let is_from = line[quotes..].starts_with(b"From ");
+        if is_from && quotes == 0 && (line.windows(6).any(is_time) || line.trim_ascii_end() == b"From -") {
+            read(&std::mem::take(&mut message))?;
+        } else {
+            message.extend_from_slice(&line[usize::from(is_from && quotes > 0)..]);
+        }
+    }
+    read(&message)
 }
 
 /// `Name <address>`, or the one that is known.
@@ -88,7 +102,10 @@ fn read_message(message: &Message<'_>, depth: usize, visit: Visit<'_>) -> Contro
         to: people(message.to()),
         cc: people(message.cc()),
         bcc: people(message.bcc()),
-        date_ms: message.date().map(|date| date.to_timestamp().saturating_mul(1000)),
+        date_ms: message
+            .date()
+            .filter(|date| date.is_valid())
+            .map(|date| date.to_timestamp().saturating_mul(1000)),
         is_attached: depth > 0,
         ..Mail::default()
     };
@@ -96,6 +113,12 @@ fn read_message(message: &Message<'_>, depth: usize, visit: Visit<'_>) -> Contro
     // parts if there is no HTML.
     for part in message.html_body.iter().filter_map(|&id| message.part(id)) {
         add_body(message, part, &mut mail);
+    }
+    if mail.words.trim().is_empty() {
+        message
+            .text_bodies()
+            .filter(|part| !part.is_text_html())
+            .for_each(|part| add_body(message, part, &mut mail));
     }
     for (id, part) in (0..).zip(&message.parts) {
         // An attachment without a name, such as an invitation, is listed by its type.
@@ -125,16 +148,23 @@ fn add_body(message: &Message<'_>, part: &MessagePart<'_>, mail: &mut Mail) {
 }
 
 impl Mail {
+    fn add(&mut self, text: &str, words: &str) {
+        for (all, more) in [(&mut self.text, text), (&mut self.words, words)] {
+            all.extend((!all.is_empty()).then_some('\n'));
+            all.push_str(more.replace("\r\n", "\n").trim_end());
+        }
+    }
+
     pub(super) fn add_text(&mut self, text: &str) {
-        self.text.extend((!self.text.is_empty()).then_some('\n'));
-        self.text.push_str(text.replace("\r\n", "\n").trim_end());
+        self.add(text, text);
     }
 
     pub(super) fn add_html(&mut self, page: &str) {
-        let mut sink = Sink::default();
-        html::push(page, &mut sink);
-        self.is_cut |= sink.is_full();
-        self.add_text(&sink.finish());
+        let (mut marked, mut plain) = (Sink::default(), Sink::default());
+        html::push_marked(page, &mut marked);
+        html::push(page, &mut plain);
+        self.is_cut |= marked.is_full();
+        self.add(&marked.finish(), &plain.finish());
     }
 
     /// Adds the words by which the message can be found.
@@ -143,7 +173,7 @@ impl Mail {
         for people in [&self.from, &self.to, &self.cc, &self.bcc] {
             sink.push_lines(&people.join(" ").replace(['<', '>'], ""));
         }
-        sink.push_lines(&self.text);
+        sink.push_lines(&self.words);
         self.attachments.iter().for_each(|name| sink.push_lines(name));
         if sink.is_full() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
     }

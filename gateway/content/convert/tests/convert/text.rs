@@ -351,11 +351,32 @@ fn a_preview_of_mail_has_its_fields_and_says_when_it_is_cut() {
     let (mail, is_cut) = messages(Format::Outlook, &outlook);
     assert_eq!((mail[0].date_ms, &mail[0].cc[..], is_cut), (Some(1000), &["Sales".to_owned()][..], true));
 
-    let one = "From a@example.org Sat Jan  3 01:05:34 1996\nSubject: One\n\nFirst\n\nSecond\n\n";
+    let one = "From a@example.org Sat Jan  3 01:05:34 1996\nSubject: One\n\nFirst\n\nFrom now on\n\n";
     for (count, is_cut) in [(200, false), (201, true)] {
         let (mail, is_said) = messages(Format::Mail, one.repeat(count).as_bytes());
-        assert_eq!((mail.len(), mail[199].text.as_str(), is_said), (200, "First\n\nSecond", is_cut));
+        assert_eq!((mail.len(), mail[199].text.as_str(), is_said), (200, "First\n\nFrom now on", is_cut));
     }
+    let (mail, is_cut) =
+        messages(Format::Mail, format!("To: {}\n\n", "a@example.org,".repeat(501)).as_bytes());
+    assert_eq!((mail[0].to.len(), is_cut), (500, true));
+}
+
+#[test]
+fn a_preview_of_html_mail_keeps_its_meaning() {
+    let mail = |html: &str| {
+        format!(
+            "Content-Type: multipart/alternative; boundary=b\n\n--b\n\nplain\n--b\nContent-Type: text/html\n\n{html}\n--b--\n"
+        )
+    };
+    for (html, expected) in [
+        ("10<sup>3</sup> for <s>100</s> 80", "10^3 for ~~100~~ 80"),
+        ("<tr><td>1<td></td><td>200<tr><th>2", "1 | | 200\n2"),
+        ("<li><A HREF='https://example.org/?a&amp;b'>Pay</a>", "• Pay (https://example.org/?a&b)"),
+        ("<img src=letter.png>", "plain"),
+    ] {
+        assert_eq!(messages(Format::Mail, mail(html).as_bytes()).0[0].text, expected);
+    }
+    assert_eq!(extract(Format::Mail, mail("10<sup>3</sup>").as_bytes()).as_deref(), Ok("103"));
 }
 
 #[test]
