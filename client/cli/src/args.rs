@@ -315,7 +315,7 @@ pub enum SpacesCommand {
     Delete {
         /// Name of the space
         name: String,
-        /// Delete the space even if it contains files. This cannot be undone
+        /// Delete the space even if it contains files. Only an administrator can bring it back, within its protection period
         #[arg(long)]
         with_files: bool,
     },
@@ -334,10 +334,10 @@ pub struct TrashOptions {
     /// Restore one item, given by its path or ID
     #[arg(long, group = "action", value_name = "ITEM")]
     pub restore: Option<String>,
-    /// Permanently remove one item, given by its path or ID. This cannot be undone
+    /// Permanently remove one item, given by its path or ID. Only a restore within the protection period brings it back
     #[arg(long, group = "action", value_name = "ITEM")]
     pub purge: Option<String>,
-    /// Permanently remove all deleted files and their versions. This cannot be undone
+    /// Permanently remove all deleted files and their versions. Only a restore within the protection period brings them back
     #[arg(long, group = "action")]
     pub empty: bool,
     /// Do not ask before removing files from a team's trash

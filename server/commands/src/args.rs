@@ -138,7 +138,7 @@ pub enum FoundCommand {
         #[arg(long, value_name = "FILE")]
         config: PathBuf,
     },
-    /// Create a new recovery key, for example after the old one has leaked
+    /// Create a new recovery key, for example after the old one is lost; after a leak, use rotate-keys
     ///
     /// The metadata archive is rewritten under the new key. Keep the old key until "holdfast status" shows a
     /// new backup.
@@ -333,7 +333,7 @@ pub enum JobCommand {
     ResumeCollection,
     /// Limit the disk traffic of background jobs on each node
     Limit {
-        /// Limit per second, such as 50MB or 1GiB/s; a number without a unit is MB/s; 0 restores the default of 200 MiB/s
+        /// Limit per second, such as 50MB or 1GiB/s; a number without a unit is MB/s; 0 restores the default
         #[arg(value_name = "RATE", value_parser = |text: &str| size::parse_rate(text, size::MB))]
         bytes_per_s: u64,
     },
