@@ -56,7 +56,7 @@ def test_each_alert_has_a_test_and_a_runbook_section() -> None:
     links = [f"docs/operations/runbook.md#{name.lower()}" for name in names]
     expect(re.findall(r"runbook_url: (\S+)", rules) == links, "each alert links to its section")
     expect(set(re.findall(r"alertname: (\w+)", tests)) == set(names), "each alert has a test")
-    codes = (ROOT / "docs/operations/monitoring.md").read_text()
+    codes = (ROOT / "docs/reference/health.md").read_text()
     for code in "|".join(re.findall(r'code=~?"([^"]+)"', rules)).split("|"):
         expect(f"`{code}`" in codes, f"{code} is a documented health code")
 

@@ -56,7 +56,7 @@ impl Level {
 
 macro_rules! codes {
     ($($variant:ident $name:literal $level:ident,)*) => {
-        /// The kinds of reasons. Their names are stable. `docs/operations/monitoring.md` explains each.
+        /// The kinds of reasons. Their names are stable. `docs/reference/health.md` explains each.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
         pub enum Code { $($variant),* }
 

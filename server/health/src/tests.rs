@@ -191,7 +191,7 @@ fn a_lost_metadata_archive_is_a_warning_until_it_is_written_again() {
 
 #[test]
 fn every_code_is_documented() {
-    let manual = include_str!("../../../docs/operations/monitoring.md");
+    let manual = include_str!("../../../docs/reference/health.md");
     for code in Code::ALL {
         assert!(manual.contains(&format!("`{}`", code.name())), "{}", code.name());
     }
