@@ -1,6 +1,6 @@
 //! Every credential against every event that should end it, through two gateways, with transfers in progress.
 //!
-//! [`TABLE`] is the table of docs/operations/security.md. Change both together.
+//! [`TABLE`] is the table of docs/reference/credentials.md. Change both together.
 
 mod credentials;
 mod device;
