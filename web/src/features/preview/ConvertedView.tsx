@@ -10,6 +10,9 @@ import type { Source } from './source';
 import { Loading, NoPreview, Omission, Region } from './states';
 import { useLoad } from './useLoad';
 
+/** The server converts no more. */
+const CONVERTED_PAGES_MAX = 500;
+
 interface Props {
   source: Source;
   url: string;
@@ -58,7 +61,7 @@ export function AsPdf({ source, url, fallback }: Props) {
           )}
         </Omission>
       )}
-      <PdfView source={{ ...source, blob }} />
+      <PdfView source={{ ...source, blob }} cutAt={CONVERTED_PAGES_MAX} />
     </>
   );
 }
@@ -73,7 +76,7 @@ export function AsSheets({ source, url }: Props) {
     ),
   );
   const printout = source.pdfUrl && <AsPdf source={source} url={source.pdfUrl} />;
-  if (printout && (isApiError(error, 'damaged') || isApiError(error, 'unsupported'))) return printout;
+  if (printout && isRefused(error) && !isApiError(error, 'protected')) return printout;
   if (!data) return <Pending source={source} error={error} retry={retry} />;
   const [content, { SheetsView }] = data;
   const sheets = content.kind === 'sheets' ? content.sheets : [];

@@ -82,7 +82,8 @@ function searchStatus(result: ReturnType<typeof usePdfSearch>['result']): string
     : t('{number, number} of {count, number}+', values);
 }
 
-export function PdfView({ source }: { source: Source }) {
+/** A document with `cutAt` pages is the start of a longer one. */
+export function PdfView({ source, cutAt }: { source: Source; cutAt?: number }) {
   const { url, blob } = source;
   const [passwordRequest, setPasswordRequest] = useState<PasswordRequest>();
   const { data, error } = useLoad(
@@ -238,7 +239,9 @@ export function PdfView({ source }: { source: Source }) {
                     count: pages,
                     total: data.pdf.numPages,
                   })
-                : t('of {count, number}', { count: pages })}
+                : pages === cutAt
+                  ? t('of the first {count, number}', { count: pages })
+                  : t('of {count, number}', { count: pages })}
             </span>
           </div>
           <ZoomButtons zoom={zoom} />

@@ -34,7 +34,9 @@ export function SheetsView({ sheets, pattern }: Props) {
   const { rows = [], is_cut: isCut = false } = sheets[index] ?? {};
   return (
     <Tabs className="preview-content" selectedKey={index} onSelectionChange={(key) => setIndex(Number(key))}>
-      <Omission>{t('This shows the values, without formatting, comments, charts and pictures.')}</Omission>
+      <Omission>
+        {t('This shows the values, without number formats, colours, comments, charts and pictures.')}
+      </Omission>
       <TabList className="tab-list preview-tabs" aria-label={t('Sheets')}>
         {sheets.map(({ name, is_hidden: isHidden }, id) => (
           <Tab key={id} id={id} className="tab" ref={id === index ? revealTab : undefined}>

@@ -19,7 +19,7 @@ pub struct Mail {
     pub to: Vec<String>,
     pub cc: Vec<String>,
     pub bcc: Vec<String>,
-    #[schema(required)]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub date_ms: Option<i64>,
     /// Plain text, also of an HTML message.
     pub text: String,
