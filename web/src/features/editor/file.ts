@@ -17,7 +17,7 @@ import { t } from '../../lib/i18n';
 import { queryString } from '../../lib/query-string';
 import { withBase } from '../../lib/base';
 import { fetchEncoding } from '../preview/converted';
-import { decodeText, type Decoded } from '../preview/decode';
+import { chosenEncodings, decodeText, type Decoded } from '../preview/decode';
 import { EDITABLE_BYTES } from '../preview/kind';
 import type { Draft } from './drafts';
 
@@ -84,8 +84,11 @@ export async function load(space: Space, base: Base, signal?: AbortSignal, draft
   const bytes = await read(space, file, signal);
   // Another guess than the draft's would change its text on saving.
   const encoding = draft?.base.version === file.entry.version ? draft?.encoding : undefined;
-  const guess = () => fetchEncoding(previewDataUrl(space, file.path, file.entry.version), signal);
-  const decoded = await decodeText(bytes, { encoding, guess });
+  // The viewer's choice only replaces a guess, because the file may have become Unicode since.
+  const chosen = chosenEncodings.get(contentUrl(space, file.path));
+  const guess = async () =>
+    chosen ?? (await fetchEncoding(previewDataUrl(space, file.path, file.entry.version), signal));
+  const decoded = await decodeText(bytes, { encoding, guess, languages: chosen ? [] : undefined });
   if (!decoded) throw new Error(t('This is not a text file.'));
   if (!decoded.isClean) throw new Error(t('Some characters cannot be read, and saving would damage them.'));
   return { base: baseOf(file), bytes, decoded };

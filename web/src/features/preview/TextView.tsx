@@ -4,7 +4,7 @@ import { formatBytes } from '../../lib/format';
 import { t } from '../../lib/i18n';
 import { Button, EmptyState, ErrorState } from '../../ui';
 import { fetchEncoding } from './converted';
-import { decodeText, normalizeNewlines } from './decode';
+import { chosenEncodings, decodeText, normalizeNewlines } from './decode';
 import { EncodingSelect } from './EncodingSelect';
 import { MARKDOWN_BYTES } from './kind';
 import { Marked, revealMark } from './Marked';
@@ -18,6 +18,10 @@ export function TextView({ source, kind }: { source: Source; kind: 'text' | 'mar
   const { url, dataUrl, blob, bytes } = source;
   const truncated = bytes > TEXT_BYTES;
   const [encoding, setEncoding] = useState<string>();
+  function choose(chosen: string) {
+    chosenEncodings.set(url, chosen);
+    setEncoding(chosen);
+  }
   const [isPlain, setPlain] = useState(false);
   const { data, error, retry } = useLoad(
     useCallback(
@@ -89,7 +93,7 @@ export function TextView({ source, kind }: { source: Source; kind: 'text' | 'mar
             {isPlain ? showFormatted : t('Show as text')}
           </Button>
         )}
-        <EncodingSelect value={encoding ?? data.encoding} onChange={setEncoding} />
+        <EncodingSelect value={encoding ?? data.encoding} onChange={choose} />
       </div>
     </>
   );

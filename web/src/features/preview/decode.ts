@@ -10,6 +10,9 @@ export interface Decoded {
   isClean: boolean;
 }
 
+/** The encodings that the user chose in the viewer, by the file's URL. The editor starts with the same one. */
+export const chosenEncodings = new Map<string, string>();
+
 interface Options {
   /** The last character may be incomplete. */
   truncated?: boolean;
