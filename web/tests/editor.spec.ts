@@ -1,4 +1,4 @@
-import { button, checkScreen, expect, field, goTo, row, rowAction, test } from './fixtures.ts';
+import { button, checkScreen, expect, field, goTo, openRow, row, rowAction, test } from './fixtures.ts';
 
 test('the editor keeps the format of a file, and loses no text in a conflict @desktop', async ({
   page,
@@ -57,15 +57,16 @@ test('the editor keeps the format of a file, and loses no text in a conflict @de
   await test.step('a wrong encoding changes no bytes, and a conversion asks', async () => {
     const polish = '5a61bff3b3e62067ea9c6cb9206a619ff1';
     await api.put(space, 'old.txt', Buffer.from(polish, 'hex'));
-    await rowAction(page, 'old.txt', 'Edit');
-    await expect(text).toHaveValue('Zażółć gęślą jaźń');
+    await openRow(page, 'old.txt');
+    await expect(page.getByText('Zażółć gęślą jaźń')).toBeVisible();
     await field(page, 'Text encoding').selectOption('windows-1251');
+    await button(page.getByRole('dialog'), 'Edit').click();
     await expect(text).toHaveValue(/^Zaї/);
     await text.fill(`${await text.inputValue()}!`);
     await button(page, 'Save').click();
     await expect.poll(() => stored('old.txt')).toBe(`${polish}21`);
 
-    await field(page, 'Text encoding').selectOption('windows-1250');
+    await field(page, 'Text encoding').last().selectOption('windows-1250');
     await expect(text).toHaveValue('Zażółć gęślą jaźń!');
     await text.fill('Zażółć 😀');
     await button(page, 'Save').click();
