@@ -139,7 +139,11 @@ fn names_that_a_memory_card_does_not_tell_apart_are_not_mixed_up() {
     }
     a.wait();
     // For a second after a removal, the kernel's cache may still find the other spelling on FUSE. A later attempt succeeds.
-    eventually("the other spelling has room", || card.output(&["sync", "wait"]).status.success());
+    eventually("the other spelling has room", || {
+        let waited = card.output(&["sync", "wait"]);
+        eprint!("{}", String::from_utf8_lossy(&waited.stderr));
+        waited.status.success()
+    });
     agree_but_in_modes(&a, card);
     assert_eq!(a.tree(), ["ROLL/", "ROLL/in=of the other", "plan=second"]);
     for (device, names) in

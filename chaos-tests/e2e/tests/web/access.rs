@@ -186,6 +186,7 @@ fn walk_all_routes(is_team: bool) {
         "GET /recent/shares",
         "GET /search/files",
         "GET /groups",
+        "GET /client-packages",
         "GET /spaces",
         "POST /spaces",
     ];
@@ -203,6 +204,7 @@ fn walk_all_routes(is_team: bool) {
         "GET /content",
         "GET /thumbnail",
         "GET /preview",
+        "GET /preview/data",
         "GET /zip",
         "GET /search",
         "GET /content-search",

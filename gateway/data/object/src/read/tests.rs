@@ -38,7 +38,8 @@ fn drive(
     broken: u32,
     slow: u32,
 ) -> Option<Result<Vec<u8>, ReadError>> {
-    let mut hedged = false;
+    // The real driver hedges again while answers are late, because a helper can be slow too.
+    let mut hedges = 0..slow.count_ones();
     loop {
         while let Some(fetch) = session.poll_fetch() {
             if slow >> fetch.shard & 1 == 1 {
@@ -51,9 +52,7 @@ fn drive(
         if let Some(result) = session.poll_result() {
             return Some(result.map(|pieces| pieces.concat()));
         }
-        if std::mem::replace(&mut hedged, true) {
-            return None;
-        }
+        hedges.next()?;
         session.handle_late();
     }
 }
@@ -78,6 +77,14 @@ proptest! {
         }
         prop_assert_eq!(session.failed() & !broken, 0);
     }
+}
+
+#[test]
+fn a_second_hedge_replaces_a_slow_helper() {
+    let code = code();
+    let (pack, _) = sealed(&code, 0);
+    let mut session = ReadSession::new(&code, pack.shard_len, 0, 1, 0);
+    assert_eq!(drive(&mut session, &pack, 0, 0b1001), Some(Ok(pack.shards[0][..1].to_vec())));
 }
 
 #[test]
