@@ -130,6 +130,8 @@ fn names_that_a_memory_card_does_not_tell_apart_are_not_mixed_up() {
     );
     card.write("Plan", "third");
     eventually("the one that it has is synced", || a.read("Plan") == "third");
+    // A file that is deleted before the daemon has recorded its download is downloaded again.
+    a.wait();
     assert_eq!(contents(card), ["Plan=third", "roll/", "roll/in=inside"]);
     assert_eq!((a.read("plan"), a.read("ROLL/in")), ("second".to_owned(), "of the other".to_owned()));
     // When one goes, the other has room.
@@ -139,11 +141,7 @@ fn names_that_a_memory_card_does_not_tell_apart_are_not_mixed_up() {
     }
     a.wait();
     // For a second after a removal, the kernel's cache may still find the other spelling on FUSE. A later attempt succeeds.
-    eventually("the other spelling has room", || {
-        let waited = card.output(&["sync", "wait"]);
-        eprint!("{}", String::from_utf8_lossy(&waited.stderr));
-        waited.status.success()
-    });
+    eventually("the other spelling has room", || card.output(&["sync", "wait"]).status.success());
     agree_but_in_modes(&a, card);
     assert_eq!(a.tree(), ["ROLL/", "ROLL/in=of the other", "plan=second"]);
     for (device, names) in
