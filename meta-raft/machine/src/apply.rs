@@ -203,7 +203,10 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
         let header = self.header.clone();
         let outcome =
             match self.command(request.command).and_then(|outcome| self.log_changes().map(|()| outcome)) {
-                Ok(outcome) => outcome,
+                Ok(outcome) => {
+                    self.assert_follows(&header);
+                    outcome
+                }
                 Err(Stop::Rejected(rejection)) => {
                     self.kv.rollback();
                     self.header = header;
@@ -218,6 +221,23 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
             };
         self.remember(request.id, &outcome);
         Ok(outcome)
+    }
+
+    /// Asserts what no command may do to the header.
+    fn assert_follows(&self, before: &Header) {
+        let after = &self.header;
+        // A new partition starts its own range of ids.
+        let is_new_partition = after.partition() != before.partition();
+        let ids_grow = after.next_bucket >= before.next_bucket
+            && after.next_node >= before.next_node
+            && after.next_version >= before.next_version;
+        assert!(ids_grow || is_new_partition, "id counters only grow");
+        assert!(after.cluster_version >= before.cluster_version, "the cluster version only grows");
+        assert_eq!(
+            (after.applied_index, after.clock_ms),
+            (self.index, before.clock_ms),
+            "only a new entry moves the applied index and the clock"
+        );
     }
 
     fn remember(&mut self, id: Option<RequestId>, outcome: &Outcome) {

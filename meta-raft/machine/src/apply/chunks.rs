@@ -65,6 +65,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         if pack.missing != 0 {
             self.kv.put(keys::degraded(spare(&pack), new.id), Vec::new());
         }
+        assert!(pack.live <= pack.data, "a new pack has no more live bytes than data");
         self.rank(new.id, None, &pack);
         self.back_up_pack(new.id, &pack)?;
         self.write(key, &pack);
@@ -247,10 +248,9 @@ impl<V: View + ?Sized> Tx<'_, V> {
             if pack.missing != 0 {
                 self.kv.delete(keys::degraded(spare(&pack), id));
             }
+            assert_eq!(pack.entries, 0, "a deleted pack has no live chunks");
             self.kv.delete(keys::pack(id));
-            let since_ms = self.now();
-            self.write(keys::tombstone(id), &Tombstone { since_ms });
-            self.kv.put(keys::tombstone_time(since_ms, id), Vec::new());
+            self.write_tombstone(id);
         }
         Ok(Outcome::Done)
     }
@@ -264,11 +264,22 @@ impl<V: View + ?Sized> Tx<'_, V> {
             if self.kv.get(&keys::tombstone(id))?.is_some() {
                 continue;
             }
-            let since_ms = self.now();
-            self.write(keys::tombstone(id), &Tombstone { since_ms });
-            self.kv.put(keys::tombstone_time(since_ms, id), Vec::new());
+            self.write_tombstone(id);
         }
         Ok(Outcome::Done)
+    }
+
+    /// Lets the disks delete a pack's shards.
+    fn write_tombstone(&mut self, id: PackId) {
+        assert!(self.header.collection_stopped.is_none(), "no pack is deleted while collection is stopped");
+        assert!(
+            self.header.cluster_version < cluster_version::PARTITIONS
+                || id.partition() == self.header.partition(),
+            "a partition deletes only its own packs"
+        );
+        let since_ms = self.now();
+        self.write(keys::tombstone(id), &Tombstone { since_ms });
+        self.kv.put(keys::tombstone_time(since_ms, id), Vec::new());
     }
 }
 

@@ -87,6 +87,10 @@ impl<V: View + ?Sized> Tx<'_, V> {
 
     /// Forgets a segment that nothing names; how many chunks it named.
     fn drop_segment(&mut self, id: SegmentId) -> Step<u32> {
+        assert!(
+            self.header.collection_stopped.is_none(),
+            "no segment is deleted while collection is stopped"
+        );
         let segment: Segment = self
             .read(&keys::segment(id))?
             .ok_or_else(|| Stop::Inconsistent(format!("segment {id} has references and no chunks")))?;

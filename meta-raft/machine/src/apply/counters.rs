@@ -48,11 +48,13 @@ impl<V: View + ?Sized> Tx<'_, V> {
         let (partition, wall_ms, header) = (self.header.partition(), self.stamp_ms, &mut self.header);
         // File shares take their numbers from the version counter.
         for counter in [&mut header.next_bucket, &mut header.next_node, &mut header.next_version] {
-            *counter = if partition.is_root() {
+            let next = if partition.is_root() {
                 skipped(*counter, wall_ms)
             } else {
                 skipped_in(partition, *counter, wall_ms)
             };
+            assert!(next >= counter.saturating_add(1), "a recovery skips ids, whatever the clock says");
+            *counter = next;
         }
         // The identity log has no entry for this step, so every gateway reads all identities again.
         let identities = skipped(query::identity_number(&self.kv)?, wall_ms);

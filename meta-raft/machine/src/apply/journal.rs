@@ -127,6 +127,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         // Earlier versions kept exactly so many, and did not write down which.
         let oldest = self.cursor(bucket, OLDEST)?.unwrap_or_else(|| enough.saturating_sub(TRIM_PACE));
         let end = end.clamp(oldest, oldest + most);
+        assert!(end <= enough.max(oldest), "trimming keeps the newest records of a journal");
         (oldest..end).for_each(|number| self.kv.delete(keys::journal(bucket, number)));
         self.kv.put(keys::cursor(bucket, OLDEST), end.to_be_bytes().to_vec());
         Ok(end - oldest)

@@ -12,6 +12,10 @@ impl<V: View + ?Sized> Tx<'_, V> {
     /// Sets the times that the entry's commands use.
     pub(super) fn observe_stamp(&mut self) -> Result<(), KvError> {
         let range = self.change_time(TrustedTime::observe)?.range(self.stamp_ms);
+        assert!(
+            (range.earliest_ms..=range.latest_ms).contains(&self.stamp_ms),
+            "a clock jump only delays expiry and lengthens locks"
+        );
         (self.expiry_ms, self.wall_ms) = (range.earliest_ms, range.latest_ms);
         Ok(())
     }

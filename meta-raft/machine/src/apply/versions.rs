@@ -147,6 +147,9 @@ impl<V: View + ?Sized> Tx<'_, V> {
         let import = imports::take(&mut draft.extra)?;
         self.check_import(bucket, place.newest(), import.as_ref())?;
         let versioning = imports::versioning(&config, import.as_ref())?;
+        if config.object_lock && config.versioning == Versioning::Enabled {
+            assert!(versioning == Versioning::Enabled, "a write replaces no version under object lock");
+        }
         if let Some((node, _)) = &place.hidden.file {
             self.end_links_of_deleted(bucket, key, *node, draft.etag)?;
         }
@@ -518,6 +521,8 @@ impl<V: View + ?Sized> Tx<'_, V> {
         let is_amended = matches!(&change, VersionChange::Document(name, _) if name == AMENDED)
             && self.header.cluster_version >= cluster_version::AMENDED_OLD_VERSIONS;
         let event = event.or(is_amended.then_some(Change::Describe));
+        let compliance =
+            extra.retention.filter(|was| was.mode == LockMode::Compliance && was.until_ms > self.expiry_ms);
         match change {
             VersionChange::Tags(tags) => extra.tags = tags,
             VersionChange::Retention { .. } | VersionChange::LegalHold(_) if !config.object_lock => {
@@ -532,6 +537,12 @@ impl<V: View + ?Sized> Tx<'_, V> {
             }
             VersionChange::Document(name, Some(text)) => drop(extra.documents.insert(name, text)),
             VersionChange::Document(name, None) => drop(extra.documents.remove(&name)),
+        }
+        if let Some(was) = compliance {
+            assert!(
+                extra.retention.is_some_and(|now| now.mode == was.mode && now.until_ms >= was.until_ms),
+                "a compliance retention is never shortened"
+            );
         }
         self.write(keys::extra(bucket, node, id), &extra);
         if let Some(event) = event {
