@@ -202,8 +202,17 @@ impl<'a> Work<'a> {
         domains.into_values().map(|devices| devices.min(self.parity)).sum()
     }
 
-    fn take(&mut self, Step { group, slot, to }: Step) {
+    fn take(&mut self, step: Step) {
+        let Step { group, slot, to } = step;
+        assert!(
+            self.devices[to].share.is_some() && self.allows(step),
+            "a shard moves only to a serving device that the placement rules allow"
+        );
         let from = std::mem::replace(&mut self.groups[group].slots[slot], to);
+        assert!(
+            !self.groups[group].is_moving || self.devices[from].share.is_none(),
+            "a moving group keeps its serving devices"
+        );
         self.devices[from].load -= 1;
         self.devices[to].load += 1;
     }

@@ -84,6 +84,8 @@ pub fn first_table(
             table[at].1.devices = devices;
         }
     }
+    let breaches = lint(profile, domain, &serving, &table);
+    assert!(breaches.is_empty(), "a first table keeps the placement rules: {breaches:?}");
     Ok(table)
 }
 

@@ -39,6 +39,7 @@ impl<G: Groups> Router<'_, G> {
             let mut states = self.ask_those_up(&partitions[1..], query.clone()).await?;
             let root = self.0.ask(ROOT, query.clone()).await?;
             states.insert(0, Some(root));
+            assert_eq!(states.len(), partitions.len(), "each partition has one state, also if it is down");
             let (is_in_root, are_all_up) = (
                 owner_in.contains(&ROOT) || root.used.counts.buckets > 0,
                 states.iter().all(Option::is_some),

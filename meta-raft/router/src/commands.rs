@@ -61,8 +61,12 @@ pub fn needs_router(command: &Command) -> bool {
 impl<G: Groups> Router<'_, G> {
     /// Applies a command with the steps that it needs. `chosen` gets a command that names no partition.
     pub async fn run(&self, chosen: PartitionId, request: Request) -> Result<Outcome, G::Error> {
-        let partition = request.command.scope().partition_or(chosen);
-        let submit = |partition| self.0.submit(partition, request.clone());
+        let scope = request.command.scope();
+        let partition = scope.partition_or(chosen);
+        let submit = |to: PartitionId| {
+            assert_eq!(scope.partition_or(to), to, "a command goes to the partition that it names");
+            self.0.submit(to, request.clone())
+        };
         match steps_of(&request.command) {
             None => submit(partition).await,
             Some(Steps::Create { name, chunker, config }) => {

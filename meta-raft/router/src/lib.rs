@@ -112,5 +112,6 @@ impl<G: Groups> Router<'_, G> {
 
 fn with_root(mut partitions: BTreeSet<PartitionId>) -> Vec<PartitionId> {
     partitions.insert(ROOT);
+    assert_eq!(partitions.first(), Some(&ROOT), "the root is the first partition");
     partitions.into_iter().collect()
 }

@@ -36,6 +36,7 @@ fn merge_pages<T, K: Ord>(pages: Vec<(Vec<T>, bool)>, key: fn(&T) -> K) -> (Vec<
     items.sort_by_cached_key(key);
     // Every partition has an archive bucket, and a name can move between two reads.
     items.dedup_by_key(|item| key(item));
+    assert!(items.is_sorted_by(|a, b| key(a) < key(b)), "a merged page is sorted and has each key once");
     (items, end.is_some())
 }
 
