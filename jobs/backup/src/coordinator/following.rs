@@ -174,6 +174,10 @@ impl Following {
             return self.steps.restart().await;
         }
         for checkpoint in &checkpoints {
+            assert!(
+                (checkpoint.snapshot.index..=self.tracker.shipped()).contains(&checkpoint.mark.index),
+                "a checkpoint lies between its snapshot and the end of the uploaded log"
+            );
             self.steps.repository.put_checkpoint(checkpoint).await?;
         }
         if let Some(newest) = checkpoints.pop() {

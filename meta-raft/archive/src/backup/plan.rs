@@ -59,7 +59,30 @@ pub fn plan_expiry(
         expiry.packs_upto =
             floor.map(|name| name.index).or(expiry.retained.first().map(|name| name.snapshot_index));
     }
+    expiry.assert_keeps(current);
     expiry
+}
+
+impl Expiry {
+    /// Asserts that nothing expires which the recovery point `current` needs.
+    fn assert_keeps(&self, current: CheckpointName) {
+        assert!(
+            self.checkpoints.iter().all(|name| *name < current),
+            "only checkpoints before the recovery point expire"
+        );
+        assert!(
+            self.retained.iter().any(|name| name.shares_snapshot(&current)),
+            "the snapshot of the recovery point is retained"
+        );
+        assert!(
+            self.floor.is_none_or(|floor| !self.checkpoints.contains(&floor)),
+            "the checkpoint of the earliest restorable time is kept"
+        );
+        assert!(
+            self.packs_upto.is_none_or(|upto| upto <= current.index.max(current.snapshot_index)),
+            "packs that were deleted after the recovery point are kept"
+        );
+    }
 }
 
 /// Whether a retained checkpoint, or a later one, can need a piece. `retained` has those of [`Expiry::retained`].

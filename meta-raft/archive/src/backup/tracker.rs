@@ -141,7 +141,11 @@ impl Tracker {
     }
 
     /// The next piece, which ends with the entry `last`, is on the target.
+    ///
+    /// # Panics
+    /// If `last` is not what [`Self::piece_end`] returned.
     pub fn piece_shipped(&mut self, last: u64, bytes: u64) {
+        assert_eq!(self.tried, Some(last), "every upload of a piece has the same entries");
         (self.piece, self.shipped, self.tried) = (self.piece + 1, last, None);
         self.current.iter_mut().chain(&mut self.next).for_each(|chain| chain.log_bytes += bytes);
     }
