@@ -174,6 +174,16 @@ struct Layers {
     closed: Option<i32>,
 }
 
+impl Layers {
+    /// Freezes the top layer, unless another is frozen.
+    fn freeze_top(&mut self) {
+        assert!(self.top.is_none() || !self.is_unsaved, "only a saved layer is uploaded");
+        if self.frozen.is_none() {
+            self.frozen = self.top.take().map(Arc::new);
+        }
+    }
+}
+
 /// The result of reading a range from the layers.
 pub struct Part {
     offset: u64,
@@ -346,8 +356,8 @@ impl Draft {
         layers.is_awaited |= for_upload;
         self.save_locked(drafts, &mut layers)?;
         let highest = layers.top.as_ref().or(layers.frozen.as_deref()).map_or(0, |layer| layer.number);
-        if std::mem::take(&mut layers.is_awaited) && layers.frozen.is_none() {
-            layers.frozen = layers.top.take().map(Arc::new);
+        if std::mem::take(&mut layers.is_awaited) {
+            layers.freeze_top();
         }
         Ok(highest)
     }
@@ -389,9 +399,7 @@ impl Draft {
         }
         if !layers.is_unsaved && layers.closed.is_none() {
             self.merge_layers(drafts, layers)?;
-            if layers.frozen.is_none() {
-                layers.frozen = layers.top.take().map(Arc::new);
-            }
+            layers.freeze_top();
         }
         if layers.frozen.is_none() && layers.top.is_some() {
             return refuse(layers.closed.unwrap_or(libc::EIO));
@@ -402,6 +410,7 @@ impl Draft {
     /// Makes one layer of two, after an upload that failed. If that is not possible, the lower one is uploaded first.
     fn merge_layers(&self, drafts: &Drafts, layers: &mut Layers) -> Result<()> {
         let (Some(top), Some(frozen)) = (&layers.top, &mut layers.frozen) else { return Ok(()) };
+        let size = top.size;
         if top.kept > 0 {
             let written: u64 = top.written(0..top.size).map(|part| part.end - part.start).sum();
             let Some(lower) = Arc::get_mut(frozen).filter(|_| drafts.make_room(written).is_ok()) else {
@@ -413,6 +422,10 @@ impl Draft {
                 .inspect_err(|_| layers.closed = Some(libc::EIO))?;
             layers.top = layers.frozen.take().and_then(Arc::into_inner);
         }
+        assert!(
+            layers.top.as_ref().is_some_and(|top| top.size == size),
+            "a merged layer holds the whole draft"
+        );
         (layers.frozen, layers.is_unsaved) = (None, true);
         self.save_locked(drafts, layers)
     }

@@ -284,10 +284,29 @@ impl Work<'_> {
             .chain(self.trees.remote.iter().map(|(id, _)| id))
             .collect();
         for id in ids {
-            if let Some(node) = self.merge_node(id) {
+            let merged = self.merge_node(id);
+            self.assert_keeps_edits(id, merged.as_ref());
+            if let Some(node) = merged {
                 self.wanted.insert(id, node);
             }
         }
+    }
+
+    /// Asserts that a merge deletes or overwrites only content that both sides have had.
+    fn assert_keeps_edits(&self, id: Id, merged: Option<&Node>) {
+        let synced = self.trees.synced.get(&id).and_then(|base| base.kind.as_ref());
+        let is_safe =
+            |node: &Node| synced == Some(&node.kind) || merged.is_some_and(|merged| merged.kind == node.kind);
+        assert!(
+            self.trees.local.get(id).is_none_or(is_safe) || self.held.contains(&id),
+            "a merge keeps local content that was not uploaded"
+        );
+        // The last writer's content goes above the server's, which stays as a version.
+        let is_version = merged.is_some() && self.conflicts == Conflicts::LastWriter;
+        assert!(
+            self.trees.remote.get(id).is_none_or(is_safe) || is_version,
+            "a merge keeps remote content that was not downloaded"
+        );
     }
 
     fn merge_node(&mut self, id: Id) -> Option<Node> {

@@ -232,6 +232,7 @@ impl Way<'_> {
     }
 
     fn remove(&mut self, id: Id) {
+        assert!(!self.to.contains(id), "a plan removes nothing that the target tree has");
         let removed = self.now.remove(id);
         assert!(removed.is_ok(), "what is removed is empty by then: {removed:?}");
         self.steps.push(Step::Remove { id });

@@ -135,6 +135,7 @@ impl Index {
                 continue;
             };
             if self.unpinned.get(&slot).is_some_and(|entry| entry.last_used == last_used) {
+                assert!(!self.is_pinned(slot), "a pinned entry is never evicted");
                 self.remove(slot);
                 return Some(slot);
             }

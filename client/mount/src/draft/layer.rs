@@ -47,8 +47,7 @@ impl Layer {
         let number = |bytes: &[u8]| bytes.try_into().map_or(0, u64::from_le_bytes);
         let extents: BTreeMap<u64, u64> =
             saved.extents.chunks_exact(16).map(|pair| (number(&pair[..8]), number(&pair[8..]))).collect();
-        let bounds = extents.iter().flat_map(|(start, end)| [*start, *end]).chain([saved.size]);
-        if !bounds.is_sorted() || saved.kept > saved.size {
+        if !is_consistent(&extents, saved.kept, saved.size) {
             return Err(io::Error::new(
                 io::ErrorKind::InvalidData,
                 "the record of the written ranges is damaged",
@@ -64,6 +63,7 @@ impl Layer {
 
     /// Makes the data durable, and returns the record that the store must keep of it.
     pub fn sync(&mut self) -> io::Result<SavedLayer> {
+        assert!(is_consistent(&self.extents, self.kept, self.size), "a saved layer can be loaded again");
         let data = match &self.data {
             Data::Inline(bytes) => Some(bytes.clone()),
             Data::File(file) => {
@@ -192,6 +192,11 @@ impl Layer {
     pub fn unlink_on_drop(&mut self) {
         self.is_linked = false;
     }
+}
+
+/// Whether the written ranges are in order, and nothing lies beyond the file's size.
+fn is_consistent(extents: &BTreeMap<u64, u64>, kept: u64, size: u64) -> bool {
+    kept <= size && extents.iter().flat_map(|(start, end)| [*start, *end]).chain([size]).is_sorted()
 }
 
 impl Drop for Layer {

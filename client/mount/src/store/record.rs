@@ -81,7 +81,14 @@ impl Store {
             if remaining != 0 {
                 entry.mark(remaining, is_being_written);
             }
-        });
-        recorded.map(drop)
+        })?;
+        if entry.kind.has_content() && entry.has(change::CONTENT) {
+            let is_uploaded = matches!(step.action, Action::Write(_)) && !has_layers;
+            assert!(
+                is_uploaded || recorded.has(change::CONTENT),
+                "a file stays queued until its last layer is uploaded"
+            );
+        }
+        Ok(())
     }
 }
