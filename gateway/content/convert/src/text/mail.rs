@@ -61,14 +61,25 @@ pub(super) fn read(bytes: &[u8], visit: Visit<'_>) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// Some programs do not escape a line of text that begins with `From `, so a separator must also have a time.
+/// Whether a line that begins with `From ` separates two messages. Some programs do not escape such a line of
+/// text, so a separator must also have a time.
+fn is_separator(line: &[u8]) -> bool {
+    let has_seconds = |part: &[u8]| matches!(part, [b'0'..=b'9', b':', _, _, b':', b'0'..=b'9']);
+    let words: Vec<&[u8]> =
+        line.split(u8::is_ascii_whitespace).filter(|word| !word.is_empty()).take(6).collect();
+    // A time without seconds is common in text, so it counts only as in `From a@b Mon Jan 1 01:05`.
+    matches!(words.as_slice(), [_, _, [_, _, _], [_, _, _], [b'0'..=b'9', ..], [b'0'..=b'9', _, b':', _, _]])
+        || line.windows(6).any(has_seconds)
+        || line.trim_ascii_end() == b"From -"
+}
+
 fn try_each_of_mailbox(bytes: &[u8], read: &mut dyn FnMut(&[u8]) -> ControlFlow<()>) -> ControlFlow<()> {
-    let is_time = |part: &[u8]| matches!(part, [b'0'..=b'9', b':', _, _, b':', b'0'..=b'9']);
     let mut message = Vec::new();
+    // The first line is the separator of the first message, whatever its form.
     for line in bytes.split_inclusive(|byte| *byte == b'\n').skip(1) {
         let quotes = line.iter().take_while(|byte| **byte == b'>').count();
         let is_from = line[quotes..].starts_with(b"From ");
-        if is_from && quotes == 0 && (line.windows(6).any(is_time) || line.trim_ascii_end() == b"From -") {
+        if is_from && quotes == 0 && is_separator(line) {
             read(&std::mem::take(&mut message))?;
         } else {
             message.extend_from_slice(&line[usize::from(is_from && quotes > 0)..]);

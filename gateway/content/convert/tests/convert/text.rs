@@ -362,6 +362,30 @@ fn a_preview_of_mail_has_its_fields_and_says_when_it_is_cut() {
 }
 
 #[test]
+fn a_mailbox_separator_needs_no_seconds_and_text_with_a_time_is_none() {
+    let text = "From 09:30 on\nFrom 1 January 2024 10:30 on";
+    for time in ["01:05", "01:05 PST", "01:05:34"] {
+        let one = format!("From a@b Mon Jan  1 {time} 2024\nSubject: One\n\n{text}\n\n");
+        let (mail, _) = messages(Format::Mail, one.repeat(2).as_bytes());
+        let texts: Vec<&str> = mail.iter().map(|mail| mail.text.as_str()).collect();
+        assert_eq!(texts, [text, text], "{time}");
+    }
+}
+
+#[test]
+fn an_invalid_mail_date_is_left_out() {
+    for (date, date_ms) in [
+        ("Thu, 1 Jan 1970 00:00:01 +0000", Some(1000)),
+        ("Mon, 32 Jan 2024 01:05:00 +0000", None),
+        ("Mon, 1 Jan 2024 25:05:00 +0000", None),
+        ("soon", None),
+    ] {
+        let (mail, _) = messages(Format::Mail, format!("Date: {date}\nSubject: One\n\nText").as_bytes());
+        assert_eq!((mail[0].date_ms, mail[0].subject.as_str()), (date_ms, "One"), "{date}");
+    }
+}
+
+#[test]
 fn a_preview_of_html_mail_keeps_its_meaning() {
     let mail = |html: &str| {
         format!(
