@@ -21,13 +21,12 @@ mod text;
 pub use self::{
     child::run_child_if_asked,
     converter::{Capabilities, Converter, Input, Settings},
-    data::{PreviewData, Sheet},
+    data::PreviewData,
     format::Format,
     free_space::check_free_space,
     job::{Job, Output, Priority},
     program::Program,
     refusal::Refusal,
-    render::tiff_to_pdf,
     sandbox::{Access, confine},
     text::{decode_text, extract as extract_text, mail::Mail},
 };

@@ -7,8 +7,6 @@ mod pdf;
 mod tiff;
 mod tool;
 
-pub use self::tiff::to_pdf as tiff_to_pdf;
-
 use crate::{
     Access, Format, Job, PreviewData, Refusal, TEXT_BYTES_MAX,
     child::Request,
@@ -65,7 +63,7 @@ pub(crate) fn run(request: &Request) -> Result<(Vec<u8>, bool), Refusal> {
         }
         Job::Pdf if format == Format::Image => {
             confine(Access::OpenFiles)?;
-            tiff_to_pdf(read(input, usize::MAX)?)?
+            tiff::to_pdf(read(input, usize::MAX)?)?
         }
         Job::Pdf => read(office::to_pdf(tools, office::Pages::All)?, request.job.output_bytes_max() + 1)?,
     };

@@ -1,7 +1,7 @@
 //! Reads the cells of a spreadsheet with calamine.
 
 use super::Sheet;
-use crate::Refusal;
+use crate::{Refusal, text::workbook::round_to_15_digits};
 use calamine::{
     Data, ExcelDateTime, Ods, OdsError, Reader, SheetType, SheetVisible, Sheets, Xls, XlsError, Xlsx,
     XlsxError, open_workbook_auto_from_rs,
@@ -80,8 +80,7 @@ fn shown(value: &Data) -> String {
         Data::Float(number) if *number != 0.0 && !(1e-9..1e21).contains(&number.abs()) => {
             format!("{number:e}")
         }
-        // Spreadsheets show 15 digits, which hides the errors of binary fractions.
-        Data::Float(number) => format!("{number:.14e}").parse().unwrap_or(*number).to_string(),
+        Data::Float(number) => round_to_15_digits(*number).to_string(),
         Data::Bool(value) => value.to_string().to_uppercase(),
         Data::DateTime(time) => shown_time(time),
         Data::DateTimeIso(time) => time.replace('T', " "),

@@ -12,7 +12,7 @@ mod open_document;
 mod outlook;
 mod sink;
 mod slides;
-mod workbook;
+pub(crate) mod workbook;
 
 use std::{
     fs::File,

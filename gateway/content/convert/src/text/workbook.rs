@@ -119,9 +119,14 @@ impl Workbook {
             let date = DateTime::from_timestamp((number as i64 - epoch) * 86_400);
             return Some(format!("{:04}-{:02}-{:02}", date.year, date.month, date.day));
         }
-        let rounded: f64 = format!("{number:.14e}").parse().ok()?;
+        let rounded = round_to_15_digits(number);
         (1e-9..1e21).contains(&rounded.abs()).then(|| rounded.to_string())
     }
+}
+
+/// Spreadsheets show 15 digits, which hides the errors of binary fractions.
+pub(crate) fn round_to_15_digits(number: f64) -> f64 {
+    format!("{number:.14e}").parse().unwrap_or(number)
 }
 
 fn lookup<'a, T>(table: &'a [T], index: &str) -> Option<&'a T> {
