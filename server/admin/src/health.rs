@@ -140,7 +140,7 @@ impl Cluster {
     pub async fn confirm_time(&self) -> Result<String, AdminError> {
         self.require_version(cluster_version::TRUSTED_TIME, "confirming the time").await?;
         let facts = self.facts().await?;
-        let Some(time_ms) = clocks::agreed_ms(&facts, &facts.liveness()) else {
+        let Some(time_ms) = clocks::agreed_ms(&facts.liveness()) else {
             return fail(
                 Code::Conflict,
                 "no majority of hosts agrees on the time: synchronize their clocks first",

@@ -8,24 +8,23 @@ use std::time::Duration;
 const ACTION: &str = "synchronize the clock with NTP, for example with `timedatectl set-ntp true`";
 
 /// The clock of each host, the slowest first. Hosts that are down or send no time are left out.
-fn readings(facts: &Facts, live: &Liveness<'_>) -> (Vec<HostId>, Vec<u64>) {
-    let up = facts.topology.hosts.iter().filter(|(id, host)| !host.revoked && live.is_host_up(*id));
-    let clocks = up.filter_map(|(id, _)| Some((*id, live.host(*id)?.clock_ms)));
+fn readings(live: &Liveness<'_>) -> (Vec<HostId>, Vec<u64>) {
+    let clocks = live.hosts_up().filter_map(|(id, _)| Some((*id, live.host(*id)?.clock_ms)));
     let mut clocks: Vec<(HostId, u64)> = clocks.filter(|(_, clock)| *clock != 0).collect();
     clocks.sort_by_key(|(_, clock)| *clock);
     clocks.into_iter().unzip()
 }
 
 /// How many milliseconds each host is ahead of the median clock.
-pub fn offsets(facts: &Facts, live: &Liveness<'_>) -> Vec<(HostId, i64)> {
-    let (hosts, clocks) = readings(facts, live);
+pub fn offsets(live: &Liveness<'_>) -> Vec<(HostId, i64)> {
+    let (hosts, clocks) = readings(live);
     let median = median(&clocks).unwrap_or(0);
     hosts.into_iter().zip(clocks).map(|(id, clock)| (id, clock.wrapping_sub(median).cast_signed())).collect()
 }
 
 /// The time on which most of the hosts that are up agree.
-pub fn agreed_ms(facts: &Facts, live: &Liveness<'_>) -> Option<u64> {
-    let (hosts, clocks) = readings(facts, live);
+pub fn agreed_ms(live: &Liveness<'_>) -> Option<u64> {
+    let (hosts, clocks) = readings(live);
     majority(&clocks, hosts.len())
 }
 
@@ -40,7 +39,7 @@ fn roughly(ms: u64) -> String {
 
 /// Reports the largest jump that a partition has not accepted.
 pub(super) fn check_jump(facts: &Facts, live: &Liveness<'_>) -> Option<Reason> {
-    let now_ms = agreed_ms(facts, live)?;
+    let now_ms = agreed_ms(live)?;
     let jumps = facts.times.iter().filter_map(|time| Some((time.range(now_ms), time.settles_in_ms(now_ms)?)));
     let (range, settles_in_ms) = jumps.max_by_key(|(range, _)| range.latest_ms - range.earliest_ms)?;
     let is_ahead = range.latest_ms == now_ms;
@@ -73,11 +72,11 @@ fn span(ms: i64) -> humantime::FormattedDuration {
     humantime::format_duration(Duration::from_secs((ms.unsigned_abs() + 500) / 1000))
 }
 
-pub(super) fn check(facts: &Facts, live: &Liveness<'_>) -> Vec<Reason> {
+pub(super) fn check(live: &Liveness<'_>) -> Vec<Reason> {
     // A wrong clock costs no redundancy, so it must not hold up a rolling restart.
     let reason =
         |message: String| Reason { is_problem: false, ..Reason::new(Code::ClockSkew, message, ACTION) };
-    let offsets = offsets(facts, live);
+    let offsets = offsets(live);
     let wrong: Vec<_> = offsets.iter().filter(|(_, ms)| ms.unsigned_abs() > AGREEMENT_MS).collect();
     if 2 * wrong.len() >= offsets.len()
         && let [(_, slowest), .., (_, fastest)] = offsets.as_slice()

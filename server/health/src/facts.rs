@@ -17,7 +17,7 @@ use holdfast_meta_raft_machine::{
     },
     backup_report::BackupReport,
     health::PackDamage,
-    records::{ARCHIVE_DOMAIN, Duty, Header, Maintenance, Pack, Pg, Settings},
+    records::{ARCHIVE_DOMAIN, Duty, Header, Host, Maintenance, Pack, Pg, Settings},
     time::TrustedTime,
 };
 use holdfast_meta_raft_server::{Meta, MetaError, Survey, delivery::DeliveryReport};
@@ -334,6 +334,11 @@ impl<'a> Liveness<'a> {
 
     pub fn is_host_up(&self, id: HostId) -> bool {
         self.host(id).is_some_and(|host| !host.stopped && host.silent_ms.is_some_and(|ms| ms < DOWN_MS))
+    }
+
+    /// The hosts that are up and not revoked.
+    pub(super) fn hosts_up(&self) -> impl Iterator<Item = &(HostId, Host)> {
+        self.topology.hosts.iter().filter(|(id, host)| !host.revoked && self.is_host_up(*id))
     }
 
     /// Whether the host is up and runs its metadata member.

@@ -1,10 +1,10 @@
 //! Hosts that cannot use the external key service.
 
-use super::{Code, Facts, Liveness, Reason};
+use super::{Code, Liveness, Reason};
 
-pub(super) fn check(facts: &Facts, live: &Liveness<'_>) -> Vec<Reason> {
+pub(super) fn check(live: &Liveness<'_>) -> Vec<Reason> {
     let mut reasons = Vec::new();
-    for (id, host) in facts.topology.hosts.iter().filter(|(id, host)| !host.revoked && live.is_host_up(*id)) {
+    for (id, host) in live.hosts_up() {
         if let Some(own) = live.host_facts(*id).filter(|own| !own.key_service_error.is_empty()) {
             let message = format!("on host {}, {}", host.name, own.key_service_error);
             let action = "check Vault and the host's vault_ settings; keys that the host has opened keep working \

@@ -292,12 +292,12 @@ pub fn assess(facts: &Facts) -> Health {
     reasons.extend(disk_faults::check(facts, &live));
     reasons.extend(layout::check(&facts.topology));
     reasons.extend(capacity::check(facts, &live));
-    reasons.extend(clocks::check(facts, &live));
+    reasons.extend(clocks::check(&live));
     reasons.extend(clocks::check_jump(facts, &live));
     reasons.extend(members::check(facts, &live));
     reasons.extend(limits::check(facts, &live));
     reasons.extend(partitions::check(facts, &live));
-    reasons.extend(key_service::check(facts, &live));
+    reasons.extend(key_service::check(&live));
     reasons.extend(facts.is_rotating_keys.then(|| {
         Reason::new(
             Code::KeyRotationUnfinished,
@@ -307,8 +307,8 @@ pub fn assess(facts: &Facts) -> Health {
     }));
     reasons.extend(delivery::check(facts));
     reasons.extend(delivery::gaps(facts));
-    reasons.extend(mail::check(facts, &live));
-    reasons.extend(search::check(facts, &live));
+    reasons.extend(mail::check(&live));
+    reasons.extend(search::check(&live));
     reasons.extend(acme::check(facts, &live));
     reasons.extend(backup::check(facts, &live));
     Health::of(reasons)

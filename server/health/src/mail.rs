@@ -1,6 +1,6 @@
 //! The warning about mail that does not leave the queue.
 
-use super::{Code, Facts, Liveness, Reason};
+use super::{Code, Liveness, Reason};
 use holdfast_core::text::in_one_line;
 use holdfast_proto::MailQueue;
 use std::time::Duration;
@@ -12,13 +12,12 @@ const FAILING_MS: u64 = 60_000;
 const BEHIND_MS: u64 = 15 * 60_000;
 
 /// The cluster's mail queue, as a running gateway reports it. `None` without mail settings.
-pub fn queue<'a>(facts: &Facts, live: &Liveness<'a>) -> Option<&'a MailQueue> {
-    let mut up = facts.topology.hosts.iter().filter(|(id, host)| !host.revoked && live.is_host_up(*id));
-    up.find_map(|(id, _)| live.host_facts(*id)?.mail.as_ref())
+pub fn queue<'a>(live: &Liveness<'a>) -> Option<&'a MailQueue> {
+    live.hosts_up().find_map(|(id, _)| live.host_facts(*id)?.mail.as_ref())
 }
 
-pub(super) fn check(facts: &Facts, live: &Liveness<'_>) -> Option<Reason> {
-    let queue = queue(facts, live).filter(|queue| queue.waiting > 0)?;
+pub(super) fn check(live: &Liveness<'_>) -> Option<Reason> {
+    let queue = queue(live).filter(|queue| queue.waiting > 0)?;
     let age = humantime::format_duration(Duration::from_secs(queue.oldest_age_ms / 1000));
     let message = if !queue.error.is_empty() && queue.oldest_age_ms >= FAILING_MS {
         format!("mail has waited {age} and cannot be sent: {}", queue.error)
@@ -51,7 +50,7 @@ mod tests {
         ] {
             let mail = Some(MailQueue { waiting, oldest_age_ms, bundle_ms: 60_000, error: error.to_owned() });
             facts.heartbeats.hosts[0].facts = Some(HostFacts { mail, ..HostFacts::default() });
-            let reason = check(&facts, &facts.liveness());
+            let reason = check(&facts.liveness());
             assert_eq!(reason.as_ref().map(|reason| reason.message.as_str()), expected);
             assert!(reason.is_none_or(|reason| !reason.is_problem));
         }

@@ -1,11 +1,11 @@
 //! Gateways that cannot update their search index.
 
-use super::{Code, Facts, Liveness, Reason};
+use super::{Code, Liveness, Reason};
 use holdfast_core::text::in_one_line;
 
-pub(super) fn check(facts: &Facts, live: &Liveness<'_>) -> Vec<Reason> {
+pub(super) fn check(live: &Liveness<'_>) -> Vec<Reason> {
     let mut reasons = Vec::new();
-    for (id, host) in facts.topology.hosts.iter().filter(|(id, host)| !host.revoked && live.is_host_up(*id)) {
+    for (id, host) in live.hosts_up() {
         if let Some(own) = live.host_facts(*id).filter(|own| !own.search_error.is_empty()) {
             let message = in_one_line(&format!("on host {}, {}", host.name, own.search_error));
             let action = "check the disk of `search_dir`, or OpenSearch, and see `holdfast search status`. \

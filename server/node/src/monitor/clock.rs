@@ -38,8 +38,7 @@ impl JumpDetector {
     /// Sets the marker when the health warns of a jump, and removes it when the time is trusted again.
     pub fn follow(&self, facts: &Facts, health: &Health) {
         let warns = health.find(Code::ClockJump).is_some();
-        let is_over =
-            || health.find(Code::ClockGap).is_none() && agreed_ms(facts, &facts.liveness()).is_some();
+        let is_over = || health.find(Code::ClockGap).is_none() && agreed_ms(&facts.liveness()).is_some();
         if warns == self.is_marked.load(Ordering::Relaxed) || !(warns || is_over()) {
             return;
         }
@@ -70,7 +69,7 @@ pub(super) fn log_if_wrong(own: &HostFacts, before: Option<&Health>, now: &Healt
 }
 
 pub(super) fn metric(host: HostId, facts: &Facts) -> Vec<MetricFamily> {
-    let offset = offsets(facts, &facts.liveness()).into_iter().find(|(id, _)| *id == host);
+    let offset = offsets(&facts.liveness()).into_iter().find(|(id, _)| *id == host);
     let help = "How far this host's clock is ahead of the median clock of all hosts";
     let (Some((_, ms)), Ok(gauge)) = (offset, Gauge::new("holdfast_clock_offset_seconds", help)) else {
         return Vec::new();

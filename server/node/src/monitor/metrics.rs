@@ -138,7 +138,7 @@ fn cluster(page: &mut Page, facts: &Facts) {
     page.one("holdfast_cluster_leader", "Host ID of the metadata leader", facts.heartbeats.leader);
     page.one("holdfast_cluster_version", "The active cluster version", facts.header.cluster_version.into());
 
-    if let Some(queue) = holdfast_server_health::mail::queue(facts, &live) {
+    if let Some(queue) = holdfast_server_health::mail::queue(&live) {
         page.one("holdfast_mail_waiting", "Entries in the mail queue", queue.waiting);
         let help = "Age of the oldest entry in the mail queue; 0 if it is empty";
         page.one("holdfast_mail_oldest_age_seconds", help, queue.oldest_age_ms / 1000);
