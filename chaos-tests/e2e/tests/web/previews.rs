@@ -107,7 +107,12 @@ fn a_preview_shows_all_pages_and_cells_or_says_what_it_leaves_out() {
         { "name": "Old", "is_hidden": true, "is_cut": true, "rows": [["1"]] },
     ] });
     assert_eq!(ok(alice.get("/preview/data", &at("orders.xlsx"))), sheets);
-    alice.put("docs", "note.eml", b"Subject: Hello\n\nText");
+    let note = alice.put("docs", "note.eml", b"Subject: Hello\n\nText");
+    let version = ("version", note["entry"]["version"].as_str().expect("a version"));
+    let fixed = alice.get("/preview/data", &[("space", "docs"), ("path", "note.eml"), version]);
+    assert!(fixed.headers["cache-control"].contains("immutable"));
+    let known = alice.with("if-none-match", &fixed.headers["etag"]).get("/preview/data", &at("note.eml"));
+    assert_eq!((known.status, known.headers["cache-control"].as_str()), (304, "private, no-cache"));
     assert_eq!(ok(alice.get("/preview/data", &at("note.eml")))["messages"][0]["subject"], "Hello");
     alice.put(
         "docs",

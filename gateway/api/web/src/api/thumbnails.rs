@@ -118,11 +118,16 @@ async fn get_preview_data(
     State(app): State<App>,
     user: User,
     Query(query): Query<PreviewQuery>,
+    request: HeaderMap,
 ) -> ApiResult<Response> {
     let file = open(&user, &query.space, &query.path, query.version.as_deref()).await?;
+    let mut headers = cache_headers(query.version.is_some());
+    if tag(&mut headers, &request, &format!("{}-data-{REVISION}", file.version.etag)) {
+        return Ok((StatusCode::NOT_MODIFIED, headers).into_response());
+    }
     let (party, name) = (Party::User(user.caller.user.clone()), last_name(&query.path));
     let data = app.previews.data(&party, &file, name).await.map_err(refused)?;
-    Ok(send(cache_headers(false), name, data))
+    Ok(send(headers, name, data))
 }
 
 fn cache_headers(has_version: bool) -> HeaderMap {
