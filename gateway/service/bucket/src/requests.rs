@@ -104,7 +104,8 @@ impl Requests {
         }
     }
 
-    /// The records after the query's position. Records are made only while somebody calls this every few seconds.
+    /// Returns the requests that ended after `query.after`, and keeps tracing on for a few more seconds.
+    /// With `query.recent`, it returns recent failures instead, and does not turn tracing on.
     pub fn trace(&self, query: &TraceQuery) -> TraceBatch {
         self.trace.read(query, Instant::now())
     }
