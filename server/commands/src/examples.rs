@@ -140,6 +140,9 @@ Examples:
   # Limit alice to 100 GB
   holdfast user quota alice 100GB --data ./data
 
+  # Give alice's spaces to the group design
+  holdfast user hand-over alice --to group:design --data ./data
+
   # List the users of a cluster
   holdfast user list --operator ./operator";
 

@@ -95,7 +95,9 @@ fn a_leavers_space_is_handed_over_and_every_look_at_its_files_is_audited() {
 
     ok(admin.admin("DELETE", "/users/alice", Value::Null));
     assert!(refused(admin.admin("DELETE", "/buckets/docs", Value::Null), 409).contains("still holds"));
-    assert_eq!(ok(admin.admin("POST", "/users/alice/hand-over", json!({ "to": "bob" }))), json!(["docs"]));
+    assert!(!world.try_operate(&["user", "hand-over", "alice", "--to", "group:unknown"]).status.success());
+    let handed = world.try_operate(&["user", "hand-over", "alice", "--to", "bob", "--json"]);
+    assert_eq!(String::from_utf8_lossy(&handed.stdout).trim(), r#"["docs"]"#, "{handed:?}");
     assert_eq!(bob.get("/content", &[("space", "docs"), ("path", "=plans/a.txt")]).text(), "text");
     bob.put("docs", "=plans/a.txt", b"changed");
 }

@@ -119,6 +119,15 @@ pub enum UserCommand {
         /// User name
         name: String,
     },
+    /// Give all buckets of a user, even a deleted one, to another user or a group; their public links end
+    HandOver {
+        /// User name
+        #[arg(value_name = "USER")]
+        name: String,
+        /// The new owner: a user, or a group as group:NAME
+        #[arg(long, value_name = "NAME")]
+        to: String,
+    },
     /// Delete a user with all keys and logins; the buckets stay, and the name cannot be reused
     Delete {
         /// User name

@@ -205,6 +205,22 @@ async fn print_access(client: &AdminClient, name: &str) -> Result<(), SystemErro
     Ok(())
 }
 
+/// Gives a user's buckets to a new owner, and prints their names.
+async fn hand_over(client: &AdminClient, json: bool, name: &str, to: &str) -> Result<(), SystemError> {
+    let path = format!("/v1/users/{}/hand-over", encoded(name));
+    let buckets: Vec<String> = client.send(Method::POST, &path, &json!({ "to": to })).await?;
+    if json {
+        say(json!(buckets));
+    } else if buckets.is_empty() {
+        say(format!("{name} owns no buckets: nothing was changed"));
+    } else {
+        let rows: Vec<Value> =
+            buckets.iter().map(|bucket| json!({ "bucket": bucket, "owner": to })).collect();
+        show_rows(&["bucket", "owner"], &rows);
+    }
+    Ok(())
+}
+
 /// A password from the first line of standard input.
 fn password() -> Result<String, SystemError> {
     let mut line = String::new();
@@ -268,6 +284,7 @@ async fn user(client: &AdminClient, json: bool, command: UserCommand) -> Result<
             show(json, &[], if json { answer } else { Value::Null });
             return Ok(());
         }
+        UserCommand::HandOver { name, to } => return hand_over(client, json, &name, &to).await,
         UserCommand::Delete { name } => {
             client.send(Method::DELETE, &format!("/v1/users/{}", encoded(&name)), &()).await?
         }
