@@ -7,7 +7,7 @@ use super::{
     read,
 };
 use crate::flags::ServerArgs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 /// Where the server's configuration comes from.
 #[derive(Debug, clap::Args)]
@@ -59,20 +59,32 @@ pub enum ConfigCommand {
     Check {
         #[command(flatten)]
         source: Source,
-        /// Exit with code 2 on warnings too
+        /// Exit with code 2 on warnings too, except for a missing device directory
         #[arg(long)]
         strict: bool,
     },
 }
 
-/// Checks a file as the server does. The result describes the host.
+/// Checks a file as the server does, and warns of missing device directories. The result describes the host.
 fn check(source: &Source) -> Result<Checked<String>, ConfigError> {
     if source.is_host() {
         let Checked { config, warnings } = source.parse(HostConfig::read)?;
+        config.devices.iter().for_each(|dir| warn_if_missing(dir));
         Ok(Checked { config: format!("cluster host {}", config.name), warnings })
     } else {
         let Checked { config, warnings } = source.parse(Config::read)?;
+        config.devices.iter().for_each(|device| warn_if_missing(&device.dir));
         Ok(Checked { config: format!("single host with {} devices", config.devices.len()), warnings })
+    }
+}
+
+/// This is no finding, because `--strict` must pass before the first start and on a machine without the disks.
+fn warn_if_missing(dir: &Path) {
+    if matches!(dir.try_exists(), Ok(false)) {
+        eprintln!(
+            "warning: the device directory {} does not exist: check the path, and that its disk is mounted",
+            dir.display()
+        );
     }
 }
 

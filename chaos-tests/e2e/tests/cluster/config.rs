@@ -51,6 +51,19 @@ fn a_file_saved_on_windows_is_valid_and_a_key_without_effect_gets_a_warning() {
 }
 
 #[test]
+fn a_missing_device_directory_gets_a_warning_that_fails_no_check() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    std::fs::create_dir(dir.path().join("present")).expect("a directory");
+    let storage = HOST.replace("\"meta\"", "\"meta\", \"storage\"");
+    for host in ["data = \"data\"\nec = \"1+1\"\n", storage.as_str()] {
+        let file = format!("{host}[[device]]\ndir = \"present\"\n[[device]]\ndir = \"absent\"\n");
+        let (code, output) = run(dir.path(), &["config", "check", "--strict"], file);
+        assert_eq!((code, output.matches("warning").count()), (Some(0), 1), "{output}");
+        assert!(output.contains("absent does not exist"), "{output}");
+    }
+}
+
+#[test]
 fn a_host_that_exists_gets_a_warning_where_a_new_one_is_refused() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let file = format!("{HOST}out_after = \"10M\"\n");
