@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { Api, button, checkScreen, confirm, expect, field, goTo, test } from './fixtures.ts';
+import { Api, button, checkScreen, confirm, expect, field, freshTest, goTo, test } from './fixtures.ts';
 
 const DESKTOP = { tag: '@desktop' };
 
@@ -27,12 +27,14 @@ function awsCli(endpoint: string, directory: string, accessKey: string, secretKe
     (await promisify(execFile)('aws', ['--endpoint-url', endpoint, ...args], { env })).stdout;
 }
 
-test(
+// On a shared server, other tests' users could be the busiest.
+freshTest(
   'a bucket, user, policy and key from the console work with the aws CLI',
   DESKTOP,
-  async ({ page, admin, server }) => {
+  async ({ page, fresh: server }) => {
     const dialog = page.getByRole('dialog');
-    await new Api(page.request, server).signIn('admin');
+    const admin = new Api(page.request, server);
+    await admin.setUp('admin');
     await page.goto('/');
     await goTo(page, 'Admin console');
 
