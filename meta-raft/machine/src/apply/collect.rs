@@ -35,7 +35,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
             Some(lease) => lease.since_ms,
             None => since_ms,
         };
-        let expires_ms = self.now() + ttl_ms;
+        let expires_ms = self.now().saturating_add(ttl_ms);
         self.write(key, &Lease { since_ms, expires_ms });
         Ok(Outcome::Done)
     }
