@@ -2,7 +2,7 @@
 
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
-.PHONY: help run server hf setup setup-test rocksdb web build programs build-tests dist windows check-cross \
+.PHONY: help run server hf setup setup-test rocksdb web manual build programs build-tests dist windows check-cross \
 	test test-all test-rust test-partitions test-sim test-sdk test-web test-deploy quick lint lint-format lint-rust lint-web lint-scripts deny \
 	sim torment scale chaos fuzz bench bench-web bench-peers bench-scale
 
@@ -44,7 +44,7 @@ NEXTEST = $(DEBUG_CARGO) nextest run --locked
 SOAK = $(CARGO) nextest run --release --locked --profile soak --no-capture
 
 PYTHON_TOOLS = $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/holdfast/lint
-SHELL_SCRIPTS = deploy/cross.sh deploy/dist.sh deploy/nextcloudcmd.sh deploy/opensearch.sh deploy/packages.sh deploy/requirements.sh deploy/run.sh deploy/vault.sh deploy/stages.sh deploy/debian/* deploy/image/* deploy/tests/run \
+SHELL_SCRIPTS = deploy/cross.sh deploy/dist.sh deploy/manual.sh deploy/nextcloudcmd.sh deploy/opensearch.sh deploy/packages.sh deploy/requirements.sh deploy/run.sh deploy/vault.sh deploy/stages.sh deploy/debian/* deploy/image/* deploy/tests/run \
 	$(shell find deploy/tests -name '*.sh')
 NPM = node_dir="$$(deploy/node.sh)" && export PATH="$$node_dir:$$PATH" && cd web && npm
 # Directories are listed too, so that removing a file rebuilds the app.
@@ -92,6 +92,9 @@ programs: setup-test web
 
 build-tests: setup-test web
 	@$(DEBUG_CARGO) build --locked --workspace $(TEST_TARGETS)
+
+manual: ## Build docs/ as a book with search in target/manual, and check its links
+	@deploy/manual.sh "$(or $(CARGO_TARGET_DIR),target)/manual"
 
 dist: ## Build tarballs, Debian packages and a container image in target/dist
 	@deploy/dist.sh
@@ -158,7 +161,7 @@ test-sim: setup-test ## Run the simulators with all their seeds
 test-sdk: setup-test $(NEEDS_PROGRAMS) ## Run the tests that use the AWS SDK for Rust
 	@$(WITH_PROGRAMS) && $(NEXTEST) --workspace --test sdk --profile all
 
-test-web: setup-test web $(NEEDS_PROGRAMS) ## Run the web app's unit and browser tests; FILTER=text selects browser tests
+test-web: setup-test web manual $(NEEDS_PROGRAMS) ## Run the web app's unit and browser tests; FILTER=text selects browser tests
 	@$(if $(FILTER),,$(NPM) run --silent test:unit)
 	@$(WITH_PROGRAMS) && $(NPM) test -- $(WEB_TIER) $(if $(FILTER),--grep '$(FILTER)')
 
@@ -187,8 +190,8 @@ lint-web: web/node_modules/.package-lock.json
 
 lint-scripts: setup-test
 	@shellcheck --external-sources $(SHELL_SCRIPTS)
-	@export PYTHONPATH="$(PYTHON_TOOLS)" && "$(PYTHON_TOOLS)/bin/ruff" check --no-cache --quiet deploy/tests chaos-tests/e2e/fixtures chaos-tests/peers && \
-		python3 -m mypy --strict --no-error-summary --cache-dir target/mypy deploy/tests && \
+	@export PYTHONPATH="$(PYTHON_TOOLS)" && "$(PYTHON_TOOLS)/bin/ruff" check --no-cache --quiet deploy/manual deploy/tests chaos-tests/e2e/fixtures chaos-tests/peers && \
+		python3 -m mypy --strict --no-error-summary --cache-dir target/mypy deploy/manual deploy/tests && \
 		python3 -m mypy --strict --no-error-summary --ignore-missing-imports --cache-dir target/mypy-fixtures chaos-tests/e2e/fixtures
 
 check-cross: ## Run clippy on hf for Windows and macOS
