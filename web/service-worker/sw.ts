@@ -1,5 +1,5 @@
 // The service worker. It keeps the app shell for use without a network, and receives files from
-// the share sheet. Every other request (the API, WebDAV, link pages) goes straight to the network.
+// the share sheet. Every other request (the API, WebDAV, link pages, the manual) goes straight to the network.
 import { storeSharedFiles } from '../src/features/uploads/shared-files';
 
 declare const self: ServiceWorkerGlobalScope;
@@ -10,7 +10,7 @@ declare const BUILD: { id: string; files: string[] };
 const BASE = self.location.pathname.replace(/\/[^/]*$/, '');
 const SHELL_PREFIX = `holdfast-shell${BASE}-`;
 const SHELL = SHELL_PREFIX + BUILD.id;
-const SERVER_PREFIXES = ['/api/', '/dav/', '/-/', '/index.php/', '/remote.php/', '/ocs/'];
+const SERVER_PREFIXES = ['/api/', '/dav/', '/-/', '/index.php/', '/remote.php/', '/ocs/', '/manual/'];
 /** How long a page load waits for the server before it uses the cached shell. */
 const NAVIGATION_TIMEOUT_MS = 4000;
 

@@ -2,6 +2,7 @@ import {
   Api,
   button,
   checkScreen,
+  choose,
   expect,
   field,
   folderUrl,
@@ -47,6 +48,25 @@ test('a German browser stays under the base path @phone', async ({ page, context
   await expect(page).toHaveURL(/preview=Bericht/);
   await page.reload();
   await expect(firstPage).toHaveText('Jahresbericht');
+
+  await test.step('help and a health reason open the manual, which can be searched', async () => {
+    await api.callAdmin('POST', '/jobs/scrub/pause', { data: {} });
+    await page.goto(`${fresh.url}/console`);
+    const [help] = await Promise.all([context.waitForEvent('page'), choose(page, /^Kontomenü/, 'Hilfe')]);
+    await expect(help).toHaveURL(`${fresh.url}/manual/operations/console.html`);
+    await help.getByRole('button', { name: 'Toggle Searchbar' }).click();
+    await help.getByRole('searchbox').pressSequentially('forgotten password');
+    await help.getByRole('link', { name: /Your account » Forgotten password/ }).click();
+    await expect(help.getByRole('heading', { name: 'Forgotten password' })).toBeInViewport();
+    expect((await help.reload())?.fromServiceWorker()).toBe(false);
+    await help.close();
+
+    const reason = page.getByRole('link', { name: 'Hilfe zu job_paused' });
+    const [codes] = await Promise.all([context.waitForEvent('page'), reason.click()]);
+    await expect(codes.locator('tr:has(:target)')).toContainText('job_paused');
+    await expect(codes.locator(':target')).toBeInViewport();
+    await codes.close();
+  });
 
   await page.goto(link);
   await expect(button(page, 'Als Raster anzeigen')).toBeVisible();

@@ -123,6 +123,7 @@ TOOLS: dict[str, Callable[[], Path]] = {
         from_conda, "kube", ["kube-apiserver", "helm", "etcd"], "kubernetes-server", "kubernetes-client", "kubernetes-helm", "etcd"
     ),
     "mc": partial(from_conda, "minio-client", ["mc"], "minio-client"),
+    "mdbook": lambda: Path(install(ROOT / "deploy/manual.sh", "--install")),
     "minio": partial(from_conda, "minio-server", ["minio"], "minio-server"),
     "nats-server": partial(unpacked, "usr/sbin", "nats-server"),
     # Debian 13 has promtool in a separate package.

@@ -1,8 +1,9 @@
-import { LogOut, Monitor, Moon, Sun, UserRound } from 'lucide-react';
+import { CircleQuestionMark, LogOut, Monitor, Moon, Sun, UserRound } from 'lucide-react';
 import { api, unwrap, type Profile } from '../api';
 import { t } from '../lib/i18n';
+import { helpUrl } from '../lib/manual';
 import { usePreference } from '../lib/preference';
-import { routes } from '../lib/router';
+import { routes, useLocation } from '../lib/router';
 import { theme } from '../lib/theme';
 import { Button, displayName, Menu, MenuChoice, MenuItem, MenuSeparator, toastError } from '../ui';
 
@@ -21,6 +22,7 @@ async function signOut() {
 
 export function AccountMenu({ user }: { user: Profile }) {
   const name = displayName(user.display_name || user.name);
+  const { pathname } = useLocation();
   const trigger = (
     <Button variant="ghost" className="account-button" aria-label={t('Account menu: {name}', { name })}>
       <span className="avatar tone-accent" aria-hidden>
@@ -33,6 +35,9 @@ export function AccountMenu({ user }: { user: Profile }) {
     <Menu trigger={trigger}>
       <MenuItem icon={UserRound} href={routes.account}>
         {t('Account')}
+      </MenuItem>
+      <MenuItem icon={CircleQuestionMark} href={helpUrl(pathname)} target="_blank">
+        {t('Help')}
       </MenuItem>
       <MenuSeparator />
       <MenuChoice label={t('Theme')} value={usePreference(theme)} options={THEMES} onChange={theme.set} />

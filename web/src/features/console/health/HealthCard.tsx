@@ -1,6 +1,7 @@
 import { CircleAlert, CircleCheck, TriangleAlert } from 'lucide-react';
 import { Link } from 'react-aria-components';
 import { t } from '../../../lib/i18n';
+import { manualUrl } from '../../../lib/manual';
 import { queryString } from '../../../lib/query-string';
 import { routes } from '../../../lib/router';
 import type { Device, Health, Reason } from '../cluster';
@@ -52,6 +53,9 @@ function Reasons({ label, reasons, hasLinks }: { label: string; reasons: Reason[
                 {link[0]}
               </Link>
             )}
+            <Link href={manualUrl(`reference/health.html#${reason.code}`)} target="_blank" className="small">
+              {t('Help for {code}', { code: reason.code })}
+            </Link>
           </li>
         );
       })}

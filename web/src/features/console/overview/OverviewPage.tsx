@@ -1,4 +1,6 @@
-import { t } from '../../../lib/i18n';
+import { Link } from 'react-aria-components';
+import { rich, t } from '../../../lib/i18n';
+import { manualUrl } from '../../../lib/manual';
 import { Page } from '../../../ui';
 import { useHealth, useOutage } from '../health/health';
 import { HealthCard } from '../health/HealthCard';
@@ -21,7 +23,15 @@ function OutageGuide() {
         </li>
         <li>{t('Stay signed in: you cannot sign in again until the quorum is back.')}</li>
         <li>{t('Start the members that are down. This page continues by itself when they answer.')}</li>
-        <li>{t('If they are lost for good, follow "Recovery" in the operations manual.')}</li>
+        <li>
+          {rich('If they are lost for good, <link>recover the metadata</link>.', {
+            link: (text) => (
+              <Link href={manualUrl('operations/recovery.html')} target="_blank">
+                {text}
+              </Link>
+            ),
+          })}
+        </li>
       </ul>
     </Section>
   );
