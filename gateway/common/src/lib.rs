@@ -5,6 +5,7 @@ pub mod budget;
 pub mod clock;
 pub mod facts;
 pub mod guesses;
+pub mod manual;
 pub mod meter;
 pub mod outbound;
 pub mod priority;

@@ -1,4 +1,4 @@
-//! Serves the web app's own files, which are embedded in a release build.
+//! Serves the web app's own files, which are embedded in a release build, and the manual.
 
 mod directory;
 
@@ -6,10 +6,10 @@ use axum::{
     body::Body,
     extract::Request,
     http::{HeaderMap, HeaderValue, Method, StatusCode, header},
-    response::{IntoResponse, Response},
+    response::{IntoResponse, Redirect, Response},
 };
 use flate2::read::GzDecoder;
-use holdfast_gateway_common::BasePath;
+use holdfast_gateway_common::{BasePath, manual};
 use std::{
     borrow::Cow,
     collections::HashMap,
@@ -56,13 +56,13 @@ static FILES: LazyLock<Files> = LazyLock::new(|| match option_env!("HOLDFAST_BUI
     Some(built) => read_files(env::var_os("HOLDFAST_WEB_DIR").map_or(built.into(), PathBuf::from)),
 });
 
-/// Reads the app of a debug build.
+/// Reads the manual, or the app of a debug build.
 fn read_files(directory: PathBuf) -> Files {
     let read = |(name, file): (String, PathBuf)| Ok(Asset::entry(&name, fs::read(file)?.into()));
     let files: io::Result<Files> =
         directory::list(&directory).and_then(|files| files.into_iter().map(read).collect());
     files.unwrap_or_else(|error| {
-        tracing::warn!(directory = %directory.display(), %error, "cannot read the web app; run \"make web\"");
+        tracing::warn!(directory = %directory.display(), %error, "cannot read the web port's files; build or install them again");
         Files::new()
     })
 }
@@ -71,6 +71,10 @@ fn read_files(directory: PathBuf) -> Files {
 const POLICY: &str = "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; style-src 'self'; \
     img-src 'self' blob: data:; media-src 'self' blob:; font-src 'self' data:; connect-src 'self'; \
     worker-src 'self'; manifest-src 'self'; base-uri 'self'; form-action 'self'; frame-ancestors 'none'";
+
+/// The book's pages have inline scripts and styles. None of their text comes from users.
+const MANUAL_POLICY: &str =
+    "default-src 'self' 'unsafe-inline'; img-src 'self' data:; frame-ancestors 'none'";
 
 fn media_type(path: &str) -> &'static str {
     match path.rsplit('.').next().unwrap_or_default() {
@@ -82,6 +86,7 @@ fn media_type(path: &str) -> &'static str {
         "wasm" => "application/wasm",
         "svg" => "image/svg+xml",
         "png" => "image/png",
+        "woff2" => "font/woff2",
         "txt" => "text/plain; charset=utf-8",
         _ => "application/octet-stream",
     }
@@ -109,13 +114,36 @@ fn page(html: &[u8], base: &BasePath) -> String {
     String::from_utf8_lossy(html).replacen("<head>", &format!("<head><base href=\"{base}/\">"), 1)
 }
 
+/// Answers with a file of the manual. The book is read once it is there, which in a checkout can be after the start.
+async fn manual_file(path: &str) -> Response {
+    static BOOK: OnceLock<Files> = OnceLock::new();
+    let read = || BOOK.get().or_else(|| manual::directory().map(|dir| BOOK.get_or_init(|| read_files(dir))));
+    let Ok(Some(book)) = tokio::task::spawn_blocking(read).await else {
+        let text = "The manual is not installed on this server. It comes with the packages, and in a checkout \
+                    \"make manual\" builds it.\n";
+        return (StatusCode::NOT_FOUND, text).into_response();
+    };
+    let Some(content) = book.get(path).and_then(Asset::plain) else {
+        return (StatusCode::NOT_FOUND, "Not found.\n").into_response();
+    };
+    let headers = [
+        (header::CONTENT_TYPE, media_type(path)),
+        (header::CACHE_CONTROL, "public, max-age=600"),
+        (header::CONTENT_SECURITY_POLICY, MANUAL_POLICY),
+    ];
+    (headers, content).into_response()
+}
+
 /// Answers with a file of the app. Other paths without an extension are the app's routes, and get its page.
 pub(crate) async fn serve(request: Request) -> Response {
     if ![Method::GET, Method::HEAD].contains(request.method()) {
         let text = "This port serves the web app. WebDAV is at /dav/, and S3 has a port of its own.\n";
         return (StatusCode::METHOD_NOT_ALLOWED, [(header::ALLOW, "GET, HEAD")], text).into_response();
     }
+    let base = request.extensions().get::<BasePath>().cloned().unwrap_or_default();
     let path = match request.uri().path() {
+        "/manual" | "/manual/" => return Redirect::to(&format!("{base}/manual/index.html")).into_response(),
+        path if path.starts_with("/manual/") => return manual_file(&path["/manual".len()..]).await,
         path if FILES.contains_key(path) => path,
         path if path.contains('.') => return (StatusCode::NOT_FOUND, "Not found.\n").into_response(),
         _ => "/index.html",
@@ -130,7 +158,6 @@ pub(crate) async fn serve(request: Request) -> Response {
         let text = "A file of the web app is damaged. Install Holdfast again.\n";
         return (StatusCode::INTERNAL_SERVER_ERROR, text).into_response();
     };
-    let base = request.extensions().get::<BasePath>().cloned().unwrap_or_default();
     let mut response =
         Response::new(if is_page { Body::from(page(content, &base)) } else { Body::from(content) });
     // The names in /assets/ contain a hash of the content.

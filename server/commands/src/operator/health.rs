@@ -57,6 +57,13 @@ pub(super) fn print_health(health: &Health) {
             say(format!("          and {} more of this kind: see --json", reasons.len() - shown.len()));
         }
     }
+    if health.level != Level::Ok {
+        let page = match holdfast_gateway_common::manual::directory() {
+            Some(book) => format!("file://{}/reference/health.html", book.display()),
+            None => "docs/reference/health.md".to_owned(),
+        };
+        say(format!("manual    {page} explains each code"));
+    }
 }
 
 impl Connection {
