@@ -14,6 +14,7 @@ RUN apt-get update \
     && useradd --uid 10001 --gid 10001 --home-dir /data holdfast \
     && install -d -o holdfast -g holdfast /data
 COPY --from=server /usr/bin/holdfast /usr/bin/holdfast
+COPY --from=server /usr/share/doc/holdfast /usr/share/doc/holdfast
 
 # The same settings as in image.json.
 USER 10001:10001

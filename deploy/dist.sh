@@ -43,9 +43,16 @@ arch=$(dpkg --print-architecture)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 mkdir "$work/out"
+"$repo/deploy/manual.sh" "$work/manual"
 
 archive() { # directory, members
     tar --create --sort=name --numeric-owner --owner=0 --group=0 --mtime="@$SOURCE_DATE_EPOCH" -C "$@"
+}
+
+# The server looks for the manual here, relative to its own path.
+add_manual() { # the directory that has bin/holdfast
+    mkdir -p "$1/share/doc/holdfast"
+    cp -r "$work/manual" "$1/share/doc/holdfast"
 }
 
 stage() { # program, directory, the prefix that it will be installed in
@@ -66,6 +73,8 @@ stage() { # program, directory, the prefix that it will be installed in
     if [ "$name" = hf ]; then
         install -D -m 644 -t "$dir/share/applications" "$repo/deploy/hf.desktop"
         install -D -m 644 "$repo/web/public/favicon.svg" "$dir/share/icons/hicolor/scalable/apps/holdfast.svg"
+    else
+        add_manual "$dir"
     fi
     chmod -R u=rwX,go=rX "$dir"
 }
@@ -129,6 +138,7 @@ image_root() { # directory
     mkdir -m 1777 "$root/tmp"
     ln -s usr/bin "$root/bin"
     strip -o "$root/usr/bin/holdfast" "$bin/holdfast"
+    add_manual "$root/usr"
     install /bin/busybox "$root/usr/bin"
     /bin/busybox --list | grep -vx busybox | while read -r file; do ln -s busybox "$root/usr/bin/$file"; done
     # The commands that Compose files for MinIO run.

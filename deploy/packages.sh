@@ -109,6 +109,7 @@ dist)
     want ca-certificates "test -d /usr/share/ca-certificates/mozilla"
     want dpkg-dev "command -v dpkg-shlibdeps"
     want jq "command -v jq"
+    want python3 "command -v python3"
     want qemu-user "command -v qemu-x86_64"
     ;;
 deploy)

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the server and starts it, then builds hf while it runs. The arguments go to `holdfast dev`.
+# Builds the server and starts it, then builds the manual and hf while it runs. The arguments go to `holdfast dev`.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 bin=${CARGO_TARGET_DIR:-target}/release
@@ -17,6 +17,7 @@ step "3/3 Building the server" "30 minutes" server
 echo "== Building $bin/hf in the background. \"make hf\" waits for it."
 {
     # A background job ignores Ctrl-C unless the handler is reset.
+    env --default-signal=INT nice make --silent manual &>/dev/null || echo '== The manual is not built. Run "make manual".' >&2
     env --default-signal=INT nice make --silent hf &>/dev/null || echo '== hf is not built. Run "make hf".' >&2
 } &
 exec "$bin/holdfast" dev "$@"

@@ -13,7 +13,7 @@ from support.packaged_server import SERVER_BYTES_MAX, Client, package, random_bo
 from support.sandbox import Failure, eventually, run, spawn
 from support.tools import require
 
-pytestmark = [pytest.mark.long, pytest.mark.needs("root", "containers", "debian-root")]
+pytestmark = [pytest.mark.long, pytest.mark.needs("root", "containers", "debian-root", "mdbook")]
 
 CONFIG = "/etc/holdfast/holdfast.toml"
 DATA = "/var/lib/holdfast"

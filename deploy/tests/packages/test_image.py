@@ -13,7 +13,7 @@ import pytest
 from support.packaged_server import SERVER_BYTES_MAX, Client, package, random_body
 from support.sandbox import Failure, eventually, expect, run, spawn
 
-pytestmark = [pytest.mark.long, pytest.mark.needs("root", "containers")]
+pytestmark = [pytest.mark.long, pytest.mark.needs("root", "containers", "mdbook")]
 
 HEALTH_CHECK = ["holdfast", "ready"]
 BODY = random_body()
