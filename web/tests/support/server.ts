@@ -6,7 +6,11 @@ import { join, resolve } from 'node:path';
 
 export const BIN_DIR = process.env.HOLDFAST_BIN_DIR ?? resolve(import.meta.dirname, '../../../target/debug');
 /** A debug server reads the app from HOLDFAST_WEB_DIR, so a new build of the app needs no new server. */
-export const SERVER_ENV = { ...process.env, HOLDFAST_WEB_DIR: resolve(import.meta.dirname, '../../dist') };
+export const SERVER_ENV = {
+  ...process.env,
+  HOLDFAST_WEB_DIR: resolve(import.meta.dirname, '../../dist'),
+  HOLDFAST_MANUAL_DIR: resolve(import.meta.dirname, '../../../target/manual'),
+};
 const ANY_PORT = '127.0.0.1:0';
 
 export const PASSWORD = 'correct horse battery';
