@@ -12,7 +12,7 @@ pub fn unix_ms() -> u64 {
 }
 
 /// The difference between two hosts' clocks that requests survive.
-const SKEW_MS: u64 = 15 * 60 * 1000;
+pub const SKEW_MS: u64 = 15 * 60 * 1000;
 
 /// Whether a wrong clock gave something the date `dated_ms`. A credential or a lock must not last until such a date.
 pub fn is_from_future(dated_ms: u64, now_ms: u64) -> bool {

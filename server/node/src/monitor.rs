@@ -70,6 +70,7 @@ struct Snapshot {
     health: Health,
     /// `None` while the metadata cannot be read.
     facts: Option<Facts>,
+    agreed_time: Option<clock::AgreedTime>,
 }
 
 /// A host's view of the cluster's health.
@@ -205,6 +206,13 @@ impl Monitor {
         {
             return Some((reason.code.name(), reason.message.clone()));
         }
+        if snapshot
+            .and_then(|snapshot| snapshot.agreed_time)
+            .is_some_and(clock::AgreedTime::rejects_signatures)
+        {
+            let message = "this host's clock is over 15 minutes from the cluster's: synchronize it with NTP";
+            return Some((Code::ClockSkew.name(), message.to_owned()));
+        }
         if let Some(reason) = self.rejoining.load_full() {
             return Some(("rejoining", String::clone(&reason)));
         }
@@ -247,7 +255,11 @@ impl Monitor {
                 let partitions = meta.survey(&mut topology).await?;
                 Facts::gather(&meta, (topology, partitions), heartbeats().await?, PACKS_COUNTED).await
             };
-            let outage = |outage: Outage| Snapshot { health: Health::of(vec![outage.reason]), facts: None };
+            let outage = |outage: Outage| Snapshot {
+                health: Health::of(vec![outage.reason]),
+                facts: None,
+                agreed_time: None,
+            };
             let snapshot = match quorum::unless_lost(&tls, &members, gather).await {
                 Ok(Ok(facts)) => {
                     members = members_of(&facts.topology);
@@ -326,7 +338,9 @@ fn assess_after(before: Option<&Snapshot>, mut facts: Facts) -> Snapshot {
         Some(old) => old.stuck.clone(),
         None => plan(&facts.topology).stuck.into_iter().next(),
     };
-    Snapshot { health: assess(&facts), facts: Some(facts) }
+    // Two hosts that disagree are no majority, as while the third restarts.
+    let agreed_time = clock::AgreedTime::of(&facts).or_else(|| before?.agreed_time);
+    Snapshot { health: assess(&facts), agreed_time, facts: Some(facts) }
 }
 
 fn log_changes(before: Option<&Health>, now: &Health) {

@@ -1,7 +1,7 @@
 //! Reports this host's own clock offset in its log and its metrics, and notices when its clock jumps.
 
 use holdfast_core::{ids::HostId, text::in_one_line};
-use holdfast_gateway_common::clock::unix_ms;
+use holdfast_gateway_common::clock::{SKEW_MS, unix_ms};
 use holdfast_kv::durable;
 use holdfast_meta_raft_machine::time::TOLERANCE_MS;
 use holdfast_proto::HostFacts;
@@ -51,6 +51,21 @@ impl JumpDetector {
                 tracing::warn!(path = %marker.display(), %error, "cannot update the marker of a clock jump");
             }
         });
+    }
+}
+
+/// The time on which most hosts agreed, and when that was.
+#[derive(Clone, Copy)]
+pub(super) struct AgreedTime(u64, Instant);
+
+impl AgreedTime {
+    pub fn of(facts: &Facts) -> Option<Self> {
+        agreed_ms(&facts.liveness()).map(|time_ms| Self(time_ms, Instant::now()))
+    }
+
+    /// Whether this host's clock is now so far from it that correctly signed requests would be refused.
+    pub fn rejects_signatures(self) -> bool {
+        unix_ms().abs_diff(self.0.saturating_add(self.1.elapsed().as_millis() as u64)) > SKEW_MS
     }
 }
 
