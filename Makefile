@@ -4,7 +4,7 @@ SHELL := /bin/bash
 .DEFAULT_GOAL := help
 .PHONY: help run server hf setup setup-test rocksdb web manual build programs build-tests dist windows check-cross \
 	test test-all test-rust test-partitions test-sim test-sdk test-web test-deploy quick lint lint-format lint-rust lint-web lint-scripts deny \
-	sim torment scale chaos fuzz bench bench-web bench-peers bench-scale
+	sim torment scale chaos rehearse fuzz bench bench-web bench-peers bench-scale
 
 # `make test` runs the regular tests against debug programs. `make test-all` sets TIER=all: every test, against release programs.
 # Both compile the tests themselves in the incremental profile.
@@ -190,9 +190,9 @@ lint-web: web/node_modules/.package-lock.json
 
 lint-scripts: setup-test
 	@shellcheck --external-sources $(SHELL_SCRIPTS)
-	@export PYTHONPATH="$(PYTHON_TOOLS)" && "$(PYTHON_TOOLS)/bin/ruff" check --no-cache --quiet deploy/manual deploy/tests chaos-tests/e2e/fixtures chaos-tests/peers && \
+	@export PYTHONPATH="$(PYTHON_TOOLS)" && "$(PYTHON_TOOLS)/bin/ruff" check --no-cache --quiet deploy/manual deploy/tests chaos-tests/e2e/fixtures chaos-tests/peers chaos-tests/cluster && \
 		python3 -m mypy --strict --no-error-summary --cache-dir target/mypy deploy/manual deploy/tests && \
-		python3 -m mypy --strict --no-error-summary --ignore-missing-imports --cache-dir target/mypy-fixtures chaos-tests/e2e/fixtures
+		python3 -m mypy --strict --no-error-summary --ignore-missing-imports --cache-dir target/mypy-fixtures chaos-tests/e2e/fixtures chaos-tests/cluster
 
 check-cross: ## Run clippy on hf for Windows and macOS
 	@deploy/cross.sh lint-windows
@@ -221,6 +221,12 @@ scale: setup-test build ## Sync very many files in one directory: make scale COU
 chaos: setup-test build ## Inject faults into a cluster: make chaos SECONDS=600 SEED=1 PARTITIONS=3 FAULTS=lasting, with PREVIOUS=COMMIT for an upgrade
 	@target/release/holdfast-chaos --seconds $(or $(SECONDS),300) --seed $(or $(SEED),1) --partitions $(or $(PARTITIONS),1) \
 		$(if $(FAULTS),--faults $(FAULTS)) $(if $(PREVIOUS),--previous "$$(deploy/previous.sh $(PREVIOUS))") $(ARGS)
+
+rehearse: setup-test build ## Upgrade a cluster from the last release, and take it through a year of events: make rehearse SEED=1
+	@deploy/packages.sh rehearse
+	@server="$$(deploy/previous.sh $(LAST_RELEASE))" && hf="$$(deploy/previous.sh $(LAST_RELEASE) hf)" && \
+		target/release/holdfast-chaos rehearse --seed $(or $(SEED),1) --previous "$$server" --previous-hf "$$hf" \
+		--dir target/rehearsal --report target/rehearsal-$(or $(SEED),1).md $(if $(EVENTS),--events $(EVENTS))
 
 fuzz: setup ## Fuzz each parser for some seconds: make fuzz SECONDS=60, with TARGET=packs for one
 	@deploy/packages.sh fuzz

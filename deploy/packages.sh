@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Installs what a task needs on Debian 12. Usage: deploy/packages.sh TASK
 #   build, test, fuzz, dist   the make targets of the same names
+#   rehearse                  what the rehearsal needs in addition to "test"
 #   run                       programs for PDF search and common previews; a failure is only a warning
 #   test-all                  what the long tests need in addition to "test"
 #   bench-peers               what the simulated hard disks need in addition to "test"
@@ -100,6 +101,9 @@ deploy-quick)
 bench-peers)
     want xfsprogs "command -v mkfs.xfs || test -x /usr/sbin/mkfs.xfs"
     ;;
+rehearse)
+    want haproxy "command -v haproxy || test -x /usr/sbin/haproxy"
+    ;;
 fuzz)
     want g++ "command -v c++"
     ;;
@@ -135,7 +139,7 @@ wine)
     ;;
 unpack) ;;
 *)
-    echo "usage: $0 build|run|test|test-all|bench-peers|fuzz|dist|deploy-quick|deploy|cross|wine|unpack PACKAGE..." >&2
+    echo "usage: $0 build|run|test|test-all|bench-peers|rehearse|fuzz|dist|deploy-quick|deploy|cross|wine|unpack PACKAGE..." >&2
     exit 2
     ;;
 esac

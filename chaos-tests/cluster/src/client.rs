@@ -81,6 +81,15 @@ pub(crate) fn amz_date(offset: i64) -> String {
     format!("{year:04}{month:02}{day:02}T{:02}{:02}{:02}Z", time / 3600, time / 60 % 60, time % 60)
 }
 
+/// The same as RFC 3339.
+pub(crate) fn timestamp(offset: i64) -> String {
+    let mut time = amz_date(offset);
+    for (at, separator) in [(13, ':'), (11, ':'), (6, '-'), (4, '-')] {
+        time.insert(at, separator);
+    }
+    time
+}
+
 impl Client {
     pub fn with_keys(address: &str, access: &str, secret: &str) -> Self {
         Self {

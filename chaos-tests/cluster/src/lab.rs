@@ -19,7 +19,10 @@ use std::{
 const SOON: Duration = Duration::from_secs(180);
 
 const RPC: u16 = 7400;
-const S3: u16 = 9000;
+pub(crate) const S3: u16 = 9000;
+pub(crate) const METRICS: u16 = 9001;
+pub(crate) const SYNC: u16 = 9002;
+pub(crate) const WEB: u16 = 9003;
 
 /// Bytes of a storage node's disk.
 const DISK_BYTES: u64 = 2 << 30;
@@ -32,9 +35,33 @@ pub enum Role {
     Meta,
     Storage,
     Gateway,
+    All,
+}
+
+/// The hosts of a lab.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Layout {
+    /// Three metadata members, six storage nodes and two gateways in three racks.
+    Racks,
+    /// The same, with clocks and disks that can have lasting faults.
+    FaultyRacks,
+    /// Three hosts with all roles and two disks each, which also serve people and can have lasting faults.
+    Office,
 }
 
 impl Role {
+    pub fn has(self, role: Self) -> bool {
+        self == role || self == Self::All
+    }
+
+    fn devices(self) -> usize {
+        match self {
+            Self::Meta | Self::Gateway => 0,
+            Self::Storage => 1,
+            Self::All => 2,
+        }
+    }
+
     /// The directory that holds its metadata or its shards.
     fn disk(self) -> &'static str {
         if self == Self::Meta { "data" } else { "disk-0" }
@@ -45,6 +72,7 @@ impl Role {
             Self::Meta => "meta",
             Self::Storage => "storage",
             Self::Gateway => "gateway",
+            Self::All => "meta,storage,gateway",
         }
     }
 }
@@ -56,24 +84,26 @@ pub struct Host {
     pub rack: usize,
     pub address: String,
     namespace: String,
-    server: harness::Host,
+    pub(crate) server: harness::Host,
     clock: Option<Clock>,
     faulty_disk: Option<Disk>,
+    /// Where its disks are mounted.
+    pub(crate) mounts: Vec<PathBuf>,
 }
 
 /// All hosts, and the way to them. Everything is taken down when it is dropped.
 pub struct Lab {
-    dir: PathBuf,
-    /// The current version's binary, which operators use too.
+    pub(crate) dir: PathBuf,
+    /// The current version's binary.
     program: PathBuf,
     tag: String,
     subnet: String,
     pub hosts: Vec<Host>,
-    access: String,
-    secret: String,
-    /// Whether its clocks and disks can have lasting faults.
-    pub(crate) lasting: bool,
-    operator_clock: Option<Clock>,
+    /// The access key and the secret key of [`Lab::client`]; at first the root key.
+    pub(crate) key: (String, String),
+    pub(crate) layout: Layout,
+    /// It moves when the clocks of all hosts do.
+    pub(crate) operator_clock: Option<Clock>,
 }
 
 /// Whether this machine can have network namespaces, and says what is missing where it cannot.
@@ -96,7 +126,7 @@ fn network_of(namespace: &str) -> String {
 }
 
 /// A program, found where administrators' programs are too.
-fn command(program: &str, clock: Option<&Clock>) -> Command {
+pub(crate) fn command(program: &str, clock: Option<&Clock>) -> Command {
     let mut command = Command::new(program);
     let path = std::env::var("PATH").unwrap_or_default();
     command.env("PATH", format!("{path}:/usr/sbin:/sbin"));
@@ -129,15 +159,39 @@ pub(crate) fn within(limit: Duration, what: &str, mut check: impl FnMut() -> boo
     if done { Ok(()) } else { Err(format!("timed out waiting for {what}")) }
 }
 
+/// Mounts a new file system of `bytes` at `path`. Returns its disk if that is to be faulty.
+fn mount_disk(path: &Path, bytes: u64, is_faulty: bool) -> Result<Option<Disk>, String> {
+    let image = path.with_extension("img");
+    fs::create_dir_all(path)
+        .and_then(|()| fs::File::create(&image)?.set_len(bytes))
+        .map_err(|error| error.to_string())?;
+    let (image, disk) = (image.display().to_string(), path.display().to_string());
+    run("mkfs.ext4", &["-q", "-m", "0", &image])?;
+    let covered = is_faulty.then(|| Disk::cover(&image)).transpose();
+    let faulty_disk = covered.map_err(|error| format!("faulty disks need /dev/fuse: {error}"))?;
+    // Another process may take the loop device that was just found free.
+    let mut mounted = run("mount", &["-o", "loop", &image, &disk]);
+    for _ in 0..50 {
+        if mounted.is_ok() {
+            break;
+        }
+        thread::park_timeout(Duration::from_millis(50));
+        mounted = run("mount", &["-o", "loop", &image, &disk]);
+    }
+    mounted?;
+    let _none = fs::remove_dir(path.join("lost+found"));
+    Ok(faulty_disk)
+}
+
 impl Lab {
     /// Makes and starts a cluster in `dir`, of the server `program`; or of a `previous` version's, from which hosts are
     /// upgraded later.
     ///
     /// # Errors
     /// Where the machine cannot carry it, or it does not become whole.
-    pub fn up(dir: &Path, program: &Path, previous: Option<&Path>, lasting: bool) -> Result<Self, String> {
+    pub fn up(dir: &Path, program: &Path, previous: Option<&Path>, layout: Layout) -> Result<Self, String> {
         fs::create_dir_all(dir).map_err(|error| error.to_string())?;
-        let operator_clock = lasting.then(|| Clock::new(dir, "operator")).transpose()?;
+        let operator_clock = (layout != Layout::Racks).then(|| Clock::new(dir, "operator")).transpose()?;
         // Creating the bridge claims its number, so that several labs can run at once.
         let claim = |step: u32| {
             let number = (std::process::id() + step) % 200;
@@ -150,20 +204,35 @@ impl Lab {
             tag: format!("hf{number}"),
             subnet: format!("10.77.{number}"),
             hosts: Vec::new(),
-            access: String::new(),
-            secret: String::new(),
-            lasting,
+            key: Default::default(),
+            layout,
             operator_clock,
         };
         lab.build(previous.unwrap_or(program))?;
         Ok(lab)
     }
 
+    /// Whether its clocks and disks can have lasting faults.
+    pub(crate) fn is_lasting(&self) -> bool {
+        self.layout != Layout::Racks
+    }
+
+    /// This machine's own address in the lab's network.
+    pub(crate) fn own_address(&self) -> String {
+        format!("{}.254", self.subnet)
+    }
+
     fn build(&mut self, program: &Path) -> Result<(), String> {
-        let (bridge, gate) = (self.tag.clone(), format!("{}.254/24", self.subnet));
+        let (bridge, gate) = (self.tag.clone(), format!("{}/24", self.own_address()));
         run("ip", &["addr", "add", &gate, "dev", &bridge])?;
         run("ip", &["link", "set", &bridge, "up"])?;
-        for (role, count) in [(Role::Meta, 3), (Role::Storage, 6), (Role::Gateway, 2)] {
+        let roles = match self.layout {
+            Layout::Racks | Layout::FaultyRacks => {
+                &[(Role::Meta, 3), (Role::Storage, 6), (Role::Gateway, 2)][..]
+            }
+            Layout::Office => &[(Role::All, 3)],
+        };
+        for &(role, count) in roles {
             for number in 1..=count {
                 let host = self.wire(role, number, program)?;
                 self.hosts.push(host);
@@ -184,32 +253,18 @@ impl Lab {
         run("ip", &["-n", &namespace, "addr", "add", &inside, "dev", "eth0"])?;
         run("ip", &["-n", &namespace, "link", "set", "eth0", "up"])?;
         run("ip", &["-n", &namespace, "link", "set", "lo", "up"])?;
-        let name = format!("{}-{number}", role.name());
+        let name = format!("{}-{number}", if self.layout == Layout::Office { "host" } else { role.name() });
         let dir = self.dir.join(&name);
-        let disk = dir.join(role.disk());
-        fs::create_dir_all(&disk).map_err(|error| error.to_string())?;
-        let clock = self.lasting.then(|| Clock::new(&self.dir, &name)).transpose()?;
+        fs::create_dir_all(dir.join(role.disk())).map_err(|error| error.to_string())?;
+        let clock = self.is_lasting().then(|| Clock::new(&self.dir, &name)).transpose()?;
+        let mut mounts: Vec<PathBuf> =
+            (0..role.devices()).map(|disk| dir.join(format!("disk-{disk}"))).collect();
+        mounts.extend((role == Role::Meta && self.is_lasting()).then(|| dir.join(role.disk())));
+        let bytes = if self.is_lasting() { FAULTY_DISK_BYTES } else { DISK_BYTES };
         let mut faulty_disk = None;
-        if role == Role::Storage || (role == Role::Meta && self.lasting) {
-            let image = dir.join("disk.img");
-            let file = fs::File::create(&image).map_err(|error| error.to_string())?;
-            let bytes = if self.lasting { FAULTY_DISK_BYTES } else { DISK_BYTES };
-            file.set_len(bytes).map_err(|error| error.to_string())?;
-            let (image, disk) = (image.display().to_string(), disk.display().to_string());
-            run("mkfs.ext4", &["-q", "-m", "0", &image])?;
-            let covered = self.lasting.then(|| Disk::cover(&image)).transpose();
-            faulty_disk = covered.map_err(|error| format!("faulty disks need /dev/fuse: {error}"))?;
-            // Another process may take the loop device that was just found free.
-            let mut mounted = run("mount", &["-o", "loop", &image, &disk]);
-            for _ in 0..50 {
-                if mounted.is_ok() {
-                    break;
-                }
-                thread::park_timeout(Duration::from_millis(50));
-                mounted = run("mount", &["-o", "loop", &image, &disk]);
-            }
-            mounted?;
-            let _none = fs::remove_dir(Path::new(&disk).join("lost+found"));
+        for mount in &mounts {
+            let disk = mount_disk(mount, bytes, self.is_lasting() && faulty_disk.is_none())?;
+            faulty_disk = faulty_disk.or(disk);
         }
         let mut server = harness::Host::new(program, &self.dir, &name);
         server.namespace = Some(namespace.clone());
@@ -217,36 +272,55 @@ impl Lab {
         // A gateway's read cache would hide lost data.
         server.set_environment([("HOLDFAST_READ_CACHE", "0")]);
         server.set_environment(clock.iter().flat_map(Clock::environment));
-        Ok(Host { name, role, rack: (number - 1) % 3 + 1, address, namespace, server, clock, faulty_disk })
+        let rack = if self.layout == Layout::Office { 1 } else { (number - 1) % 3 + 1 };
+        Ok(Host { name, role, rack, address, namespace, server, clock, faulty_disk, mounts })
     }
 
     fn configure(&self, host: &Host) -> harness::Result {
         let Host { role, rack, address, server, .. } = host;
         let mut text =
             server.membership(role.name(), &format!("lab/rack-{rack}"), &format!("{address}:{RPC}"));
-        text += &format!("metrics = '{address}:9001'\nout_after = '15s'\n");
-        if self.lasting {
+        text += &format!("metrics = '{address}:{METRICS}'\nout_after = '15s'\n");
+        if self.is_lasting() {
             // With a shorter grace, the polling for garbage overloads a debug build.
             text += &format!("lifecycle_day = {LIFECYCLE_DAY}\ngc_grace = '24s'\n");
         }
-        if *role == Role::Gateway {
+        if role.has(Role::Gateway) {
             text += &format!("s3 = '{address}:{S3}'\n");
         }
-        server.configure(&text, &server.dir, usize::from(*role == Role::Storage))
+        if *role == Role::All {
+            text += &format!("sync = '{address}:{SYNC}'\nweb = '{address}:{WEB}'\n");
+        }
+        server.configure(&text, &server.dir, role.devices())
     }
 
     fn found(&mut self) -> harness::Result {
         self.hosts.iter().try_for_each(|host| self.configure(host))?;
-        let (first, others) = self.hosts.split_first_mut().ok_or("the lab has no hosts")?;
-        first.server.init_cluster()?;
-        (self.access, self.secret) = first.server.root_key()?;
-        for Host { server, role, .. } in others {
-            server.join(&first.server, role.name())?;
-            server.wait_for("a host to join", |host| host.path("data/identity.toml").exists())?;
-        }
-        first.server.create_pool(6, &["--profile", "4+2", "--domain", "rack"])?;
+        self.hosts[0].server.init_cluster()?;
+        self.key = self.hosts[0].server.root_key()?;
+        (1..self.hosts.len()).try_for_each(|at| self.join(at))?;
+        let options = ["--profile", "4+2", "--domain", "rack"];
+        self.hosts[0].server.create_pool(6, if self.layout == Layout::Office { &[] } else { &options })?;
         self.until_healthy()?;
         Ok((0..self.hosts.len()).try_for_each(|at| self.until_serving(at))?)
+    }
+
+    /// Starts a host that has an empty data directory, with a join token from the first host.
+    pub(crate) fn join(&mut self, at: usize) -> Result<(), String> {
+        let (earlier, rest) = self.hosts.split_at_mut(at);
+        let Host { server, role, .. } = &mut rest[0];
+        server
+            .join(&earlier[0].server, role.name())
+            .and_then(|()| server.wait_for("a host to join", |host| host.path("data/identity.toml").exists()))
+            .map_err(|error| error.to_string())
+    }
+
+    /// Adds a storage node, and returns its position.
+    pub(crate) fn add_host(&mut self) -> Result<usize, String> {
+        let at = self.hosts.len();
+        self.hosts.push(self.wire(Role::Storage, at + 1, &self.program)?);
+        self.configure(&self.hosts[at]).map_err(|error| error.to_string())?;
+        self.join(at).map(|()| at)
     }
 
     fn operator(&self) -> String {
@@ -258,25 +332,25 @@ impl Lab {
     /// # Errors
     /// Where it fails.
     pub fn order(&self, args: &[&str]) -> Result<String, String> {
-        let operator = self.operator();
-        run_with(
-            self.operator_clock.as_ref(),
-            &self.program.display().to_string(),
-            &[args, &["--operator", &operator]].concat(),
-        )
+        self.command(&[args, &["--operator", &self.operator()]].concat())
+    }
+
+    /// Runs `holdfast` without selecting a server. The operator has the first host's release.
+    pub(crate) fn command(&self, args: &[&str]) -> Result<String, String> {
+        run_with(self.operator_clock.as_ref(), &self.hosts[0].server.program.display().to_string(), args)
     }
 
     /// Where S3 is served.
     pub fn gateways(&self) -> Vec<String> {
-        let gateways = self.hosts.iter().filter(|host| host.role == Role::Gateway);
+        let gateways = self.hosts.iter().filter(|host| host.role.has(Role::Gateway));
         gateways.map(|host| format!("{}:{S3}", host.address)).collect()
     }
 
     /// A client whose clock follows its gateway's.
     pub fn client(&self, gateway: usize) -> Client {
-        let gateways: Vec<&Host> = self.hosts.iter().filter(|host| host.role == Role::Gateway).collect();
+        let gateways: Vec<&Host> = self.hosts.iter().filter(|host| host.role.has(Role::Gateway)).collect();
         let host = gateways[gateway % gateways.len()];
-        Client::with_keys(&format!("{}:{S3}", host.address), &self.access, &self.secret)
+        Client::with_keys(&format!("{}:{S3}", host.address), &self.key.0, &self.key.1)
             .with_clock(host.clock.as_ref().map(|clock| clock.offset.clone()).unwrap_or_default())
     }
 
@@ -315,9 +389,9 @@ impl Lab {
     }
 
     /// Waits until a host's clients can reach it.
-    fn until_serving(&self, at: usize) -> Result<(), String> {
+    pub(crate) fn until_serving(&self, at: usize) -> Result<(), String> {
         let host = &self.hosts[at];
-        let port = if host.role == Role::Gateway { S3 } else { RPC };
+        let port = if host.role.has(Role::Gateway) { S3 } else { RPC };
         let address: SocketAddr = format!("{}:{port}", host.address)
             .parse()
             .map_err(|error: std::net::AddrParseError| error.to_string())?;
@@ -391,7 +465,8 @@ impl Lab {
 
     /// The device on [`Lab::disk`].
     pub fn device(&self, at: usize) -> Option<serde_json::Value> {
-        self.devices(at).into_iter().next()
+        let (devices, path) = (self.devices(at), self.disk(at).display().to_string());
+        devices.iter().find(|device| device["path"] == path.as_str()).or(devices.first()).cloned()
     }
 
     pub fn status(&self) -> Option<serde_json::Value> {
@@ -425,12 +500,11 @@ impl Drop for Lab {
         self.hosts.iter().flat_map(|host| &host.faulty_disk).for_each(|disk| disk.set(None));
         for at in 0..self.hosts.len() {
             self.kill(at);
-            let disk = self.disk(at).display().to_string();
-            if self.hosts[at].faulty_disk.is_some() {
-                let image = self.hosts[at].server.dir.join("disk.img").display().to_string();
+            for mount in &self.hosts[at].mounts {
+                // Only a faulty disk's image is a mount too.
+                let [disk, image] =
+                    [mount.clone(), mount.with_extension("img")].map(|it| it.display().to_string());
                 let _gone = run("umount", &["-l", &disk, &image]);
-            } else if self.hosts[at].role == Role::Storage {
-                let _gone = run("umount", &["-l", &disk]);
             }
             let _gone = run("ip", &["netns", "del", &self.hosts[at].namespace]);
         }

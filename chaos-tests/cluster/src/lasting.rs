@@ -64,25 +64,25 @@ pub struct Scenario<'a> {
 }
 
 impl Scenario<'_> {
-    fn note(&mut self, step: String) {
+    pub fn note(&mut self, step: String) {
         eprintln!("{:6.1} s    {step}", self.load.elapsed().as_secs_f64());
         self.steps.push(step);
     }
 
     /// Records a broken promise after which the run can go on.
-    fn check<T>(&self, result: Result<T, String>) -> Option<T> {
+    pub fn check<T>(&self, result: Result<T, String>) -> Option<T> {
         let step = self.steps.last().map_or("", String::as_str);
         result.map_err(|error| self.load.record().violations.push(format!("after \"{step}\": {error}"))).ok()
     }
 
-    fn name(&self, at: usize) -> String {
+    pub fn name(&self, at: usize) -> String {
         self.lab.hosts[at].name.clone()
     }
 
-    fn pick(&mut self, role: Role, except: Option<usize>) -> usize {
+    pub fn pick(&mut self, role: Role, except: Option<usize>) -> usize {
         let hosts = &self.lab.hosts;
         (0..hosts.len())
-            .filter(|at| hosts[*at].role == role && Some(*at) != except)
+            .filter(|at| hosts[*at].role.has(role) && Some(*at) != except)
             .choose(self.random)
             .unwrap_or(0)
     }
@@ -106,7 +106,7 @@ impl Scenario<'_> {
     }
 
     /// Waits until the health has had one of `codes` for all of `hosts` during [`HOLD`], and returns its advice.
-    fn until_named(&mut self, codes: &[&str], hosts: &[usize]) -> Result<String, String> {
+    pub fn until_named(&mut self, codes: &[&str], hosts: &[usize]) -> Result<String, String> {
         let (mut found, mut since) = (Vec::new(), Instant::now());
         within(REACTION + HOLD, &format!("the health to report {codes:?}"), || {
             found = self.reasons().unwrap_or_default();
@@ -122,12 +122,12 @@ impl Scenario<'_> {
         Ok(found[0]["action"].as_str().unwrap_or_default().to_owned())
     }
 
-    fn with_health(&self, error: &str) -> String {
+    pub fn with_health(&self, error: &str) -> String {
         format!("{error}; the status is:\n{}", self.lab.order(&["status"]).unwrap_or_else(|error| error))
     }
 
     /// Waits until the cluster is healthy, reports none of `codes`, and serves.
-    fn until_recovered(&mut self, codes: &[&str]) -> Result<(), String> {
+    pub fn until_recovered(&mut self, codes: &[&str]) -> Result<(), String> {
         let is_left = |reason: &Value| codes.iter().any(|code| reason["code"] == *code);
         until("recovery after the fault", || {
             self.reasons().is_some_and(|reasons| !reasons.iter().any(is_left)) && self.lab.is_healthy()
@@ -240,7 +240,7 @@ impl Scenario<'_> {
     }
 
     /// Runs the command in `advice` that starts with `verb`, with `dir` for DIR.
-    fn follow(&mut self, advice: &str, verb: &str, dir: &str) -> Result<(), String> {
+    pub fn follow(&mut self, advice: &str, verb: &str, dir: &str) -> Result<(), String> {
         let mut commands = advice.split('`').filter_map(|part| part.strip_prefix("holdfast "));
         let command = commands
             .find(|it| it.starts_with(verb))

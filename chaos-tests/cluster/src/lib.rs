@@ -7,6 +7,8 @@
 //!
 //! The lasting faults are wrong clocks, sick disks and a full pool. They run on request, with lifecycle rules and locked versions.
 //!
+//! [`rehearsal`] joins these faults with an upgrade, people and a backup.
+//!
 //! [`verify`] runs the same workload and checks against an operator's own cluster, and injects no faults.
 
 pub mod client;
@@ -18,6 +20,7 @@ mod lasting;
 mod load;
 mod nemesis;
 pub mod paths;
+pub mod rehearsal;
 mod retention;
 mod run;
 pub mod verify;

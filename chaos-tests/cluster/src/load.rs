@@ -3,7 +3,8 @@
 use crate::{
     Client, Lab,
     client::Response,
-    history::{Call, Operation, Outcome},
+    history::{Call, Operation, Outcome, is_linearizable},
+    lab::Layout,
     retention::Locked,
     workload::{LARGEST_OBJECT, PAUSE, Registers, object_body, object_size, request_for, value_of},
 };
@@ -42,6 +43,26 @@ pub struct Record {
     pub done: u64,
     pub refused: u64,
     pub unknown: u64,
+}
+
+impl Record {
+    /// Checks the registers' histories, and reads all objects and locked versions. Returns the violations.
+    pub fn verify(&self, lab: &Lab) -> Vec<String> {
+        let client = lab.client(0);
+        let mut violations: Vec<String> =
+            self.locked.iter().filter_map(|version| version.check(&client).err()).collect();
+        for (key, history) in self.histories.iter().filter(|(_, history)| !is_linearizable(history)) {
+            violations.push(format!("{key} is not linearizable: {history:?}"));
+        }
+        for (number, (key, seed)) in self.objects.iter().enumerate() {
+            match read(&lab.client(number), key, *seed) {
+                Ok(true) => {}
+                Ok(false) => violations.push(format!("{key} cannot be read after all faults have ended")),
+                Err(violation) => violations.push(violation),
+            }
+        }
+        violations
+    }
 }
 
 /// Running clients.
@@ -211,7 +232,12 @@ impl Load {
         let values = Arc::new(AtomicU64::new(1));
         let partitions = Arc::new(AtomicU64::new(1));
         let gate = Arc::<RwLock<()>>::default();
-        let (workers, pause) = if lab.lasting { (7, LONG_PAUSE) } else { (6, PAUSE) };
+        let (workers, pause) = match lab.layout {
+            Layout::Racks => (6, PAUSE),
+            Layout::FaultyRacks => (7, LONG_PAUSE),
+            // Its disks must last for half an hour, and it has other clients too.
+            Layout::Office => (7, 3 * LONG_PAUSE),
+        };
         let threads = (0..workers).map(|number| {
             let mut worker = Worker {
                 client: lab.client(number).with_patience(PATIENCE),

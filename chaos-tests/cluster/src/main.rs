@@ -2,7 +2,7 @@
 //! command checks a cluster that already runs.
 
 use clap::{Parser, Subcommand, builder::PossibleValuesParser};
-use holdfast_chaos_tests_cluster::{Plan, can_run, fault_names, paths, run, verify};
+use holdfast_chaos_tests_cluster::{Plan, can_run, fault_names, paths, rehearsal, run, verify};
 use std::{path::PathBuf, process::ExitCode, time::Duration};
 
 /// Run a cluster in network namespaces under faults, and check for lost writes and stale reads
@@ -42,12 +42,16 @@ enum Command {
     /// Check your own cluster for outages and lost or wrong data while you inject the faults
     #[command(after_help = verify::AFTER_HELP)]
     Verify(verify::Options),
+    /// Upgrade a test cluster under load, and take it through a year of faults and changes in a random order
+    Rehearse(rehearsal::Options),
 }
 
 fn main() -> ExitCode {
     let args = Args::parse();
-    if let Some(Command::Verify(options)) = &args.command {
-        return ExitCode::from(verify::main(options));
+    match &args.command {
+        Some(Command::Verify(options)) => return ExitCode::from(verify::main(options)),
+        Some(Command::Rehearse(options)) => return ExitCode::from(rehearsal::main(options)),
+        None => {}
     }
     let ready = paths::check_dir(&args.dir)
         .and_then(|()| paths::check_report(&args.report, "# Chaos, seed "))

@@ -51,7 +51,7 @@ impl Fault {
     /// Every kind in turn, and where by chance.
     pub fn choose(number: usize, lab: &Lab, random: &mut StdRng) -> Self {
         let mut of = |role| {
-            let hosts: Vec<usize> = (0..lab.hosts.len()).filter(|at| lab.hosts[*at].role == role).collect();
+            let hosts: Vec<usize> = (0..lab.hosts.len()).filter(|at| lab.hosts[*at].role.has(role)).collect();
             *hosts.choose(random).unwrap_or(&0)
         };
         let (meta, storage, gateway) = (of(Role::Meta), of(Role::Storage), of(Role::Gateway));

@@ -2,7 +2,7 @@
 
 use crate::{
     Client,
-    client::{Response, amz_date},
+    client::{Response, amz_date, timestamp},
     harness::clock::DAY,
     lab::until,
 };
@@ -98,10 +98,7 @@ impl Locked {
 
 /// Checks that a new object expires and its short lock ends. A cluster that never deletes would pass all other checks.
 pub fn check_expiry(client: &Client, partition: u32) -> Result<(), String> {
-    let (key, mut end) = (format!("/locked-{partition}/short"), amz_date(LIFECYCLE_DAY));
-    for (at, separator) in [(13, ':'), (11, ':'), (6, '-'), (4, '-')] {
-        end.insert(at, separator);
-    }
+    let (key, end) = (format!("/locked-{partition}/short"), timestamp(LIFECYCLE_DAY));
     let headers = [("x-amz-object-lock-mode", "COMPLIANCE"), ("x-amz-object-lock-retain-until-date", &end)];
     let version = put(client, &key, &[], &headers, b"")?.headers.remove("x-amz-version-id");
     until("a lifecycle rule to expire a new object", || {

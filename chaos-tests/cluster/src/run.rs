@@ -2,10 +2,9 @@
 
 use crate::{
     Lab,
-    history::is_linearizable,
-    lab::until,
+    lab::{Layout, until},
     lasting::{LASTING, Scenario},
-    load::{Load, read},
+    load::Load,
     nemesis::{BRIEF, Fault},
     retention,
 };
@@ -107,7 +106,7 @@ impl Report {
 /// Where the lab cannot be built, or a fault could not be done.
 pub fn run(dir: &Path, program: &Path, previous: Option<&Path>, plan: &Plan) -> Result<Report, String> {
     let lasting = plan.order().iter().any(|kind| *kind >= BRIEF.len());
-    let mut lab = Lab::up(dir, program, previous, lasting)?;
+    let mut lab = Lab::up(dir, program, previous, if lasting { Layout::FaultyRacks } else { Layout::Racks })?;
     create_buckets(&lab, 0)?;
     let mut random = StdRng::seed_from_u64(plan.seed);
     let mut report = Report::default();
@@ -118,7 +117,7 @@ pub fn run(dir: &Path, program: &Path, previous: Option<&Path>, plan: &Plan) -> 
     report.healed_after = healed.elapsed().as_secs_f64();
     let record = if result.is_ok() { load.finish(&lab) } else { load.stop() };
     (report.operations, report.refused, report.unknown) = (record.done, record.refused, record.unknown);
-    report.violations = record.violations;
+    report.violations.clone_from(&record.violations);
     result.map_err(|error| format!("{error}\n{}{}", report.text(plan.seed), lab.logs()))?;
     if lasting {
         // This comes first, so that the rules have run with the correct time before the objects are read.
@@ -126,26 +125,13 @@ pub fn run(dir: &Path, program: &Path, previous: Option<&Path>, plan: &Plan) -> 
         report
             .violations
             .extend((0..plan.partitions).filter_map(|at| retention::check_expiry(&client, at).err()));
-        report.violations.extend(record.locked.iter().filter_map(|version| version.check(&client).err()));
-        report.locked = record.locked.len();
         // Always refusing would pass the checks during the faults.
         let approves = || ["meta-1", "storage-1"].iter().all(|host| lab.order(&["ok-to-stop", host]).is_ok());
         report.violations.extend(until("ok-to-stop to approve in a healthy cluster", approves).err());
     }
-    for (key, history) in &record.histories {
-        report.registers += 1;
-        if !is_linearizable(history) {
-            report.violations.push(format!("{key} is not linearizable: {history:?}"));
-        }
-    }
-    for (number, (key, seed)) in record.objects.iter().enumerate() {
-        report.objects += 1;
-        match read(&lab.client(number), key, *seed) {
-            Ok(true) => {}
-            Ok(false) => report.violations.push(format!("{key} cannot be read after all faults have ended")),
-            Err(violation) => report.violations.push(violation),
-        }
-    }
+    report.violations.extend(record.verify(&lab));
+    (report.registers, report.objects, report.locked) =
+        (record.histories.len(), record.objects.len(), record.locked.len());
     // Too little traffic, or no fault, is no test. Lasting faults pause the load, and check the service themselves.
     if !lasting && report.operations < 10 * began.elapsed().as_secs() {
         report.violations.push(format!("only {} operations were answered", report.operations));
@@ -232,14 +218,14 @@ fn torment(
     Ok(())
 }
 
-fn create_buckets(lab: &Lab, partition: u32) -> Result<(), String> {
+pub(crate) fn create_buckets(lab: &Lab, partition: u32) -> Result<(), String> {
     for kind in ["registers", "objects"] {
         lab.client(0).create_bucket(&format!("{kind}-{partition}"));
     }
-    if lab.lasting { retention::configure(&lab.client(0), partition) } else { Ok(()) }
+    if lab.is_lasting() { retention::configure(&lab.client(0), partition) } else { Ok(()) }
 }
 
-fn add_partitions(lab: &Lab, load: &Load, partitions: u32) -> Result<(), String> {
+pub(crate) fn add_partitions(lab: &Lab, load: &Load, partitions: u32) -> Result<(), String> {
     lab.until_healthy()?;
     for partition in load.partitions()..partitions {
         lab.order(&["partition", "add"])?;

@@ -1,0 +1,154 @@
+//! Events of the whole site: its upgrade, new keys, its loss and its restore. The steps are the manual's.
+
+use super::{Year, hardware::until_ok_to_stop, order_json};
+use crate::{
+    Client, Lab,
+    harness::process::pause,
+    lab::{run, until},
+    nemesis::empty,
+    retention::put,
+};
+use std::{fs, path::PathBuf, time::Duration};
+
+const KMS_KEY: &str = "ledger";
+
+/// The recovery key's copy off site, in the lab's directory.
+const RECOVERY_KEY: &str = "offsite-recovery.key";
+
+fn path_in(lab: &Lab, name: &str) -> String {
+    lab.dir.join(name).display().to_string()
+}
+
+/// Makes SSE-KMS the default encryption of a bucket.
+pub fn encrypt(lab: &Lab, bucket: &str) -> Result<(), String> {
+    lab.order(&["kms", "key", "create", KMS_KEY])?;
+    let rule = format!(
+        "<ServerSideEncryptionConfiguration><Rule><ApplyServerSideEncryptionByDefault><SSEAlgorithm>aws:kms\
+         </SSEAlgorithm><KMSMasterKeyID>{KMS_KEY}</KMSMasterKeyID></ApplyServerSideEncryptionByDefault></Rule>\
+         </ServerSideEncryptionConfiguration>"
+    );
+    put(&lab.client(0), &format!("/{bucket}"), &[("encryption", "")], &[], rule.as_bytes()).map(drop)
+}
+
+/// Starts a backup to a new directory, waits for its first recovery point, and keeps the recovery key off site.
+pub fn enable_backup(lab: &Lab, name: &str) -> Result<PathBuf, String> {
+    let (target, data) = (path_in(lab, name), lab.hosts[0].server.path("data").display().to_string());
+    fs::create_dir(&target).map_err(|error| error.to_string())?;
+    lab.command(&["backup", "enable", "--dir", &target, "--data", &data])?;
+    lab.order(&["backup", "wait", "--timeout", "5m"])?;
+    run("cp", &[&path_in(lab, "operator/recovery.key"), &path_in(lab, RECOVERY_KEY)])?;
+    Ok(target.into())
+}
+
+/// Runs `holdfast recover` on the backup, with nothing but the key that was kept off site.
+fn recover(lab: &Lab, backup: &std::path::Path, args: &[&str]) -> Result<String, String> {
+    let (url, key) = (backup.display().to_string(), path_in(lab, RECOVERY_KEY));
+    lab.order(&[&["recover", "--from-backup", &url, "--key", &key], args].concat())
+}
+
+pub fn drill(year: &mut Year) -> Result<(), String> {
+    recover(&year.lab, &year.backup, &["--drill", "--read-all"])?;
+    year.note("a drill reads the whole backup");
+    Ok(())
+}
+
+/// Upgrades one host at a time, and then the clients, as the upgrade notes say.
+pub fn upgrade(year: &mut Year) -> Result<(), String> {
+    let version = |lab: &Lab| lab.status().and_then(|status| status["cluster_version"].as_u64());
+    let before = version(&year.lab).ok_or("the status has no cluster version")?;
+    for at in 0..year.lab.hosts.len() {
+        until_ok_to_stop(year, at)?;
+        year.lab.upgrade(at)?;
+        // The old clients must work with each mix of releases.
+        year.office.lock().settle()?;
+    }
+    until("the cluster version to rise", || version(&year.lab) > Some(before))?;
+    year.note(format!(
+        "the hosts go from cluster version {before} to {}",
+        version(&year.lab).unwrap_or_default()
+    ));
+    year.lab.order(&["protection", "enable"])?;
+    year.lab.order(&["time", "confirm"])?;
+    year.office.lock().computers.iter_mut().try_for_each(|computer| computer.upgrade(&year.hf))?;
+    year.note("the clients are upgraded");
+    Ok(())
+}
+
+/// Replaces the cluster's keys and an encryption key, and starts the new backup that this needs.
+pub fn replace_keys(year: &mut Year) -> Result<(), String> {
+    let lab = &year.lab;
+    let (access, secret) = lab.hosts[0].server.root_key().map_err(|error| error.to_string())?;
+    let stolen = path_in(lab, "stolen-operator");
+    run("cp", &["-a", &path_in(lab, "operator"), &stolen])?;
+    lab.order(&["cluster", "rotate-keys"])?;
+    lab.order(&["cluster", "rotate-keys", "--yes", "--keep", "access-keys"])?;
+    lab.order(&["kms", "key", "rotate", KMS_KEY])?;
+    if lab.command(&["user", "list", "--operator", &stolen]).is_ok() {
+        return Err("the old operator identity still works".to_owned());
+    }
+    year.revoked.push(("the old root key", Client::with_keys(&lab.gateways()[0], &access, &secret)));
+    year.note("the cluster's keys and an encryption key are replaced");
+    year.backup = enable_backup(&year.lab, "backup-2")?;
+    year.note("a new backup has all data");
+    Ok(())
+}
+
+/// Destroys all hosts, their disks and the operator's identity under load, and restores the backup onto empty ones.
+pub fn lose(year: &mut Year) -> Result<(), String> {
+    let mut office = year.office.lock();
+    office.settle()?;
+    let (objects, locked) = {
+        let record = year.load.record();
+        (record.objects.clone(), record.locked.clone())
+    };
+    year.lab.order(&["backup", "wait", "--timeout", "3m"])?;
+    // A synced folder must upload this again if the backup lacks it.
+    let desk = office.position("desk")?;
+    office.add_file(desk);
+    office.computers[desk].flush()?;
+    year.programs.stop();
+    (0..year.lab.hosts.len()).for_each(|at| year.lab.kill(at));
+    // People go on working in their synced folders.
+    office.add_file(desk);
+    let restored = year.load.paused(|| {
+        let restored = restore(&mut year.lab, &year.backup)?;
+        // Only what was acknowledged before the recovery point is promised. The disks have not been refilled yet.
+        let mut record = year.load.record();
+        (record.objects, record.locked) = (objects, locked);
+        year.report.violations.extend(record.verify(&year.lab));
+        year.report.count_checked(&record);
+        record.histories.clear();
+        // The clients move on to other registers every few seconds.
+        pause(Duration::from_secs(4));
+        Ok::<_, String>(restored)
+    })?;
+    drop(office);
+    year.note("all hosts, disks and the operator's identity are lost");
+    year.note(restored);
+    year.lab.order(&["backup", "resume-jobs"])?;
+    year.lab.order(&["time", "confirm"])?;
+    until("the refill", || {
+        order_json(&year.lab, &["backup", "status"]).is_ok_and(|it| it["refill"].is_null())
+    })?;
+    year.note("the disks are refilled");
+    year.scenario(|it| it.until_serving())?;
+    year.programs.resume(&year.lab)
+}
+
+/// Returns the line that names the restored time.
+fn restore(lab: &mut Lab, backup: &std::path::Path) -> Result<String, String> {
+    for host in &lab.hosts {
+        host.mounts.iter().chain([&host.server.path("data")]).try_for_each(|dir| empty(dir))?;
+    }
+    fs::remove_dir_all(path_in(lab, "operator")).map_err(|error| error.to_string())?;
+    // Without `--force`, the command would wait for two minutes of silence from the old site.
+    let output = recover(lab, backup, &["--config", &lab.hosts[0].server.config(), "--force"])?;
+    lab.start(0)?;
+    (1..lab.hosts.len()).try_for_each(|at| lab.join(at))?;
+    let answers = |gateway| lab.client(gateway).try_request("HEAD", "/objects-0", &[], &[], b"");
+    until("the gateways", || {
+        (0..lab.gateways().len()).all(|at| answers(at).is_ok_and(|it| it.status == 200))
+    })?;
+    let line = output.lines().find(|line| line.starts_with("Restored to"));
+    line.map(str::to_owned).ok_or_else(|| format!("the restore names no time: {output}"))
+}
