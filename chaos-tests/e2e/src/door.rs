@@ -92,7 +92,7 @@ pub async fn sign_in(connection: &Connection, device: SignIn) {
     let asked = Asked::SignIn(device);
     let answer = call(connection, asked.clone()).await;
     assert!(matches!(answer, Ok(Some(Reply::SignedIn(_)))), "it is not signed in: {answer:?}");
-    connection.greet(Call { call: Some(asked) });
+    connection.greet(Call { call: Some(asked) }, None);
 }
 
 pub async fn begin(connection: &Connection, asked: Asked) -> Stream {

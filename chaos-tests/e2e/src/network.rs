@@ -165,12 +165,17 @@ pub struct Relayed {
 
 /// Has each TCP connection to `address` go through until so many bytes of it have, one way.
 pub fn relay(address: &str, server: &str, bytes: u64, fate: Fate) -> Arc<Relayed> {
-    let (near, server) = (TcpListener::bind(address).expect("it is free"), server.to_owned());
+    relay_in_turn(address, vec![server.to_owned()], bytes, fate)
+}
+
+/// The same as a load balancer, which gives each connection to the next server.
+pub fn relay_in_turn(address: &str, servers: Vec<String>, bytes: u64, fate: Fate) -> Arc<Relayed> {
+    let near = TcpListener::bind(address).expect("it is free");
     let relayed = Arc::new(Relayed::default());
     let all = relayed.clone();
     thread::spawn(move || {
-        for near in near.incoming().flatten() {
-            let Ok(far) = TcpStream::connect(&server) else { continue };
+        for (near, server) in near.incoming().flatten().zip(servers.iter().cycle()) {
+            let Ok(far) = TcpStream::connect(server) else { continue };
             let pairs = [(near.try_clone(), far.try_clone()), (Ok(far), Ok(near))];
             for (from, into) in pairs {
                 let (from, into, all) = (from.expect("a socket"), into.expect("a socket"), all.clone());

@@ -221,7 +221,7 @@ impl Api {
         let Reply::SignedIn(signed) = ask(connection, signing_in.clone(), PATIENCE).await? else {
             return unexpected();
         };
-        connection.greet(Call { call: Some(signing_in) });
+        connection.greet(Call { call: Some(signing_in) }, signed.gateway);
         Ok(signed)
     }
 

@@ -183,9 +183,10 @@ impl Connection {
     }
 
     /// Says what every connection begins with that is made for this one's calls. The caller has said it on this one.
-    pub fn greet(&self, call: Call) {
+    /// They lead to `gateway`, which answered that call, for as long as it can be reached.
+    pub fn greet(&self, call: Call, gateway: Option<u64>) {
         if let Way::Tcp(connections) = &self.way {
-            connections.greet(call);
+            connections.greet(call, gateway);
         }
     }
 

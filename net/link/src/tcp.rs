@@ -6,14 +6,14 @@ use crate::{
     dial::Dial,
     tls::Pinned,
     tunnel::{Tunnel, Upgrade},
-    websocket::{Duplex, Idle, Served, TLS_WRITE_BYTES, prepare},
+    websocket::{Duplex, Greeted, Idle, Served, TLS_WRITE_BYTES, prepare},
 };
 use futures::future::BoxFuture;
-use holdfast_proto::sync::Call;
+use holdfast_proto::sync::{Call, reply::Reply};
 use std::{
     io,
     net::SocketAddr,
-    sync::{Arc, Mutex, OnceLock, PoisonError},
+    sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError},
 };
 use tokio::{
     io::BufReader,
@@ -33,10 +33,24 @@ pub(crate) struct Connections {
     pinned: Arc<Pinned>,
     /// The first one, on which nothing was said yet.
     first: Mutex<Option<Stream>>,
-    idle: Idle,
+    pool: Mutex<Pool>,
     /// What is said first on each, and answered by one reply.
     greeting: OnceLock<Call>,
 }
+
+/// The idle connections, which all lead to one gateway. A commit needs the gateway that took the upload, but a load
+/// balancer can choose another for each connection.
+#[derive(Clone, Default)]
+struct Pool {
+    gateway: Option<u64>,
+    idle: Arc<Idle>,
+}
+
+/// Connections that are tried to reach the pool's gateway, before the client moves to another.
+const ATTEMPTS_MAX: usize = 16;
+
+/// It moves earlier if so many in a row reach the same other gateway, as after a restart.
+const REPEATS_MAX: usize = 4;
 
 impl Connections {
     /// Connects once, to see who is there.
@@ -44,8 +58,8 @@ impl Connections {
     /// # Errors
     /// Where nobody answers there, or another than is known.
     pub async fn open(to: Dial, known: Option<Fingerprint>) -> Result<(Self, Fingerprint), LinkError> {
-        let (idle, greeting) = (Idle::default(), OnceLock::new());
-        let mut opened = Self { to, pinned: Pinned::new(known), first: Mutex::default(), idle, greeting };
+        let (pool, greeting) = (Mutex::default(), OnceLock::new());
+        let mut opened = Self { to, pinned: Pinned::new(known), first: Mutex::default(), pool, greeting };
         let stream = opened.connect().await?;
         let shown =
             *opened.pinned.shown.get().ok_or(LinkError::Malformed("the server sent no certificate"))?;
@@ -55,8 +69,13 @@ impl Connections {
         Ok((opened, shown))
     }
 
+    fn pool(&self) -> MutexGuard<'_, Pool> {
+        self.pool.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     async fn connect(&self) -> Result<Stream, LinkError> {
-        self.in_time(async { self.idle.over(self.secured().await?).await }).await
+        let idle = self.pool().idle.clone();
+        self.in_time(async { idle.over(self.secured().await?).await }).await
     }
 
     async fn secured(&self) -> Result<TlsStream<BufReader<Box<dyn Duplex>>>, LinkError> {
@@ -89,7 +108,8 @@ impl Connections {
     }
 
     /// What is said on each connection from now on before anything else.
-    pub fn greet(&self, call: Call) {
+    pub fn greet(&self, call: Call, gateway: Option<u64>) {
+        self.pool().gateway = gateway;
         let _already = self.greeting.set(call);
     }
 
@@ -98,18 +118,36 @@ impl Connections {
         if let Some(first) = first {
             return Ok(first);
         }
-        if let Some(stream) = self.idle.stream().await {
+        let idle = self.pool().idle.clone();
+        if let Some(stream) = idle.stream().await {
             return Ok(stream);
         }
         let Some(greeting) = self.greeting.get() else { return self.connect().await };
+        let mut missed = Vec::new();
+        let (idle, greeted) = loop {
+            let (greeted, gateway) = self.connect_and_greet(greeting).await?;
+            let mut pool = self.pool();
+            if pool.gateway.is_some() && pool.gateway != gateway {
+                missed.push(gateway);
+                if missed.len() < ATTEMPTS_MAX && !missed.ends_with(&[gateway; REPEATS_MAX]) {
+                    continue;
+                }
+                *pool = Pool { gateway, idle: Arc::default() };
+            }
+            break (pool.idle.clone(), greeted);
+        };
+        let ended = || io::Error::from(io::ErrorKind::ConnectionAborted);
+        Ok(idle.after(greeted).await.ok_or_else(ended)?)
+    }
+
+    /// A new connection, and the gateway that it has reached, if that names itself.
+    async fn connect_and_greet(&self, greeting: &Call) -> Result<(Greeted, Option<u64>), LinkError> {
         let connecting = async { Idle::greet(self.secured().await?).await };
         let (mut stream, greeted) = self.in_time(connecting).await?;
         stream.send(greeting).await?;
         stream.finish().await?;
-        stream.reply(TRANSIT).await?;
-        drop(stream);
-        let ended = || io::Error::from(io::ErrorKind::ConnectionAborted);
-        Ok(self.idle.after(greeted).await.ok_or_else(ended)?)
+        let Some(Reply::SignedIn(signed)) = stream.reply(TRANSIT).await? else { return Ok((greeted, None)) };
+        Ok((greeted, signed.gateway))
     }
 }
 

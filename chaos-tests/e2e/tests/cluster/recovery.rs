@@ -259,7 +259,7 @@ fn a_cluster_is_recovered_at_new_addresses_without_the_operator_identity() {
 async fn epoch(connection: &Connection, device: &SignIn) -> Option<String> {
     let asked = Asked::SignIn(device.clone());
     let Ok(Some(Reply::SignedIn(signed))) = door::call(connection, asked.clone()).await else { return None };
-    connection.greet(holdfast_proto::sync::Call { call: Some(asked) });
+    connection.greet(holdfast_proto::sync::Call { call: Some(asked) }, None);
     Some(signed.epoch)
 }
 

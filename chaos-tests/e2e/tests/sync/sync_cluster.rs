@@ -5,7 +5,7 @@ use common::{
     cluster::Cluster,
     devices::{Device, PASSWORD, agree, feed},
     eventually,
-    network::{Fate, Network, relay},
+    network::{Fate, Network, relay, relay_in_turn},
     noise,
 };
 use std::{fs, path::Path, process::Command, sync::atomic::Ordering};
@@ -50,6 +50,27 @@ fn where_tcp_leads_to_another_gateway_than_udp_it_is_not_taken() {
     laptop.run(&["cp", &film.display().to_string(), "docs:film"]);
     assert!(cluster.client(1).request("GET", "/docs/film", &[], b"").body == data);
     assert!(balancer.habits.carried_bytes.load(Ordering::Relaxed) > 64 << 20);
+}
+
+#[test]
+fn behind_a_load_balancer_a_commit_reaches_the_gateway_that_took_the_upload() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let (cluster, balancer) = (cluster_with_alice(dir.path()), common::free_address());
+    let gateways = ["gateway-1", "gateway-2"].map(|gateway| cluster.sync(gateway));
+    relay_in_turn(&balancer, gateways.into(), u64::MAX, Fate::Breaks);
+    let mut laptop = pair(dir.path(), "laptop", &balancer);
+    laptop.transport = Some("tcp");
+    laptop.run(&["spaces", "create", "docs"]);
+    laptop.run(&["sync", "add", "docs", &laptop.root.display().to_string()]);
+    laptop.start();
+    const BYTES: usize = 1 << 20;
+    for round in 0..8 {
+        let before = sent(&laptop);
+        fs::write(laptop.root.join(round.to_string()), noise(round, BYTES)).expect("it is written");
+        laptop.wait();
+        assert!(sent(&laptop) - before < 2 * BYTES as u64, "file {round} was uploaded more than once");
+        assert!(cluster.client(0).get(&format!("/docs/{round}")) == noise(round, BYTES));
+    }
 }
 
 #[test]

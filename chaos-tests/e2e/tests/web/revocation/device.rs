@@ -86,7 +86,7 @@ impl Device {
             if accepted(call(&connection, sign_in.clone()).await)?.is_none() {
                 return Ok(false);
             }
-            connection.greet(Call { call: Some(sign_in) });
+            connection.greet(Call { call: Some(sign_in) }, None);
             Ok(accepted(call(&connection, list).await)?.is_some())
         })
     }
