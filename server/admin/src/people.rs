@@ -183,6 +183,12 @@ impl Admin {
     /// Gives all buckets of a user, who may be deleted already, to a new owner. Returns their names.
     pub async fn hand_over(&self, name: String, order: HandOver) -> Result<Vec<String>, AdminError> {
         let meta = self.metadata();
+        let identities = current(&meta).await?;
+        // The root account's buckets, among them the metadata archive, are stored with an empty owner.
+        if name.is_empty() || !(identities.is_subject(&name) || identities.records.was_deleted(&name)) {
+            let message = format!("no user is or was named {name:?}: see `holdfast user list`");
+            return Err(AdminError::new(Code::NotFound, message));
+        }
         let to = buckets::new_owner(&meta, &order.to).await?;
         let mut names = Vec::new();
         for (bucket, _) in meta.buckets(Some(&name)).await? {

@@ -95,7 +95,10 @@ fn a_leavers_space_is_handed_over_and_every_look_at_its_files_is_audited() {
 
     ok(admin.admin("DELETE", "/users/alice", Value::Null));
     assert!(refused(admin.admin("DELETE", "/buckets/docs", Value::Null), 409).contains("still holds"));
-    assert!(!world.try_operate(&["user", "hand-over", "alice", "--to", "group:unknown"]).status.success());
+    // The empty name is the root account's in the metadata.
+    for (from, to) in [("alice", "group:unknown"), ("", "bob"), ("holdfast", "bob"), ("Alice", "bob")] {
+        assert!(!world.try_operate(&["user", "hand-over", from, "--to", to]).status.success(), "{from:?}");
+    }
     let handed = world.try_operate(&["user", "hand-over", "alice", "--to", "bob", "--json"]);
     assert_eq!(String::from_utf8_lossy(&handed.stdout).trim(), r#"["docs"]"#, "{handed:?}");
     assert_eq!(bob.get("/content", &[("space", "docs"), ("path", "=plans/a.txt")]).text(), "text");
