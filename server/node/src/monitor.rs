@@ -76,6 +76,7 @@ struct Snapshot {
 /// A host's view of the cluster's health.
 pub struct Monitor {
     host: HostId,
+    is_gateway: bool,
     phase: Mutex<Phase>,
     phase_changed: Notify,
     /// Why the host has not rejoined the cluster since its start.
@@ -106,6 +107,7 @@ impl Monitor {
         };
         let monitor = Arc::new(Self {
             host,
+            is_gateway: config.roles.has(Role::Gateway),
             phase: Mutex::new(Phase::Starting),
             phase_changed: Notify::new(),
             rejoining: ArcSwapOption::empty(),
@@ -206,10 +208,8 @@ impl Monitor {
         {
             return Some((reason.code.name(), reason.message.clone()));
         }
-        if snapshot
-            .and_then(|snapshot| snapshot.agreed_time)
-            .is_some_and(clock::AgreedTime::rejects_signatures)
-        {
+        let agreed_time = snapshot.and_then(|snapshot| snapshot.agreed_time);
+        if self.is_gateway && agreed_time.is_some_and(clock::AgreedTime::rejects_signatures) {
             let message = "this host's clock is over 15 minutes from the cluster's: synchronize it with NTP";
             return Some((Code::ClockSkew.name(), message.to_owned()));
         }
@@ -338,9 +338,9 @@ fn assess_after(before: Option<&Snapshot>, mut facts: Facts) -> Snapshot {
         Some(old) => old.stuck.clone(),
         None => plan(&facts.topology).stuck.into_iter().next(),
     };
-    // Two hosts that disagree are no majority, as while the third restarts.
-    let agreed_time = clock::AgreedTime::of(&facts).or_else(|| before?.agreed_time);
-    Snapshot { health: assess(&facts), agreed_time, facts: Some(facts) }
+    let health = assess(&facts);
+    let agreed_time = clock::AgreedTime::of(&facts, &health, before.and_then(|before| before.agreed_time));
+    Snapshot { health, agreed_time, facts: Some(facts) }
 }
 
 fn log_changes(before: Option<&Health>, now: &Health) {

@@ -5,6 +5,7 @@ use crate::common::{
     harness::clock::{Clock, DAY},
     hosts::{Host, Operator},
 };
+use holdfast_chaos_tests_cluster::client::exchange;
 use serde_json::Value;
 use std::sync::{Arc, atomic::AtomicI64};
 
@@ -124,6 +125,13 @@ fn a_leader_with_a_wrong_clock_hands_over_and_a_jump_of_all_clocks_leaves_no_tra
         status["leader"].as_u64() > Some(1) && reason(status, "clock_skew").is_some()
     });
     assert!(operator.refused(&["meta", "transfer-leader", "h1"]).contains("clock"));
+    let is_ready = |host: &Host| {
+        let probe = "GET /minio/health/ready HTTP/1.1\r\nhost: s3\r\nconnection: close\r\n\r\n";
+        exchange(&host.s3, probe.as_bytes(), b"", false).expect("an answer").status == 200
+    };
+    eventually("only the host with the wrong clock is unready", || {
+        hosts.each_ref().map(is_ready) == [false, true, true]
+    });
     // A leader that stops would choose h1 first.
     for host in &mut hosts[1..] {
         host.stop();
@@ -131,6 +139,11 @@ fn a_leader_with_a_wrong_clock_hands_over_and_a_jump_of_all_clocks_leaves_no_tra
         host.start(&[]);
         operator.until("another leader", |status| status["leader"].as_u64() > Some(1));
     }
+
+    // A wrong majority must not take the one host out of service that accepts right signatures.
+    clocks.iter().zip([0, 3600, 3600]).for_each(|(clock, seconds)| clock.set(seconds).unwrap());
+    operator.until("a warning", |status| reason(status, "clock_jump").is_some());
+    eventually("the host with the right clock is ready", || is_ready(&hosts[0]));
 
     clocks.iter().for_each(|clock| clock.set(100 * DAY).unwrap());
     hosts.iter_mut().for_each(|host| host.until_logged("host certificate renewed"));

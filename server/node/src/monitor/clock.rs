@@ -13,7 +13,7 @@ use prometheus::{Gauge, core::Collector, proto::MetricFamily};
 use std::{
     path::{Path, PathBuf},
     sync::atomic::{AtomicBool, Ordering},
-    time::Instant,
+    time::{Duration, Instant},
 };
 
 /// Whether this host knows of a jump. A restart must not make one look like a harmless stop, so a file marks it.
@@ -54,13 +54,23 @@ impl JumpDetector {
     }
 }
 
+/// How long an agreement counts without a new one. Two hosts that disagree are no majority while the third restarts.
+const AGREEMENT_KEPT: Duration = Duration::from_secs(60);
+
 /// The time on which most hosts agreed, and when that was.
 #[derive(Clone, Copy)]
 pub(super) struct AgreedTime(u64, Instant);
 
 impl AgreedTime {
-    pub fn of(facts: &Facts) -> Option<Self> {
-        agreed_ms(&facts.liveness()).map(|time_ms| Self(time_ms, Instant::now()))
+    /// `None` where a host cannot conclude that its own clock is the wrong one.
+    pub fn of(facts: &Facts, health: &Health, before: Option<Self>) -> Option<Self> {
+        let is_in_doubt =
+            [Code::ClockJump, Code::ClockGap].into_iter().any(|code| health.find(code).is_some());
+        if is_in_doubt || facts.topology.hosts.len() < 3 {
+            return None;
+        }
+        let now = agreed_ms(&facts.liveness()).map(|time_ms| Self(time_ms, Instant::now()));
+        now.or(before.filter(|before| before.1.elapsed() < AGREEMENT_KEPT))
     }
 
     /// Whether this host's clock is now so far from it that correctly signed requests would be refused.
