@@ -102,6 +102,8 @@ pub struct Lab {
     /// The access key and the secret key of [`Lab::client`]; at first the root key.
     pub(crate) key: (String, String),
     pub(crate) layout: Layout,
+    /// Servers that had died when they were to stop, or did not stop cleanly.
+    bad_exits: Vec<String>,
     /// It moves when the clocks of all hosts do.
     pub(crate) operator_clock: Option<Clock>,
 }
@@ -206,6 +208,7 @@ impl Lab {
             hosts: Vec::new(),
             key: Default::default(),
             layout,
+            bad_exits: Vec::new(),
             operator_clock,
         };
         lab.build(previous.unwrap_or(program))?;
@@ -421,7 +424,10 @@ impl Lab {
 
     /// SIGTERM, and waits.
     pub fn stop(&mut self, at: usize) {
-        let _gone = self.hosts[at].server.stop();
+        let server = &mut self.hosts[at].server;
+        self.bad_exits.extend(
+            server.process().is_some().then(|| server.stop().err()).flatten().map(|it| it.to_string()),
+        );
     }
 
     /// Sends a signal to a host's process.
@@ -486,6 +492,18 @@ impl Lab {
             let problems = self.status().map(|status| status["problems"].to_string());
             format!("{error}: {}", problems.unwrap_or_default())
         })
+    }
+
+    /// The bad exits, and the panics in the logs of all hosts and other computers.
+    pub(crate) fn crashes(&self) -> Vec<String> {
+        let computers = fs::read_dir(&self.dir).into_iter().flatten().flatten();
+        let logs = computers.flat_map(|entry| ["log", "earlier.log"].map(|name| entry.path().join(name)));
+        let panics = logs.filter_map(|log| {
+            let text = fs::read_to_string(&log).ok()?;
+            let lines: Vec<&str> = text[text.find("panicked at")?..].lines().take(2).collect();
+            Some(format!("{}: {}", log.display(), lines.join(" ")))
+        });
+        self.bad_exits.iter().cloned().chain(panics).collect()
     }
 
     /// The ends of all logs.

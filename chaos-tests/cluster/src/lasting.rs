@@ -137,12 +137,15 @@ impl Scenario<'_> {
         self.until_serving()
     }
 
-    /// Waits until each gateway stores a locked version and an object with shards, and reads the object.
+    /// Waits until each running gateway stores a locked version and an object with shards, and reads the object.
     pub fn until_serving(&self) -> Result<(), String> {
-        (0..self.lab.gateways().len()).try_for_each(|gateway| {
-            within(REACTION, "reads and writes", || self.load.probe(self.lab, gateway))
-                .map_err(|error| self.with_health(&error))
-        })
+        let gateways = self.lab.hosts.iter().filter(|host| host.role.has(Role::Gateway));
+        gateways.enumerate().filter(|(_, host)| host.server.process().is_some()).try_for_each(
+            |(gateway, _)| {
+                within(REACTION, "reads and writes", || self.load.probe(self.lab, gateway))
+                    .map_err(|error| self.with_health(&error))
+            },
+        )
     }
 
     /// Checks that the cluster serves, also without another host of the faulty one's role if `ok-to-stop` approves.

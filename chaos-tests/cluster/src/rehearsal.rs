@@ -38,6 +38,9 @@ const PARTITIONS: u32 = 2;
 const MEMORY_MAX_MIB: u64 = 2048;
 const OPEN_FILES_MAX: usize = 2048;
 
+/// During one event. The app does not retry, so its run can end with its gateway.
+const OFFICE_FAILURES_MAX: u64 = 1;
+
 type Event = fn(&mut Year) -> Result<(), String>;
 
 /// What happens after the upgrade.
@@ -183,7 +186,7 @@ impl Year {
         let Self { office, programs, load, lab, mut report, .. } = self;
         drop((office, programs));
         let record = if result.is_ok() { load.finish(&lab) } else { load.stop() };
-        report.violations.extend(record.violations.iter().cloned());
+        report.violations.extend(record.violations.iter().cloned().chain(lab.crashes()));
         match result {
             Ok(()) => {
                 report.violations.extend(record.verify(&lab));
@@ -199,7 +202,14 @@ impl Year {
         eprintln!("{:6.1} s  {name}", began.as_secs_f64());
         let result = event(self).and_then(|()| self.check());
         let (mut requests, violations) = self.programs.take_requests();
-        requests.add(self.office.lock().take_requests());
+        let in_office = self.office.lock().take_requests();
+        // They are too few for a share of their own, and would vanish among the programs' requests.
+        if !OUTAGES.contains(&name) && in_office.failed() > OFFICE_FAILURES_MAX {
+            self.report
+                .violations
+                .push(format!("{name}: {} saves or runs of the app failed", in_office.failed()));
+        }
+        requests.add(in_office);
         self.report.violations.extend(violations.into_iter().map(|violation| format!("{name}: {violation}")));
         let (steps, is_outage) = (std::mem::take(&mut self.steps), OUTAGES.contains(&name));
         self.report.timeline.push(Entry {
@@ -217,6 +227,8 @@ impl Year {
     fn check(&mut self) -> Result<(), String> {
         self.lab.until_healthy()?;
         self.scenario(|it| it.until_serving())?;
+        let before = self.load.done();
+        until("the load to make progress", || self.load.done() > before + 5)?;
         self.report.files = self.office.lock().settle()?;
         for (what, client) in &self.revoked {
             let status = client.try_request("GET", "/", &[], &[], b"").map(|response| response.status);

@@ -130,6 +130,7 @@ pub fn run(dir: &Path, program: &Path, previous: Option<&Path>, plan: &Plan) -> 
         report.violations.extend(until("ok-to-stop to approve in a healthy cluster", approves).err());
     }
     report.violations.extend(record.verify(&lab));
+    report.violations.extend(lab.crashes());
     (report.registers, report.objects, report.locked) =
         (record.histories.len(), record.objects.len(), record.locked.len());
     // Too little traffic, or no fault, is no test. Lasting faults pause the load, and check the service themselves.

@@ -16,8 +16,10 @@ pub fn start(lab: &Lab) -> Result<Daemon, String> {
          option redispatch 1\n option httpchk GET /health/ready\n\
          default-server check port {METRICS} inter 500ms fall 1 rise 1\n"
     );
-    for (port, mode) in [(S3, "http"), (WEB, "http"), (SYNC, "tcp")] {
-        config += &format!("listen port-{port}\n mode {mode}\n bind {own}:{port}\n");
+    for (port, mode, balance) in
+        [(S3, "http", "roundrobin"), (WEB, "http", "source"), (SYNC, "tcp", "source")]
+    {
+        config += &format!("listen port-{port}\n mode {mode}\n balance {balance}\n bind {own}:{port}\n");
         config
             .extend(lab.hosts.iter().map(|host| format!(" server {} {}:{port}\n", host.name, host.address)));
     }

@@ -42,9 +42,11 @@ pub fn damage(year: &mut Year) -> Result<(), String> {
     year.scenario(|it| {
         let advice = it.until_named(&["device_read_errors"], &[at])?;
         // An error after the acknowledgement would raise the warning again.
-        until("the scrub to end", || {
-            let jobs = order_json(it.lab, &["job", "list"]).unwrap_or_default();
-            jobs.as_array().into_iter().flatten().any(|job| job["job"] == "scrub" && job["state"] == "idle")
+        let mut last = None;
+        until("the scrub to find no more errors", || {
+            pause(Duration::from_secs(8));
+            let errors = it.lab.device(at).and_then(|device| device["read_errors"].as_u64());
+            std::mem::replace(&mut last, errors) == errors
         })?;
         it.follow(&advice, "device acknowledge", "")?;
         it.until_recovered(&["device_read_errors", "packs_degraded"])

@@ -126,15 +126,20 @@ impl Computer {
                 }
             }
             Kind::App(url) => {
-                let mut app = lab::command("nextcloudcmd", None);
+                let mut app = lab::command("timeout", None);
+                app.args(["120", "nextcloudcmd"]);
                 app.env("HOME", &self.dir).env("LC_ALL", "C.UTF-8").env("no_proxy", "*").stdin(Stdio::null());
                 app.args(["--non-interactive", "--exclude", "/etc/Nextcloud/sync-exclude.lst"]);
                 let output = app.arg(self.dir.join("files")).arg(url).output();
-                let output = output.map_err(|error| format!("the rehearsal needs nextcloudcmd: {error}"))?;
+                let output = output.map_err(|error| error.to_string())?;
                 let log = if output.status.success() { "log" } else { "failure.log" };
                 fs::write(self.dir.join(log), [output.stdout, output.stderr].concat())
                     .map_err(|it| it.to_string())?;
-                if output.status.success() { Ok(()) } else { Err("a run of nextcloudcmd failed".to_owned()) }
+                if output.status.success() {
+                    Ok(())
+                } else {
+                    Err(format!("nextcloudcmd ended with {}", output.status))
+                }
             }
         }
     }

@@ -49,8 +49,10 @@ fn app_url(lab: &Lab, user: &str) -> Result<String, String> {
     };
     let session = post("/session", "", json!({ "user": user, "password": PASSWORD }))?;
     let cookie = session.headers.get("set-cookie").and_then(|cookie| cookie.split(';').next());
-    let created =
-        post("/account/app-passwords", cookie.ok_or_else(|| session.text())?, json!({ "name": "app" }))?;
+    let cookie = cookie.ok_or_else(|| session.text())?;
+    // The app waits for a confirmation when all of its files vanish, which the infection would cause without this space.
+    post("/spaces", cookie, json!({ "name": "photos" }))?;
+    let created = post("/account/app-passwords", cookie, json!({ "name": "app" }))?;
     let fields: Value = serde_json::from_slice(&created.body).unwrap_or_default();
     Ok(format!("http://{user}:{}@{address}", fields["password"].as_str().ok_or_else(|| created.text())?))
 }
@@ -107,7 +109,8 @@ pub fn leave(year: &mut Year) -> Result<(), String> {
     // The check after the event would find this file on the other computers.
     fs::write(notebook.root().join("after-leaving"), "text").map_err(|error| error.to_string())?;
     let read = |client: &Client| client.try_request("GET", "/contracts/lease", &[], &[], b"");
-    if notebook.hf(&["ls", SPACE]).is_ok() || !read(&dave).is_ok_and(|response| response.status == 403) {
+    let has_access = notebook.flush().is_ok() || notebook.hf(&["ls", SPACE]).is_ok();
+    if has_access || !read(&dave).is_ok_and(|response| response.status == 403) {
         return Err("a disabled user still has access".to_owned());
     }
     drop(office);
@@ -124,7 +127,7 @@ pub fn leave(year: &mut Year) -> Result<(), String> {
 
 /// Waits until a synced folder is in sync. If it asks before a mass deletion, that is confirmed.
 fn sync_and_confirm(computer: &Computer) -> Result<(), String> {
-    retry(|| computer.flush().or_else(|error| computer.hf(&["sync", "confirm"]).and(Err(error))))
+    retry(|| computer.flush().inspect_err(|_| drop(computer.hf(&["sync", "confirm"]))))
 }
 
 /// Ransomware on the owner's laptop replaces every file and empties the trash. The owner undoes that from elsewhere.

@@ -9,10 +9,12 @@ import time
 from typing import Any
 
 import boto3
-from botocore.exceptions import BotoCoreError, ClientError
+from botocore.exceptions import BotoCoreError, ClientError, FlexibleChecksumError
 
 PAUSE = 0.25
 KEPT_OBJECTS = 40
+# A request that takes more seconds than this counts as failed.
+PATIENCE = 30
 
 endpoint, bucket, prefix = sys.argv[1:]
 s3 = boto3.client("s3", endpoint_url=endpoint, region_name="us-east-1")
@@ -22,15 +24,17 @@ stored: dict[str, bytes] = {}
 def request(operation: str, **arguments: Any) -> Any:
     """Returns the response, with its body read, or None if the request failed."""
     time.sleep(PAUSE)
+    began = time.monotonic()
     try:
         response = getattr(s3, operation)(Bucket=bucket, **arguments)
         if "Body" in response:
             response["Body"] = response["Body"].read()
     except (BotoCoreError, ClientError) as error:
-        kind = "violation" if "NoSuchKey" in str(error) else "failed"
-        print(kind, operation, *str(error).split(), flush=True)
+        is_wrong = isinstance(error, FlexibleChecksumError) or "NoSuch" in str(error)
+        print("violation" if is_wrong else "failed", operation, *str(error).split(), flush=True)
         return None
-    print("ok", flush=True)
+    is_late = time.monotonic() - began > PATIENCE
+    print(f"failed {operation} took over {PATIENCE} s" if is_late else "ok", flush=True)
     return response
 
 

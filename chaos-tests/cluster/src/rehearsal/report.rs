@@ -36,7 +36,7 @@ impl Requests {
             .for_each(|(reason, count)| *self.failures.entry(reason).or_default() += count);
     }
 
-    fn failed(&self) -> u64 {
+    pub fn failed(&self) -> u64 {
         self.failures.values().sum()
     }
 }
@@ -101,7 +101,7 @@ impl fmt::Display for Report {
         let (total, failed) = self.requests();
         let share = 100.0 * (total - failed) as f64 / total.max(1) as f64;
         writeln!(f, "\n{share:.3} % of {total} requests succeeded; 99.9 % must.\n")?;
-        for entry in self.outside_outages() {
+        for entry in &self.timeline {
             for (reason, count) in &entry.requests.failures {
                 writeln!(f, "- {}: {count} x {reason}", entry.name)?;
             }
