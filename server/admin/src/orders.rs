@@ -22,15 +22,18 @@ use holdfast_net::{Remote, Target};
 use holdfast_proto as proto;
 use holdfast_proto::call::Method;
 use holdfast_server_health::{
-    Liveness,
+    Liveness, disk_faults,
     model::{DeviceOrder, DutyOrder},
 };
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 type Said = Result<String, AdminError>;
 
 /// Longer than a host waits for its disk, so that its error arrives.
 const ACKNOWLEDGE_TIMEOUT: Duration = Duration::from_secs(35);
+
+/// How long a disk that was just removed, or whose host was just stopped, can still count as working.
+const FAILURE_NOTICED: Duration = Duration::from_secs(15);
 
 impl Admin {
     /// Asks a device's host to reset its count of read errors.
@@ -86,9 +89,30 @@ impl Cluster {
             .ok_or_else(|| AdminError::new(Code::DeviceNotFound, format!("there is no device {id}")))
     }
 
+    /// Refuses a device that works. Its permission to be replaced would last until the disk is not mounted one day.
+    async fn check_has_failed(&self, id: DeviceId, device: &Device) -> Result<(), AdminError> {
+        let deadline = Instant::now() + FAILURE_NOTICED;
+        while Instant::now() < deadline {
+            let health = self.health().await?;
+            let live = Liveness::new(&self.topology, &health);
+            if !live.is_up(id) || !disk_faults::of(&live, id, device).is_empty() {
+                return Ok(());
+            }
+            tokio::time::sleep(Duration::from_millis(500)).await;
+        }
+        let message = format!(
+            "device {id} works, so nothing was changed: find the failed one with \"holdfast device list\". \
+             Confirm a replacement after the swap, or pass --force"
+        );
+        fail(Code::Conflict, message)
+    }
+
     /// Changes what becomes of a device.
     pub async fn order_device(&self, id: u32, order: &DeviceOrder) -> Said {
         let (id, device) = self.device(id)?;
+        if order.replaceable && !order.force {
+            self.check_has_failed(id, device).await?;
+        }
         let mut said = Vec::new();
         if let Some(weight) = order.weight {
             self.order(Command::Reweigh { id, weight }).await?;

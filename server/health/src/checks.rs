@@ -263,6 +263,9 @@ impl<'a> Checks<'a> {
             true => {
                 "full disks can hold this up: delete data, or add a disk with `holdfast device add HOST DIR`"
             }
+            false if self.in_use.iter().any(|id| !self.live.is_usable(*id)) => {
+                "bring back or replace the devices that are down; `holdfast job list` shows the progress of the rebuild"
+            }
             false => "wait; `holdfast job list` shows the progress",
         };
         let mut count = |count: u64, code, text: &str, action: &str| {

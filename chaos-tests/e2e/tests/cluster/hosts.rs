@@ -93,6 +93,8 @@ fn no_disk_enters_service_without_an_order_and_a_dead_one_fails_alone() {
     fs::remove_dir_all(host.disk(1)).expect("a removal");
     host.start(&[]);
     assert!(!host.disk(1).exists() && host.log().contains("holdfast device replace 1"), "{}", host.log());
+    operator.until("the other disk is up", |status| device(status, "0")["up"] == true);
+    assert!(operator.refused(&["device", "replace", "0"]).contains("device 0 works"));
     operator.order(&["device", "replace", "1"]);
     operator.until_healthy();
     assert_ne!(add(), removed);

@@ -205,7 +205,11 @@ impl Connection {
         say(format!("capacity  raw: {stored} stored, {free} free of {total}"));
         for pool in &capacity.pools {
             let (free, total) = (ByteSize(pool.usable_free), ByteSize(pool.usable_total));
-            say(format!("          usable in pool {}: {free} free of {total}", pool.pool));
+            let room = match pool.usable_total {
+                0 => "unknown while devices are missing".to_owned(),
+                _ => format!("{free} free of {total}"),
+            };
+            say(format!("          usable in pool {}: {room}", pool.pool));
         }
         if let Some(line) = &status.durability {
             say(format!("durable   {line}"));
