@@ -99,7 +99,8 @@ fn list_entry(listing: &mut Listing, name: &[u8], file: Option<&protocol::File>)
 /// The error for a path that the server does not have.
 pub fn missing<T>(place: &Place) -> Result<T> {
     plain(format!(
-        "{place} was not found: look for it with \"hf ls\", or with \"hf trash\" if it was deleted"
+        "{place} was not found: look for it with \"hf ls\", or with \"hf trash\" if it was deleted. \
+         After a purge, \"hf restore --at TIME\" may bring it back"
     ))
 }
 
