@@ -94,7 +94,11 @@ impl Computer {
         match self.kind {
             Kind::Folder => self.hf(&["sync", "add", SPACE, &root]).and_then(|_| self.start_daemon()),
             Kind::Mount => self.start_daemon().and_then(|()| self.hf(&["mount", &root, SPACE]).map(drop)),
-            Kind::App(_) => self.flush(),
+            Kind::App(_) => {
+                // The app waits for a confirmation if all of its files change, so one lies outside the space.
+                fs::write(self.dir.join("files/notes.txt"), "text").map_err(|error| error.to_string())?;
+                self.flush()
+            }
         }
     }
 

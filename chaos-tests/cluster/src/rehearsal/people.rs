@@ -50,7 +50,7 @@ fn app_url(lab: &Lab, user: &str) -> Result<String, String> {
     let session = post("/session", "", json!({ "user": user, "password": PASSWORD }))?;
     let cookie = session.headers.get("set-cookie").and_then(|cookie| cookie.split(';').next());
     let cookie = cookie.ok_or_else(|| session.text())?;
-    // The app waits for a confirmation when all of its files vanish, which the infection would cause without this space.
+    // The user's own space is the top of the app's folder.
     post("/spaces", cookie, json!({ "name": "photos" }))?;
     let created = post("/account/app-passwords", cookie, json!({ "name": "app" }))?;
     let fields: Value = serde_json::from_slice(&created.body).unwrap_or_default();

@@ -80,7 +80,6 @@ pub fn replace_keys(year: &mut Year) -> Result<(), String> {
     let (access, secret) = lab.hosts[0].server.root_key().map_err(|error| error.to_string())?;
     let stolen = path_in(lab, "stolen-operator");
     run("cp", &["-a", &path_in(lab, "operator"), &stolen])?;
-    lab.order(&["cluster", "rotate-keys"])?;
     lab.order(&["cluster", "rotate-keys", "--yes", "--keep", "access-keys"])?;
     lab.order(&["kms", "key", "rotate", KMS_KEY])?;
     if lab.command(&["user", "list", "--operator", &stolen]).is_ok() {
@@ -122,6 +121,8 @@ pub fn lose(year: &mut Year) -> Result<(), String> {
         pause(Duration::from_secs(4));
         Ok::<_, String>(restored)
     })?;
+    // In its first run after a restore, the app would keep its old copy of each file that has changed since.
+    office.settle()?;
     drop(office);
     year.note("all hosts, disks and the operator's identity are lost");
     year.note(restored);
@@ -150,5 +151,6 @@ fn restore(lab: &mut Lab, backup: &std::path::Path) -> Result<String, String> {
         (0..lab.gateways().len()).all(|at| answers(at).is_ok_and(|it| it.status == 200))
     })?;
     let line = output.lines().find(|line| line.starts_with("Restored to"));
-    line.map(str::to_owned).ok_or_else(|| format!("the restore names no time: {output}"))
+    line.map(|line| line.trim_end_matches(". Next steps:").to_owned())
+        .ok_or_else(|| format!("the restore names no time: {output}"))
 }
