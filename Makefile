@@ -112,7 +112,7 @@ test: ## Run the linters and the regular tests; SUITE=web and FILTER='test(name)
 
 SUITES = s3 sync web cluster
 DEPLOY_FOLDERS = packages integrations windows
-PARTS = build lint unit $(SUITES) partitions sim sdk browser $(DEPLOY_FOLDERS) fuzz cross lasting upgrade install
+PARTS = build lint unit $(SUITES) partitions sim sdk browser $(DEPLOY_FOLDERS) fuzz cross lasting upgrade rehearsal install
 LAST_RELEASE = 8042028
 
 test-all: ## Run the linters and all tests against release builds; PARTS='s3 sim' runs only some parts
@@ -126,6 +126,7 @@ part-sdk: test-sdk
 part-browser: test-web
 part-fuzz: fuzz
 part-cross: check-cross
+part-rehearsal: rehearse
 
 part-unit:
 	@$(MAKE) --no-print-directory test-rust FILTER='not ($(SIMULATORS) $(foreach suite,$(SUITES),| binary_id(holdfast-e2e::$(suite))))'

@@ -466,7 +466,10 @@ impl Lab {
     pub fn devices(&self, at: usize) -> Vec<serde_json::Value> {
         let text = self.order(&["device", "list", "--json"]).unwrap_or_default();
         let devices: Vec<serde_json::Value> = serde_json::from_str(&text).unwrap_or_default();
-        devices.into_iter().filter(|device| device["host"] == self.hosts[at].name.as_str()).collect()
+        devices
+            .into_iter()
+            .filter(|it| it["host"] == self.hosts[at].name.as_str() && it["duty"] != "removed")
+            .collect()
     }
 
     /// The device on [`Lab::disk`].

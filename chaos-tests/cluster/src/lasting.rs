@@ -224,22 +224,29 @@ impl Scenario<'_> {
         self.until_recovered(&[code])
     }
 
-    /// Moves the shards of a sick disk to a new one, as advised. Then repairs it and moves them back, for later faults.
+    /// Drains a sick disk, to a new one if that is advised. Then repairs it and moves the shards back, for later faults.
     fn retire_disk(&mut self, at: usize, advice: &str) -> Result<(), String> {
+        let old = self.lab.device(at).ok_or("the host has no device")?["device"].to_string();
         let spare = self.lab.disk(at).with_file_name(format!("spare-{}", self.random.random::<u32>()));
-        fs::create_dir(&spare).map_err(|error| error.to_string())?;
-        self.follow(advice, "device add", &spare.display().to_string())?;
+        let needs_spare = advice.contains("device add");
+        if needs_spare {
+            fs::create_dir(&spare).map_err(|error| error.to_string())?;
+            self.follow(advice, "device add", &spare.display().to_string())?;
+        }
         self.follow(advice, "device drain", "")?;
         until("the sick disk to be empty", || self.lab.device(at).is_some_and(|it| it["groups"] == 0))
             .map_err(|error| self.with_health(&error))?;
         self.until_serving()?;
         self.note("the disk is drained".to_owned());
         self.lab.faulty_disk(at)?.set(None);
-        let ids: Vec<String> = self.lab.devices(at).iter().map(|it| it["device"].to_string()).collect();
-        let [old, .., new] = ids.as_slice() else { return Err("the new disk is not listed".to_owned()) };
-        self.lab.order(&["device", "serve", old])?;
-        self.lab.order(&["device", "drain", new])?;
-        until("the shards to move back", || self.lab.order(&["device", "remove", new]).is_ok())
+        self.lab.order(&["device", "serve", &old])?;
+        if !needs_spare {
+            return Ok(());
+        }
+        let new = self.lab.devices(at).into_iter().find(|it| it["path"].as_str() == spare.to_str());
+        let new = new.ok_or("the new disk is not listed")?["device"].to_string();
+        self.lab.order(&["device", "drain", &new])?;
+        until("the shards to move back", || self.lab.order(&["device", "remove", &new]).is_ok())
     }
 
     /// Runs the command in `advice` that starts with `verb`, with `dir` for DIR.

@@ -95,8 +95,8 @@ pub fn fill_pool(year: &mut Year) -> Result<(), String> {
     pause(Duration::from_secs(3));
     let (devices, mut fillers) = (order_json(&year.lab, &["device", "list"])?, Vec::new());
     for mount in year.lab.hosts.iter().flat_map(|host| &host.mounts) {
-        let device =
-            devices.as_array().into_iter().flatten().find(|it| it["path"].as_str() == mount.to_str());
+        let mut serving = devices.as_array().into_iter().flatten().filter(|it| it["duty"] == "serving");
+        let device = serving.find(|it| it["path"].as_str() == mount.to_str());
         let size = device.and_then(|device| device["usable_total"].as_f64().zip(device["fill"].as_f64()));
         let (total, fill) = size.ok_or("a device does not report its size")?;
         let filler = mount.join("filler");
