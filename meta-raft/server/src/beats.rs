@@ -22,6 +22,9 @@ const EXCEPTIONS_KEPT: Duration = Duration::from_millis(100);
 /// A host's clock is estimated from the heartbeats of one or two periods of this length.
 const CLOCK_PERIOD: Duration = Duration::from_secs(10);
 
+/// No heartbeat is delayed for longer, so an older one comes from a clock that was set back.
+const DELAY_MAX_MS: u64 = 10 * 60_000;
+
 /// A time that a host sent, and when it arrived.
 #[derive(Clone, Copy)]
 struct Reading {
@@ -50,6 +53,9 @@ impl Clock {
         let best = Reading { sent_ms, at: now };
         match before {
             None => Self { period_began: now, best, previous: best },
+            Some(old) if old.shows(now).saturating_sub(sent_ms) > DELAY_MAX_MS => {
+                Self::follow(None, now, sent_ms)
+            }
             Some(old) if now.saturating_duration_since(old.period_began) >= CLOCK_PERIOD => {
                 Self { period_began: now, best, previous: old.best }
             }
@@ -295,6 +301,8 @@ mod tests {
             (75, 575, 1075),
             (85, 585, 585),
             (86, 2000, 2000),
+            // A step back that no delay explains counts at once.
+            (87, 1000, 1000),
         ] {
             let now = start + Duration::from_secs(second);
             let followed = Clock::follow(clock, now, sent_s * 1000);
