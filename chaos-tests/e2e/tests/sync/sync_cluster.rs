@@ -62,8 +62,11 @@ fn behind_a_load_balancer_a_commit_reaches_the_gateway_that_took_the_upload() {
     laptop.transport = Some("tcp");
     laptop.run(&["spaces", "create", "docs"]);
     laptop.run(&["sync", "add", "docs", &laptop.root.display().to_string()]);
-    laptop.start();
     const BYTES: usize = 1 << 20;
+    // Downloads run side by side, which leaves several idle connections for the later calls.
+    (100..108).for_each(|seed| cluster.client(0).put(&format!("/docs/{seed}"), &noise(seed, 2 * BYTES)));
+    laptop.start();
+    laptop.wait();
     for round in 0..8 {
         let before = sent(&laptop);
         fs::write(laptop.root.join(round.to_string()), noise(round, BYTES)).expect("it is written");
