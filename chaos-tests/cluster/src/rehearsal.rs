@@ -34,11 +34,11 @@ use std::{fs, path::PathBuf};
 
 const PARTITIONS: u32 = 2;
 
-/// What a server may take. The default configuration's budgets add up to less.
+/// A server that exceeds these limits fails the run.
 const MEMORY_MAX_MIB: u64 = 2048;
 const OPEN_FILES_MAX: usize = 2048;
 
-/// During one event. The app does not retry, so its run can end with its gateway.
+/// Failed saves and app runs that one event may have. The app does not retry when its gateway stops.
 const OFFICE_FAILURES_MAX: u64 = 1;
 
 type Event = fn(&mut Year) -> Result<(), String>;
@@ -124,7 +124,7 @@ struct Year {
     backup: PathBuf,
     /// Keys that must never work again, each with its description.
     revoked: Vec<(&'static str, Client)>,
-    /// What was done and seen during the current event.
+    /// The current event's actions and observations, for the report.
     steps: Vec<String>,
     report: Report,
 }
@@ -203,7 +203,7 @@ impl Year {
         let result = event(self).and_then(|()| self.check());
         let (mut requests, violations) = self.programs.take_requests();
         let in_office = self.office.lock().take_requests();
-        // They are too few for a share of their own, and would vanish among the programs' requests.
+        // The office's requests are too few for a share of their own, and would vanish among the programs'.
         if !OUTAGES.contains(&name) && in_office.failed() > OFFICE_FAILURES_MAX {
             self.report
                 .violations

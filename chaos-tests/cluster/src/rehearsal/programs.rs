@@ -66,6 +66,7 @@ impl Programs {
         for Program { process, log, counted } in &mut self.running {
             self.violations.extend(process.check_running().err().map(|error| error.to_string()));
             let text = fs::read_to_string(log).unwrap_or_default();
+            // A last line without a newline is still being written, so the next call counts it.
             for line in text.split_inclusive('\n').filter_map(|line| line.strip_suffix('\n')).skip(*counted) {
                 *counted += 1;
                 match line.split_once(' ').unwrap_or((line, "")) {

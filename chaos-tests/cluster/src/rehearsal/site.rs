@@ -111,7 +111,7 @@ pub fn lose(year: &mut Year) -> Result<(), String> {
     office.add_file(desk);
     let restored = year.load.paused(|| {
         let restored = restore(&mut year.lab, &year.backup)?;
-        // Only what was acknowledged before the recovery point is promised. The disks have not been refilled yet.
+        // Only what was acknowledged before the recovery point is promised.
         let mut record = year.load.record();
         (record.objects, record.locked) = (objects, locked);
         year.report.violations.extend(record.verify(&year.lab));
