@@ -170,7 +170,12 @@ fn read_record(
         keys::parse_release(key).into_iter().for_each(refer);
     } else if is_in(Table::SegmentUse) {
         let id = SegmentId::from_slice(id).ok_or_else(|| bad_key("segments"))?;
-        visit(Counter::SegmentRefs(id), Entry::Recorded(SegmentUse::from_bytes(value)?.refs));
+        let SegmentUse { refs, zero_since_ms } = SegmentUse::from_bytes(value)?;
+        visit(Counter::SegmentRefs(id), Entry::Recorded(refs));
+        if refs > 0 && zero_since_ms.is_some() {
+            *misplaced =
+                Some(Mismatch(format!("segment {id} has {refs} references and is queued for collection")));
+        }
     } else if is_in(Table::Segment) {
         let Segment { domain, chunks } = Segment::from_bytes(value)?;
         chunks.iter().for_each(|chunk| visit(Counter::ChunkRefs(domain, chunk.id), Entry::Found(1)));

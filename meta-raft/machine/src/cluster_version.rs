@@ -290,3 +290,9 @@ pub const TEAMS: u32 = 29;
 
 /// Gateways apply a bucket's MinIO defaults. Only gateways and the admin API check this constant.
 pub const MINIO_DEFAULTS: u32 = 29;
+
+/// `ReplaceDevice` with the recorded incarnation ends the permission to replace the device.
+pub const REPLACEMENTS_EXPIRE: u32 = 29;
+
+/// Garbage collection stops at a queued segment that has references.
+pub const QUEUED_SEGMENTS_CHECKED: u32 = 29;

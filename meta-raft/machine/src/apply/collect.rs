@@ -7,6 +7,7 @@
 
 use super::{Step, Stop, Tx};
 use crate::{
+    cluster_version,
     command::{Collected, Outcome, Rejection},
     keys::{self, Table, Unreferenced},
     records::{BucketUsage, Chunk, Lease, Record, Segment, SegmentUse},
@@ -133,7 +134,16 @@ impl<V: View + ?Sized> Tx<'_, V> {
             self.kv.delete(key);
             done.steps += 1;
             match what {
-                Unreferenced::Segment(id) => done.steps += self.drop_segment(id)?,
+                Unreferenced::Segment(id) => {
+                    if self.header.cluster_version >= cluster_version::QUEUED_SEGMENTS_CHECKED
+                        && self
+                            .read::<SegmentUse>(&keys::segment_use(id))?
+                            .is_some_and(|usage| usage.refs > 0)
+                    {
+                        return Err(Stop::Inconsistent(format!("segment {id} is queued and referenced")));
+                    }
+                    done.steps += self.drop_segment(id)?;
+                }
                 Unreferenced::Chunk(domain, id) => {
                     let key = keys::chunk(domain, id);
                     let chunk: Chunk = self.read(&key)?.ok_or_else(|| {

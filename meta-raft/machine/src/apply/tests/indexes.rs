@@ -117,7 +117,7 @@ fn the_audit_names_each_kind_of_wrong_counter() {
     fn read<R: Record>(bytes: &[u8]) -> R {
         R::from_bytes(bytes).expect("a record")
     }
-    let cases: [(Table, Damage, &str); 9] = [
+    let cases: [(Table, Damage, &str); 10] = [
         (
             Table::Chunk,
             |bytes| Some(Chunk { refs: 2, ..read(bytes) }.to_bytes()),
@@ -135,6 +135,11 @@ fn the_audit_names_each_kind_of_wrong_counter() {
             "0 chunks recorded and 1 found",
         ),
         (Table::Pack, |bytes| Some(Pack { live: 1, ..read(bytes) }.to_bytes()), "1 live bytes recorded"),
+        (
+            Table::SegmentUse,
+            |bytes| Some(SegmentUse { zero_since_ms: Some(1), ..read(bytes) }.to_bytes()),
+            "is queued",
+        ),
         (Table::Pack, |_| None, "does not exist"),
         (Table::SegmentUse, |_| None, "1 references and does not exist"),
         (Table::Segment, |_| None, "1 references recorded and 0 found"),
