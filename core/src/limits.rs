@@ -103,3 +103,6 @@ pub const FETCHED_FILES_MAX: usize = 512;
 
 /// The size limit of each of those files.
 pub const FETCHED_FILE_BYTES_MAX: u64 = 64 << 10;
+
+/// How long a device stays replaceable while its old disk is in service: enough for a swap on the same working day.
+pub const REPLACEMENT_PERIOD: std::time::Duration = std::time::Duration::from_secs(12 * 3600);

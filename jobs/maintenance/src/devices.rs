@@ -1,11 +1,18 @@
 //! Devices that fail, vanish, come back, or are replaced.
 
 use super::{Maintenance, reconcile::Extent};
-use holdfast_core::ids::DeviceId;
+use holdfast_core::ids::{DeviceId, Incarnation};
 use holdfast_gateway_pipeline::engine::EngineError;
-use holdfast_meta_raft_machine::command::{Command, Request};
+use holdfast_meta_raft_machine::{
+    cluster_version::REPLACEMENTS_EXPIRE,
+    command::{Command, Request},
+};
 use holdfast_storage_node_server::{Device, DeviceError};
-use std::sync::{Arc, PoisonError};
+use std::{
+    collections::BTreeSet,
+    sync::{Arc, PoisonError},
+    time::Instant,
+};
 
 /// Opens the device of a slot.
 pub type OpenDevice = Arc<dyn Fn(DeviceId) -> Result<Device, DeviceError> + Send + Sync>;
@@ -95,6 +102,43 @@ impl Maintenance {
             self.engine.shared.placement.refresh().await?;
         }
         Ok(true)
+    }
+
+    /// Ends the permission to replace a device whose old disk stays in service. It would otherwise last until the day
+    /// on which the disk is not mounted, and the empty mount point would be formatted.
+    pub(super) async fn expire_replacements(&self) -> Result<(), EngineError> {
+        let waiting = self.unreplaced().await?;
+        let expired = {
+            let mut since = self.unreplaced_since.lock().unwrap_or_else(PoisonError::into_inner);
+            since.retain(|disk, _| waiting.contains(disk));
+            let is_due = |disk: &_| {
+                since.entry(*disk).or_insert_with(Instant::now).elapsed() >= self.config.replacement_period
+            };
+            Vec::from_iter(waiting.into_iter().filter(is_due))
+        };
+        if expired.is_empty() || !self.engine.meta().has_version(REPLACEMENTS_EXPIRE).await? {
+            return Ok(());
+        }
+        for (id, incarnation) in expired {
+            tracing::warn!(device = %id, "the disk was not swapped: its replacement must be confirmed again");
+            self.engine
+                .meta()
+                .request(Request::idempotent(Command::ReplaceDevice { id, incarnation }))
+                .await?;
+        }
+        Ok(())
+    }
+
+    /// This host's devices that are replaceable, and in service with their old disk.
+    async fn unreplaced(&self) -> Result<BTreeSet<(DeviceId, Incarnation)>, EngineError> {
+        let known = self.engine.meta().shared_topology().await?;
+        let replaceable = known.devices.iter().filter(|(_, record)| record.replaceable);
+        Ok(replaceable
+            .map(|(id, record)| (*id, record.incarnation))
+            .filter(|(id, old)| {
+                self.engine.devices().local(*id).is_some_and(|disk| disk.incarnation() == *old)
+            })
+            .collect())
     }
 
     /// Admits the devices that a process starts with.

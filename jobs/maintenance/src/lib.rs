@@ -26,7 +26,7 @@ pub use upkeep::{Done, Upkeep};
 
 use futures::future::join_all;
 use holdfast_boxed::boxed;
-use holdfast_core::ids::{DeviceId, PackId, PartitionId};
+use holdfast_core::ids::{DeviceId, Incarnation, PackId, PartitionId};
 use holdfast_gateway_pipeline::{
     REFILL_AT_ONCE,
     engine::{Engine, EngineError},
@@ -54,6 +54,8 @@ pub struct MaintenanceConfig {
     pub scrub_period: Duration,
     /// How often each device compares a part of its inventory with the metadata.
     pub reconcile_every: Duration,
+    /// How long a device stays replaceable while its old disk is in service.
+    pub replacement_period: Duration,
 }
 
 /// The loops' pace: how soon they notice that there is something to do.
@@ -61,6 +63,9 @@ const PACE: Duration = Duration::from_secs(1);
 
 /// How often a full device looks for shards that have moved away. That costs an index lookup for each of its groups.
 const CLEAR_PACE: Duration = Duration::from_secs(5);
+
+/// How often a host looks for devices that are replaceable though their old disk is in service.
+const REPLACEMENT_PACE: Duration = Duration::from_secs(600);
 
 /// How long a device may take to give space back until others go on without it.
 const PATIENCE: Duration = Duration::from_secs(2);
@@ -79,6 +84,8 @@ pub struct Maintenance {
     unopened: Arc<Mutex<BTreeMap<DeviceId, String>>>,
     /// Devices that are out of service, or back and not yet compared with the metadata.
     out: Arc<Mutex<BTreeSet<DeviceId>>>,
+    /// Since when this process has seen each replaceable device in service with its old disk.
+    unreplaced_since: Arc<Mutex<BTreeMap<(DeviceId, Incarnation), Instant>>>,
     /// The pack after which the search for small packs continues.
     merge_cursor: Arc<Mutex<Option<PackId>>>,
     /// One permit for each pack that is being refilled from the backup.
@@ -90,7 +97,7 @@ pub struct Maintenance {
 impl Maintenance {
     pub fn new(engine: Engine, config: MaintenanceConfig) -> Self {
         let upkeep = Upkeep::new(engine.foreground().clone());
-        let (later, away_since, unopened, out, merge_cursor, degraded) = Default::default();
+        let (later, away_since, unopened, out, unreplaced_since, merge_cursor, degraded) = Default::default();
         let (config, refill_slots) = (Arc::new(config), Arc::new(Semaphore::new(REFILL_AT_ONCE)));
         Self {
             engine,
@@ -98,6 +105,7 @@ impl Maintenance {
             upkeep,
             later,
             away_since,
+            unreplaced_since,
             unopened,
             out,
             merge_cursor,
@@ -116,6 +124,8 @@ impl Maintenance {
         duties.spawn(self.clone().every(PACE, |this| async move { this.follow_settings().await }));
         duties.spawn(self.clone().device_duties());
         duties.spawn(self.clone().every(PACE, |this| async move { this.maintain_devices().await }));
+        let pace = self.config.replacement_period.min(REPLACEMENT_PACE);
+        duties.spawn(self.clone().every(pace, |this| async move { this.expire_replacements().await }));
         duties.spawn(self.pack_duties());
         first_to_end(duties).await
     }

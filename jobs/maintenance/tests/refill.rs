@@ -168,6 +168,7 @@ impl Restored {
             open_device: Arc::new(|id: DeviceId| panic!("device {id} stays in service")),
             scrub_period: Duration::from_secs(3600),
             reconcile_every: Duration::from_secs(3600),
+            replacement_period: Duration::from_millis(200),
         };
         tokio::spawn(Maintenance::new(self.engine.clone(), config).run())
     }
@@ -284,4 +285,24 @@ async fn a_read_survives_a_damaged_block_and_reports_only_its_shard() {
         sleep(Duration::from_millis(5)).await;
     }
     assert_eq!(packs(&engine).await[0].1.missing, 0b010);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_device_stays_replaceable_only_while_its_old_disk_is_gone() {
+    let cluster = Restored::new().await;
+    let (gone, working) = (DeviceId(0), DeviceId(3));
+    add_disks(&cluster.engine, cluster.dir.path(), 3..4).await;
+    for id in [gone, working] {
+        run(&cluster.engine, Command::AllowReplacement { id }).await;
+    }
+    let replaceable = async || {
+        let devices = cluster.engine.meta().topology().await.expect("the topology").devices.into_iter();
+        Vec::from_iter(devices.filter(|(_, device)| device.replaceable).map(|(id, _)| id))
+    };
+    assert_eq!(replaceable().await, [gone, working]);
+    let (_jobs, deadline) = (cluster.maintain(), Instant::now() + Duration::from_secs(60));
+    while replaceable().await != [gone] {
+        assert!(Instant::now() < deadline, "{:?}", replaceable().await);
+        sleep(Duration::from_millis(20)).await;
+    }
 }

@@ -10,10 +10,12 @@ use bytes::Bytes;
 use holdfast_core::{
     buffer::BufferPool,
     ids::{DeviceId, HostId, PoolId},
+    limits::REPLACEMENT_PERIOD,
     roles::{Role, Roles},
 };
 use holdfast_meta_raft_machine::{
     ask::{HeaderNow, SettingsNow},
+    cluster_version::REPLACEMENTS_EXPIRE,
     command::{Command, Outcome, Rejection, Request},
     records::{ClassPool, Device, Duty, Host, Job, Pool, PoolSpec, Settings},
 };
@@ -22,18 +24,15 @@ use holdfast_net::{Remote, Target};
 use holdfast_proto as proto;
 use holdfast_proto::call::Method;
 use holdfast_server_health::{
-    Liveness, disk_faults,
+    Liveness,
     model::{DeviceOrder, DutyOrder},
 };
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 type Said = Result<String, AdminError>;
 
 /// Longer than a host waits for its disk, so that its error arrives.
 const ACKNOWLEDGE_TIMEOUT: Duration = Duration::from_secs(35);
-
-/// How long a disk that was just removed, or whose host was just stopped, can still count as working.
-const FAILURE_NOTICED: Duration = Duration::from_secs(15);
 
 impl Admin {
     /// Asks a device's host to reset its count of read errors.
@@ -89,30 +88,9 @@ impl Cluster {
             .ok_or_else(|| AdminError::new(Code::DeviceNotFound, format!("there is no device {id}")))
     }
 
-    /// Refuses a device that works. Its permission to be replaced would last until the disk is not mounted one day.
-    async fn check_has_failed(&self, id: DeviceId, device: &Device) -> Result<(), AdminError> {
-        let deadline = Instant::now() + FAILURE_NOTICED;
-        while Instant::now() < deadline {
-            let health = self.health().await?;
-            let live = Liveness::new(&self.topology, &health);
-            if !live.is_up(id) || !disk_faults::of(&live, id, device).is_empty() {
-                return Ok(());
-            }
-            tokio::time::sleep(Duration::from_millis(500)).await;
-        }
-        let message = format!(
-            "device {id} works, so nothing was changed: find the failed one with \"holdfast device list\". \
-             Confirm a replacement after the swap, or pass --force"
-        );
-        fail(Code::Conflict, message)
-    }
-
     /// Changes what becomes of a device.
     pub async fn order_device(&self, id: u32, order: &DeviceOrder) -> Said {
         let (id, device) = self.device(id)?;
-        if order.replaceable && !order.force {
-            self.check_has_failed(id, device).await?;
-        }
         let mut said = Vec::new();
         if let Some(weight) = order.weight {
             self.order(Command::Reweigh { id, weight }).await?;
@@ -140,6 +118,15 @@ impl Cluster {
         if order.replaceable {
             self.order(Command::AllowReplacement { id }).await?;
             said.push(format!("device {id} can now be replaced by an empty disk"));
+            if self.health().await.is_ok_and(|health| Liveness::new(&self.topology, &health).is_up(id))
+                && self.metadata().has_version(REPLACEMENTS_EXPIRE).await.unwrap_or_default()
+            {
+                said.push(format!(
+                    "Its old disk was in service a moment ago. If it stays so for {} hours, the permission ends. Check \
+                     with \"holdfast device list\" that you named the right device",
+                    REPLACEMENT_PERIOD.as_secs() / 3600
+                ));
+            }
         }
         if let Some(duty) = order.duty {
             let (duty, text) = match duty {

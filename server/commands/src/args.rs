@@ -429,9 +429,6 @@ pub enum DeviceCommand {
     Replace {
         /// Device ID, from "holdfast device list"
         device: u32,
-        /// Even if the device still works; the next empty directory in its place is formatted, whenever that is
-        #[arg(long)]
-        force: bool,
     },
     /// Clear the warning about a device's read errors, until the next error
     Acknowledge {

@@ -127,9 +127,7 @@ impl Connection {
             DeviceCommand::Remove { device, force } => {
                 (device, DeviceOrder { force, ..duty(DutyOrder::Removed) })
             }
-            DeviceCommand::Replace { device, force } => {
-                (device, DeviceOrder { replaceable: true, force, ..nothing })
-            }
+            DeviceCommand::Replace { device } => (device, DeviceOrder { replaceable: true, ..nothing }),
             DeviceCommand::Class { device, class } => {
                 let class = class.filter(|class| class != "none").unwrap_or_default();
                 (device, DeviceOrder { class: Some(class), ..nothing })

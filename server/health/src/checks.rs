@@ -191,7 +191,12 @@ impl<'a> Checks<'a> {
             let action = format!(
                 "check the mount and the host's log; after swapping the disk, run `holdfast device replace {id}`"
             );
-            return reason(Code::DeviceDown, "is out of service", &action);
+            let cause = self.live.open_error(device.host, id).map(|error| format!(": {error}"));
+            return reason(
+                Code::DeviceDown,
+                &format!("is out of service{}", cause.unwrap_or_default()),
+                &action,
+            );
         }
         let beat = self.live.beat(id)?;
         let grow = "delete data, or add a disk with `holdfast device add HOST DIR`";

@@ -409,6 +409,12 @@ impl<'a> Liveness<'a> {
         found.map(|path| path.path.as_str())
     }
 
+    /// Why its host cannot open a device.
+    pub fn open_error(&self, host: HostId, id: DeviceId) -> Option<&'a str> {
+        let found = self.host_facts(host)?.paths.iter().find(|path| path.device == id.0)?;
+        Some(found.error.as_str()).filter(|error| !error.is_empty())
+    }
+
     /// The devices that cannot be read, except those for which the backup stands in.
     pub fn unreachable(&self) -> Vec<DeviceId> {
         self.topology

@@ -325,7 +325,7 @@ pub struct DeviceOrder {
     /// An empty disk may take its place.
     #[serde(default)]
     pub replaceable: bool,
-    /// Removes it though shards are on it, or makes it replaceable though it works.
+    /// Removes it though shards are on it.
     #[serde(default)]
     pub force: bool,
 }

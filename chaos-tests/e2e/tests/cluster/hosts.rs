@@ -93,9 +93,11 @@ fn no_disk_enters_service_without_an_order_and_a_dead_one_fails_alone() {
     fs::remove_dir_all(host.disk(1)).expect("a removal");
     host.start(&[]);
     assert!(!host.disk(1).exists() && host.log().contains("holdfast device replace 1"), "{}", host.log());
-    operator.until("the other disk is up", |status| device(status, "0")["up"] == true);
-    assert!(operator.refused(&["device", "replace", "0"]).contains("device 0 works"));
-    operator.order(&["device", "replace", "1"]);
+    operator.until("the other disk is up, and the status says why this one is not", |status| {
+        device(status, "0")["up"] == true && status["problems"].to_string().contains("is empty, but device 1")
+    });
+    assert!(operator.order(&["device", "replace", "0"]).contains("was in service"));
+    assert!(!operator.order(&["device", "replace", "1"]).contains("was in service"));
     operator.until_healthy();
     assert_ne!(add(), removed);
     check(&operator.client(&host));

@@ -110,6 +110,10 @@ impl<V: View + ?Sized> Tx<'_, V> {
         let key = keys::device(id);
         let mut device: Device = self.read(&key)?.ok_or(Rejection::NoSuchDevice)?;
         if device.incarnation == incarnation {
+            // The host reports that the old disk has stayed.
+            if device.replaceable && self.header.cluster_version >= cluster_version::REPLACEMENTS_EXPIRE {
+                self.write(key, &Device { replaceable: false, ..device });
+            }
             return Ok(Outcome::Done);
         }
         // In a cluster an empty disk, or an old one that comes back, takes a slot only by an operator's word.

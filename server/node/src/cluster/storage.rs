@@ -61,6 +61,11 @@ impl Shelf {
         self.opener.monitor(id).is_hung() || self.find(id, false).is_some_and(|device| device.hangs())
     }
 
+    /// Why the last attempt to open a device failed.
+    pub fn open_error(&self, id: DeviceId) -> Option<String> {
+        self.disks.get()?.open_errors().get(&id).cloned()
+    }
+
     /// From now on these are in service.
     pub fn serve(&self, slots: DeviceSlots, disks: Arc<Disks>) {
         let _served_before = self.slots.set(slots);
@@ -111,6 +116,7 @@ pub struct Disks {
     seen: Seen,
     opener: Arc<Opener>,
     dirs: Mutex<BTreeMap<DeviceId, PathBuf>>,
+    open_errors: Mutex<BTreeMap<DeviceId, String>>,
     /// Held while a disk is added.
     adding: tokio::sync::Mutex<()>,
 }
@@ -128,7 +134,12 @@ impl Disks {
         opener: Arc<Opener>,
     ) -> Result<Self, SystemError> {
         let dirs = Mutex::new(assign(&config, opener.cluster(), host, &seen.load())?);
-        Ok(Self { config, host, meta, seen, opener, dirs, adding: tokio::sync::Mutex::default() })
+        let (open_errors, adding) = Default::default();
+        Ok(Self { config, host, meta, seen, opener, dirs, open_errors, adding })
+    }
+
+    fn open_errors(&self) -> MutexGuard<'_, BTreeMap<DeviceId, String>> {
+        self.open_errors.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn dirs(&self) -> MutexGuard<'_, BTreeMap<DeviceId, PathBuf>> {
@@ -140,6 +151,15 @@ impl Disks {
     /// # Errors
     /// Where it is another, or cannot be opened.
     pub fn open(&self, slot: DeviceId) -> Result<Device, DeviceError> {
+        let opened = self.open_known(slot);
+        match &opened {
+            Ok(_) => self.open_errors().remove(&slot),
+            Err(error) => self.open_errors().insert(slot, error.to_string()),
+        };
+        opened
+    }
+
+    fn open_known(&self, slot: DeviceId) -> Result<Device, DeviceError> {
         let dir = self.dirs().get(&slot).cloned().unwrap_or_default();
         let early = self.opener.take_early(&dir);
         let topology = self.seen.load();

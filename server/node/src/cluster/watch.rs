@@ -132,6 +132,7 @@ impl Watch {
             device: id.0,
             path: dir.display().to_string(),
             hung: self.shelf.is_hung(id),
+            error: self.shelf.open_error(id).unwrap_or_default(),
         });
         let (rebuilt_bytes, time) =
             self.upkeep.get().map(|upkeep| upkeep.done.rebuild_timer.totals()).unwrap_or_default();

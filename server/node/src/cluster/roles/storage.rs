@@ -37,6 +37,7 @@ impl Host {
             open_device,
             scrub_period: self.config.scrub_period,
             reconcile_every: RECONCILE_EVERY,
+            replacement_period: holdfast_core::limits::REPLACEMENT_PERIOD,
         };
         let maintenance = Maintenance::new(engine, config);
         let _set_before = self.watch.upkeep.set(maintenance.upkeep().clone());
