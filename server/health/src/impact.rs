@@ -62,6 +62,14 @@ impl Loss {
         }
     }
 
+    /// Adds the slow devices, if others are lost. Requests would have to wait for them, and can time out.
+    pub fn add_slow_devices(&mut self, facts: &Facts) {
+        if !self.devices.is_empty() {
+            let (live, all) = (facts.liveness(), facts.topology.devices.iter().map(|(id, _)| *id));
+            self.devices.extend(all.filter(|id| live.beat(*id).is_some_and(|beat| beat.slow)));
+        }
+    }
+
     /// Marks the hosts and devices as stopped. The caller must count the damaged packs again.
     pub fn apply(&self, facts: &mut Facts) {
         for host in &mut facts.heartbeats.hosts {

@@ -122,6 +122,10 @@ pub(super) fn explain(
     let (action, wait) = if 2 * up > all {
         message += ", but they have no leader";
         ("check the network between the members, and their logs", ELECTION_WAIT)
+    } else if all == 1 {
+        let action = "start the server (with the Debian package: `sudo systemctl start holdfast`), or see its log; if its \
+         metadata is lost, see `holdfast recover --help`";
+        (action, MINORITY_WAIT)
     } else {
         let action = "start the members that are down, or check the network; if they are permanently lost, see \
          `holdfast recover --help`";

@@ -59,6 +59,22 @@ fn lose(facts: &Facts, names: &[&str]) -> Impact {
 }
 
 #[test]
+fn a_host_cannot_stop_if_writes_would_need_a_slow_disk() {
+    let mut facts = cluster(3, 2, "3+3", FailureDomain::Node);
+    let hosts = Vec::from_iter(facts.topology.hosts.iter().map(|(id, _)| *id));
+    let can_stop = |facts: &Facts, host| {
+        let (mut facts, mut loss) = (facts.clone(), Loss::default());
+        loss.add_host(&facts.topology, host);
+        loss.add_slow_devices(&facts);
+        loss.apply(&mut facts);
+        Impact::of(&facts, &loss).ok
+    };
+    assert!(hosts.iter().all(|host| can_stop(&facts, *host)));
+    facts.heartbeats.devices[0].beat.as_mut().unwrap().slow = true;
+    assert_eq!(Vec::from_iter(hosts.iter().map(|host| can_stop(&facts, *host))), [true, false, false]);
+}
+
+#[test]
 fn the_layout_is_a_problem_only_if_a_safer_one_fits() {
     assert_eq!(codes(&cluster(1, 6, "4+2", FailureDomain::Device)), []);
     let tight = cluster(3, 2, "4+2", FailureDomain::Node);
@@ -195,4 +211,13 @@ fn every_code_is_documented() {
     for code in Code::ALL {
         assert!(manual.contains(&format!("`{}`", code.name())), "{}", code.name());
     }
+}
+
+#[test]
+fn a_stopped_single_host_gets_no_advice_for_a_cluster() {
+    let action = |members| {
+        let (addresses, answers) = (vec![String::new(); members], vec![Err("refused".to_owned()); members]);
+        super::quorum::explain(&addresses, &answers).unwrap().0.reason.action
+    };
+    assert!(action(1).starts_with("start the server") && action(3).starts_with("start the members"));
 }
