@@ -103,7 +103,13 @@ pub(super) async fn prepare_hand_over(meta: &Meta, bucket: BucketId, to: &str) -
         }
     }
     let issuer = if identities.is_enabled(&owner) { to.to_owned() } else { owner.clone() };
-    submit(meta, Command::ChangeShares { bucket, change: ShareChange::HandOver { owner, issuer } }).await
+    // A second change removes the shares that the new owner had received. Those of a group can be its members' role.
+    let own_shares = identities.has_user(to).then(|| (to.to_owned(), to.to_owned()));
+    for (owner, issuer) in [(owner, issuer)].into_iter().chain(own_shares) {
+        submit(meta, Command::ChangeShares { bucket, change: ShareChange::HandOver { owner, issuer } })
+            .await?;
+    }
+    Ok(())
 }
 
 impl Admin {

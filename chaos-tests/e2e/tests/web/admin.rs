@@ -93,6 +93,11 @@ fn a_leavers_space_is_handed_over_and_every_look_at_its_files_is_audited() {
     let log = ok(admin.admin("GET", "/audit?actor=admin&action=bucket", Value::Null));
     assert_eq!(each(&log["entries"], "action"), ["bucket.presign", "bucket.list-objects"]);
 
+    ok(alice.json(
+        "PUT",
+        "/shares",
+        json!({ "space": "docs", "path": "=plans", "user": "bob", "role": "viewer" }),
+    ));
     ok(admin.admin("DELETE", "/users/alice", Value::Null));
     assert!(refused(admin.admin("DELETE", "/buckets/docs", Value::Null), 409).contains("still holds"));
     // The empty name is the root account's in the metadata.
@@ -103,6 +108,7 @@ fn a_leavers_space_is_handed_over_and_every_look_at_its_files_is_audited() {
     assert_eq!(String::from_utf8_lossy(&handed.stdout).trim(), r#"["docs"]"#, "{handed:?}");
     assert_eq!(bob.get("/content", &[("space", "docs"), ("path", "=plans/a.txt")]).text(), "text");
     bob.put("docs", "=plans/a.txt", b"changed");
+    assert_eq!(ok(admin.admin("GET", "/shares", Value::Null)), json!([]), "an owner needs no share");
 }
 
 #[test]
