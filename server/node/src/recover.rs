@@ -58,6 +58,9 @@ const SKIPPED_HOSTS: u64 = 1000;
 /// Epochs that placement groups skip: more than any group can have gone through unarchived.
 const SKIPPED_EPOCHS: u64 = 1 << 20;
 
+/// Follows a command that starts the host.
+const WITH_PACKAGE: &str = "(with the Debian package: \"sudo systemctl start holdfast\")";
+
 /// The name of a single host.
 const SINGLE_HOST: &str = "local";
 
@@ -233,7 +236,7 @@ async fn recover_single(
     recovering.finish()?;
     println!(
         "The metadata is recovered. Start the host as before, with \"holdfast dev --data {}\" or \
-         \"holdfast server\".",
+         \"holdfast server\" {WITH_PACKAGE}.",
         data.display()
     );
     if !has_root_key {
@@ -376,8 +379,8 @@ async fn recover_host(
     // Written last: what has an identity is whole.
     identity.write(&config.data)?;
     println!(
-        "Recovered as host {id}. Start it with \"holdfast server --config FILE\". To make other hosts \
-         members again, use \"holdfast node rejoin NAME --meta\"."
+        "Recovered as host {id}. Start it with \"holdfast server --config FILE\" {WITH_PACKAGE}. To make \
+         other hosts members again, use \"holdfast node rejoin NAME --meta\"."
     );
     println!(
         "If other hosts do not find this host, set members = [\"{}\"] in their configuration.",

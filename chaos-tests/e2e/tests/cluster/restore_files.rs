@@ -106,6 +106,7 @@ fn a_purged_folder_comes_back_with_its_versions_and_nothing_is_overwritten() {
     client.put("/docs/plans/a.txt", b"edited");
     let (_, beside) = restore(&["docs/plans"]);
     assert_eq!(describe(&client, "docs", beside["to_path"].as_str().expect("a path")), original);
+    assert!(beside["notes"].to_string().contains("the files get a new one"), "{beside:#}");
     let to = format!("docs/{}", beside["to_path"].as_str().expect("a path"));
     assert_eq!(restore(&["docs/plans", "--to", &to]).1["versions"], 0, "a repetition writes nothing");
     let (succeeded, job) = restore(&["docs/plans", "--to", "docs/plans"]);

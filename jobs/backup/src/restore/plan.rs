@@ -330,7 +330,15 @@ pub async fn start(meta: &Meta, opened: &Opened, new: NewRestore) -> Result<Rest
         ..RestoreJob::default()
     };
     (job.to_bucket, job.to_path) = match to.as_deref().map(|to| to.split_once('/').unwrap_or((to, ""))) {
-        None => default_place(meta, opened, &job, &source).await?,
+        None => {
+            let (bucket, path) = default_place(meta, opened, &job, &source).await?;
+            if (&bucket, &path) != (&job.bucket, &job.path) {
+                let note = "The original path is in use or in the trash, so the files get a new one. To restore to the \
+                            original path, name it with --to.";
+                job.notes.push(note.to_owned());
+            }
+            (bucket, path)
+        }
         Some((_, path))
             if path != job.path && path.split_terminator('/').any(|name| ["", ".", ".."].contains(&name)) =>
         {

@@ -127,9 +127,9 @@ pub(super) fn recovery_key_dir(given: &Path) -> Result<PathBuf, AdminError> {
 
 pub(super) fn no_identity(dir: &Path) -> AdminError {
     AdminError::invalid(format!(
-        "{} holds no operator identity. Name the server: --data DIR for one on this host, --operator DIR with the directory \
-         from \"holdfast cluster init\", or --admin URL. With the Debian package, run \"sudo -u holdfast holdfast ...\". \
-         A server that starts for the first time takes a few seconds to create its identity",
+        "{} holds no operator identity. If the server is starting for the first time, try again in a few seconds. \
+         Otherwise name the server: --data DIR for one on this host, --operator DIR with the directory from \"holdfast \
+         cluster init\", or --admin URL. With the Debian package, run \"sudo -u holdfast holdfast ...\"",
         dir.display()
     ))
 }

@@ -172,7 +172,7 @@ pub struct RestoreArgs {
     pub path: String,
     #[command(flatten)]
     pub time: TimeArgs,
-    /// Destination [default: the original place if it is free, and otherwise a new name beside it]
+    /// Destination [default: the original place, or a new name beside it if that is in use or in the trash]
     #[arg(long, value_name = "BUCKET[/PATH]")]
     pub to: Option<String>,
     /// Restore over files that exist, in the original place unless --to is given; their content stays as an older version

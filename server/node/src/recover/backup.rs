@@ -216,7 +216,7 @@ async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs)
     }
     let generation = claim(&origin, rand::random(), newest, args.copy).await?;
 
-    println!("Replacing the old hosts and disks with this host.");
+    println!("Entering this host in the restored metadata.");
     let node = start(&recovering.meta)?;
     let (location, keys) = (&source.location, &source.keys);
     let time_ms = summary.time_ms;
@@ -236,7 +236,7 @@ async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs)
 
     losses.iter().for_each(|loss| println!("Lost: {loss}."));
     println!("\nRestored to {}. Next steps:", show_time(summary.time_ms));
-    let mut steps = destination.first_steps(&pools);
+    let mut steps = destination.first_steps(&pools, args.copy);
     steps.splice(0..0, secret_warning);
     if summary.needs_vault {
         let dev = if args.data.is_some() {

@@ -3,7 +3,7 @@
 use super::{failed, summary::RestoredPool};
 use crate::{
     cluster::found::{issue_host, issue_operator},
-    recover::{self, devices_below, single_host_record},
+    recover::{self, WITH_PACKAGE, devices_below, single_host_record},
     system::{SystemError, io_at, lock, refuse},
 };
 use holdfast_core::{ids::HostId, roles::Role, topology::FailureDomain};
@@ -190,8 +190,9 @@ impl Destination {
     }
 
     /// The steps that bring the restored pools into service.
-    pub fn first_steps(&self, pools: &[RestoredPool]) -> Vec<String> {
-        let mut steps = vec![format!("Start this host: {}", self.start)];
+    pub fn first_steps(&self, pools: &[RestoredPool], is_copy: bool) -> Vec<String> {
+        let hint = if is_copy { "(on the original's machine, give it other ports)" } else { WITH_PACKAGE };
+        let mut steps = vec![format!("Start this host: {} {hint}", self.start)];
         let needs = pools.iter().map(RestoredPool::needs).collect::<Vec<_>>().join(" ");
         let Some(ClusterHost { config, operator }) = &self.cluster else {
             steps[0] += &format!(

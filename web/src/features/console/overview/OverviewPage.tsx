@@ -24,7 +24,7 @@ function OutageGuide() {
         <li>{t('Stay signed in: you cannot sign in again until the quorum is back.')}</li>
         <li>{t('Start the members that are down. This page continues by itself when they answer.')}</li>
         <li>
-          {rich('If they are lost for good, <link>recover the metadata</link>.', {
+          {rich('If the members are lost for good, <link>recover the metadata</link>.', {
             link: (text) => (
               <Link href={manualUrl('operations/recovery.html')} target="_blank">
                 {text}
