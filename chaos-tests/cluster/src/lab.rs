@@ -338,6 +338,12 @@ impl Lab {
         self.command(&[args, &["--operator", &self.operator()]].concat())
     }
 
+    /// Runs an operator's command, and parses its JSON.
+    pub(crate) fn order_json(&self, args: &[&str]) -> Result<serde_json::Value, String> {
+        let text = self.order(&[args, &["--json"]].concat())?;
+        serde_json::from_str(&text).map_err(|error| format!("{args:?} printed no JSON: {error}"))
+    }
+
     /// Runs `holdfast` without selecting a server. The operator has the first host's release.
     pub(crate) fn command(&self, args: &[&str]) -> Result<String, String> {
         run_with(self.operator_clock.as_ref(), &self.hosts[0].server.program.display().to_string(), args)
@@ -464,8 +470,8 @@ impl Lab {
 
     /// A storage node's devices, as `device list` shows them.
     pub fn devices(&self, at: usize) -> Vec<serde_json::Value> {
-        let text = self.order(&["device", "list", "--json"]).unwrap_or_default();
-        let devices: Vec<serde_json::Value> = serde_json::from_str(&text).unwrap_or_default();
+        let devices = self.order_json(&["device", "list"]).unwrap_or_default();
+        let devices: Vec<serde_json::Value> = serde_json::from_value(devices).unwrap_or_default();
         devices
             .into_iter()
             .filter(|it| it["host"] == self.hosts[at].name.as_str() && it["duty"] != "removed")
@@ -479,7 +485,7 @@ impl Lab {
     }
 
     pub fn status(&self) -> Option<serde_json::Value> {
-        serde_json::from_str(&self.order(&["status", "--json"]).ok()?).ok()
+        self.order_json(&["status"]).ok()
     }
 
     pub fn is_healthy(&self) -> bool {

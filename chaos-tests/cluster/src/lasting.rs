@@ -88,8 +88,8 @@ impl Scenario<'_> {
     }
 
     fn leader(&self) -> Result<usize, String> {
-        let members = self.lab.order(&["meta", "members", "--json"])?;
-        let members: Vec<Value> = serde_json::from_str(&members).map_err(|error| error.to_string())?;
+        let members = self.lab.order_json(&["meta", "members"])?;
+        let members = members.as_array().ok_or("`meta members` printed no list")?;
         let leads = |name: &str| members.iter().any(|it| it["leads"] == true && it["name"] == name);
         self.lab.hosts.iter().position(|host| leads(&host.name)).ok_or_else(|| "no member leads".to_owned())
     }

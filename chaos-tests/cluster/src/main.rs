@@ -2,7 +2,7 @@
 //! command checks a cluster that already runs.
 
 use clap::{Parser, Subcommand, builder::PossibleValuesParser};
-use holdfast_chaos_tests_cluster::{Plan, can_run, fault_names, paths, rehearsal, run, verify};
+use holdfast_chaos_tests_cluster::{Plan, fault_names, paths, rehearsal, run, verify};
 use std::{path::PathBuf, process::ExitCode, time::Duration};
 
 /// Run a cluster in network namespaces under faults, and check for lost writes and stale reads
@@ -53,11 +53,7 @@ fn main() -> ExitCode {
         Some(Command::Rehearse(options)) => return ExitCode::from(rehearsal::main(options)),
         None => {}
     }
-    let ready = paths::check_dir(&args.dir)
-        .and_then(|()| paths::check_report(&args.report, "# Chaos, seed "))
-        .and_then(|()| can_run())
-        .and_then(|()| paths::reset_dir(&args.dir));
-    if let Err(error) = ready {
+    if let Err(error) = paths::prepare_run(&args.dir, &args.report, "# Chaos, seed ") {
         eprintln!("holdfast-chaos: {error}");
         return ExitCode::from(2);
     }

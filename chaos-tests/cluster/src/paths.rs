@@ -9,6 +9,17 @@ use std::{
 /// The file that marks a directory as created by this tool.
 const MARKER: &str = ".holdfast-chaos";
 
+/// Empties `dir` for a run, once it is clear that the run can start and can write a report with this `title`.
+///
+/// # Errors
+/// With what is in the way.
+pub fn prepare_run(dir: &Path, report: &Path, title: &str) -> Result<(), String> {
+    check_dir(dir)?;
+    check_report(report, title)?;
+    crate::can_run()?;
+    reset_dir(dir)
+}
+
 /// Checks that `dir` is missing, empty, or left by an earlier run.
 ///
 /// # Errors

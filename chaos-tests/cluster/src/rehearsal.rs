@@ -13,7 +13,7 @@ mod report;
 mod site;
 
 use crate::{
-    Client, Lab, can_run,
+    Client, Lab,
     lab::{Layout, until},
     lasting::{LASTING, Scenario},
     load::Load,
@@ -29,7 +29,6 @@ use rand::{
     seq::{IndexedRandom, SliceRandom},
 };
 use report::{Entry, Report};
-use serde_json::Value;
 use std::{fs, path::PathBuf};
 
 const PARTITIONS: u32 = 2;
@@ -90,10 +89,7 @@ pub struct Options {
 
 /// Runs the rehearsal. Returns the exit code: 1 if it failed, and 2 if it cannot run here.
 pub fn main(options: &Options) -> u8 {
-    let ready = paths::check_dir(&options.dir)
-        .and_then(|()| paths::check_report(&options.report, report::TITLE))
-        .and_then(|()| can_run())
-        .and_then(|()| paths::reset_dir(&options.dir));
+    let ready = paths::prepare_run(&options.dir, &options.report, report::TITLE);
     let year = match ready.and_then(|()| Year::start(options)) {
         Ok(year) => year,
         Err(error) => {
@@ -129,15 +125,9 @@ struct Year {
     report: Report,
 }
 
-/// Runs an operator's command, and parses its JSON.
-fn order_json(lab: &Lab, args: &[&str]) -> Result<Value, String> {
-    let text = lab.order(&[args, &["--json"]].concat())?;
-    serde_json::from_str(&text).map_err(|error| format!("{args:?} printed no JSON: {error}"))
-}
-
 /// Creates an access key, and returns it with its secret.
 fn create_key(lab: &Lab, user: &str) -> Result<(String, String), String> {
-    let key = order_json(lab, &["key", "create", "--user", user])?;
+    let key = lab.order_json(&["key", "create", "--user", user])?;
     let text = |field: &str| key[field].as_str().map(str::to_owned);
     text("access_key").zip(text("secret_key")).ok_or_else(|| "`key create` printed no key".to_owned())
 }

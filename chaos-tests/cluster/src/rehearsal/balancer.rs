@@ -20,6 +20,9 @@ pub fn start(lab: &Lab) -> Result<Daemon, String> {
         [(S3, "http", "roundrobin"), (WEB, "http", "source"), (SYNC, "tcp", "source")]
     {
         config += &format!("listen port-{port}\n mode {mode}\n balance {balance}\n bind {own}:{port}\n");
+        if port == S3 {
+            config += " option http-buffer-request\n";
+        }
         config
             .extend(lab.hosts.iter().map(|host| format!(" server {} {}:{port}\n", host.name, host.address)));
     }

@@ -1,6 +1,6 @@
 //! Events of disks and hosts. The steps are the manual's, or those that the status advises.
 
-use super::{Year, order_json};
+use super::Year;
 use crate::{
     harness::process::pause,
     lab::{Role, run, until},
@@ -93,7 +93,7 @@ pub fn fill_pool(year: &mut Year) -> Result<(), String> {
     year.lab.order(&["backup", "wait", "--timeout", "3m"])?;
     // The devices report their free space every few seconds.
     pause(Duration::from_secs(3));
-    let (devices, mut fillers) = (order_json(&year.lab, &["device", "list"])?, Vec::new());
+    let (devices, mut fillers) = (year.lab.order_json(&["device", "list"])?, Vec::new());
     for mount in year.lab.hosts.iter().flat_map(|host| &host.mounts) {
         let mut serving = devices.as_array().into_iter().flatten().filter(|it| it["duty"] == "serving");
         let device = serving.find(|it| it["path"].as_str() == mount.to_str());

@@ -3,7 +3,6 @@
 use super::{
     Year, create_key,
     office::{Computer, Kind, Office, PASSWORD, SPACE, SharedOffice, retry, with_password},
-    order_json,
 };
 use crate::{
     Client, Lab,
@@ -115,7 +114,7 @@ pub fn leave(year: &mut Year) -> Result<(), String> {
     }
     drop(office);
     year.lab.order(&["user", "sign-out", "dave"])?;
-    let buckets = order_json(&year.lab, &["user", "hand-over", "dave", "--to", "bob"])?;
+    let buckets = year.lab.order_json(&["user", "hand-over", "dave", "--to", "bob"])?;
     year.lab.order(&["user", "delete", "dave"])?;
     if !read(&bob).is_ok_and(|response| response.body == b"signed") {
         return Err("the new owner cannot read the leaver's file".to_owned());

@@ -1,6 +1,6 @@
 //! Events of the whole site: its upgrade, new keys, its loss and its restore. The steps are the manual's.
 
-use super::{Year, hardware::until_ok_to_stop, order_json};
+use super::{Year, hardware::until_ok_to_stop};
 use crate::{
     Client, Lab,
     harness::process::pause,
@@ -129,7 +129,7 @@ pub fn lose(year: &mut Year) -> Result<(), String> {
     year.lab.order(&["backup", "resume-jobs"])?;
     year.lab.order(&["time", "confirm"])?;
     until("the refill", || {
-        order_json(&year.lab, &["backup", "status"]).is_ok_and(|it| it["refill"].is_null())
+        year.lab.order_json(&["backup", "status"]).is_ok_and(|it| it["refill"].is_null())
     })?;
     year.note("the disks are refilled");
     year.scenario(|it| it.until_serving())?;
