@@ -103,6 +103,12 @@ test('an Office file has a thumbnail and a preview, also behind a link @long', a
   await button(page, 'Print layout').click();
   await expect(page.getByRole('group', { name: 'Page 1' })).toContainText('Orders', conversion);
 
+  // Many programs export a web page under this extension. It has no grid, so its printout is shown.
+  await user.api.put(user.space, 'export.xls', '<html><body><table><tr><td>Stock</td></tr></table></body></html>');
+  await button(page, 'Close').click();
+  await openRow(page, 'export.xls');
+  await expect(page.getByRole('group', { name: 'Page 1' })).toContainText('Stock', conversion);
+
   const visitor = await otherPage();
   await visitor.goto(await user.api.createLink(user.space, 'letter.rtf'));
   await expect(visitor.getByRole('group', { name: 'Page 1' })).toContainText('Dear customer', conversion);

@@ -187,4 +187,17 @@ mod tests {
             assert_eq!(monitor.state().read_errors, expected);
         }
     }
+
+    #[test]
+    fn a_failed_probe_takes_the_device_out_of_service_and_is_not_retried() {
+        let (dir, id) = (tempfile::tempdir().unwrap(), holdfast_core::ids::DeviceId(0));
+        let metrics = crate::DeviceSeries::new(&prometheus::Registry::new()).unwrap().of(id);
+        let (device, _) = Device::open(dir.path(), "test", id, Incarnation([1; 16]), metrics).unwrap();
+        let (probe, obstacle) =
+            (|| device.write_note(notes::PROBE, (0, 0), b""), dir.path().join(notes::PROBE));
+        std::fs::create_dir(&obstacle).unwrap();
+        assert!(probe().is_err() && device.has_failed());
+        std::fs::remove_dir(&obstacle).unwrap();
+        assert!(probe().is_err() && !obstacle.exists());
+    }
 }

@@ -67,6 +67,17 @@ def fax() -> bytes:
     return file
 
 
+def long_scan() -> bytes:
+    """501 black pages with a wide white bar at the top left. They take TIFF's eight orientations in turn."""
+    rows = [b"\xff" * 8 + bytes(8)] * 4 + [bytes(16)] * 12
+    file = b"II*\0" + struct.pack("<I", 8 + 256) + b"".join(rows)
+    for page in range(501):
+        tags = [(256, 16), (257, 16), (258, 8), (259, 1), (262, 1), (273, 8), (274, page % 8 + 1), (279, 256)]
+        file += struct.pack("<H", len(tags)) + b"".join(struct.pack("<HHII", tag, 3, 1, n) for tag, n in tags)
+        file += struct.pack("<I", len(file) + 4 if page < 500 else 0)
+    return file
+
+
 def workbook() -> bytes:
     """A sheet with each kind of value, and a hidden one with cells beyond the limits."""
     sheets = [
@@ -124,6 +135,7 @@ SAMPLES = {
     "profile.png": png(BLUE, b"iCCPswapped\0\0" + zlib.compress(swapped_profile())),
     "scan.tiff": tiff(),
     "fax.tif": fax(),
+    "long.tif": long_scan(),
     "orders.xlsx": workbook(),
     "drawing.svg": SVG.encode(),
     "page.pdf": pdf(),

@@ -79,6 +79,23 @@ fn every_format_has_a_thumbnail_and_a_bad_file_costs_only_its_own() {
 }
 
 #[test]
+fn the_pages_of_a_scan_are_upright_and_end_with_a_notice_at_the_limit() {
+    let world = World::new();
+    let (alice, directory) = (Web::alice(&world), world.dir.path());
+    write_samples(directory);
+    alice.put("docs", "long.tif", &fs::read(directory.join("long.tif")).expect("a sample"));
+    let pdf = body(alice.get("/preview", &at("long.tif")), "application/pdf");
+    fs::write(directory.join("long.pdf"), pdf).expect("it is written");
+    let pages = run(directory, "pdftoppm", &["-l", "8", "-gray", "-scale-to", "16", "long.pdf"]);
+    let header = "P5\n16 16\n255\n".len();
+    // Where each orientation puts the end of the bar.
+    let ends = [(6, 1), (9, 1), (9, 14), (6, 14), (1, 6), (14, 6), (14, 9), (1, 9)];
+    let white = |page: &[u8]| ends.iter().position(|(x, y)| page[header + 16 * y + x] > 127);
+    assert_eq!(Vec::from_iter(pages.chunks(header + 256).map(white)), Vec::from_iter((0..8).map(Some)));
+    assert!(run(directory, "pdftotext", &["-f", "500", "long.pdf", "-"]).starts_with(b"Later pages are not"));
+}
+
+#[test]
 fn a_preview_shows_all_pages_and_cells_or_says_what_it_leaves_out() {
     let world = World::new();
     let (alice, directory) = (Web::alice(&world), world.dir.path());
