@@ -40,7 +40,7 @@ pub(crate) struct Connections {
 
 /// The idle connections, which all lead to one gateway. A commit needs the gateway that took the upload, but a load
 /// balancer can choose another for each connection.
-#[derive(Clone, Default)]
+#[derive(Default)]
 struct Pool {
     gateway: Option<u64>,
     idle: Arc<Idle>,

@@ -86,7 +86,6 @@ fn media_type(path: &str) -> &'static str {
         "wasm" => "application/wasm",
         "svg" => "image/svg+xml",
         "png" => "image/png",
-        "woff2" => "font/woff2",
         "txt" => "text/plain; charset=utf-8",
         _ => "application/octet-stream",
     }
@@ -117,8 +116,11 @@ fn page(html: &[u8], base: &BasePath) -> String {
 /// Answers with a file of the manual. The book is read once it is there, which in a checkout can be after the start.
 async fn manual_file(path: &str) -> Response {
     static BOOK: OnceLock<Files> = OnceLock::new();
-    let read = || BOOK.get().or_else(|| manual::directory().map(|dir| BOOK.get_or_init(|| read_files(dir))));
-    let Ok(Some(book)) = tokio::task::spawn_blocking(read).await else {
+    if BOOK.get().is_none() {
+        let read = || manual::directory().map(|dir| BOOK.get_or_init(|| read_files(dir)));
+        let _missing = tokio::task::spawn_blocking(read).await;
+    }
+    let Some(book) = BOOK.get() else {
         let text = "The manual is not installed on this server. It comes with the packages, and in a checkout \
                     \"make manual\" builds it.\n";
         return (StatusCode::NOT_FOUND, text).into_response();

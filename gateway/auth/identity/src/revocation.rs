@@ -64,7 +64,10 @@ pub fn is_key_revoked(records: &Records, access: &str, secret: &str) -> bool {
 }
 
 /// Fails while a host runs that would ignore a record of cluster version `version`.
-pub(crate) async fn require_version(meta: &Meta, version: u32) -> Result<(), IdentityError> {
+///
+/// # Errors
+/// Also if the metadata cannot be read.
+pub async fn require_version(meta: &Meta, version: u32) -> Result<(), IdentityError> {
     match meta.has_version(version).await? {
         true => Ok(()),
         false => {

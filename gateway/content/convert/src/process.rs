@@ -50,7 +50,7 @@ pub(crate) async fn run(
         tokio::task::spawn_blocking(move || supervise(&request, directory.path(), &ours, theirs, &budget));
     let ended =
         tokio::time::timeout(job.wall_time(priority), supervisor).await.map_err(|_| Refusal::TooSlow)?;
-    let (status, mut bytes) = ended.map_err(Refusal::failed)?.map_err(Refusal::failed)??;
+    let (status, mut bytes) = ended.map_err(Refusal::failed)??;
     if bytes.len() > job.output_bytes_max() + 1 {
         return Err(Refusal::TooLarge);
     }
@@ -75,12 +75,12 @@ fn supervise(
     ours: &UnixStream,
     theirs: UnixStream,
     budget: &Budget,
-) -> io::Result<Result<(ExitStatus, Vec<u8>), Refusal>> {
-    ours.set_read_timeout(Some(CHECK_EVERY))?;
+) -> Result<(ExitStatus, Vec<u8>), Refusal> {
+    ours.set_read_timeout(Some(CHECK_EVERY)).map_err(Refusal::failed)?;
     // This path names the running binary even after an upgrade has replaced its file.
     let mut child = Command::new("/proc/self/exe")
         .arg0("holdfast")
-        .args([ARGUMENT, &serde_json::to_string(request)?])
+        .args([ARGUMENT, &serde_json::to_string(request).map_err(Refusal::failed)?])
         .env_clear()
         .envs([("MALLOC_CONF", JEMALLOC_OPTIONS), ("_RJEM_MALLOC_CONF", JEMALLOC_OPTIONS)])
         .current_dir(directory)
@@ -88,25 +88,26 @@ fn supervise(
         .stdin(Stdio::null())
         .stdout(OwnedFd::from(theirs))
         .stderr(Stdio::null())
-        .spawn()?;
+        .spawn()
+        .map_err(Refusal::failed)?;
     let (group, mut bytes) = (Pid::from_child(&child), Vec::new());
     let mut answer = ours.take(request.job.output_bytes_max() as u64 + 2);
     let read = loop {
         match answer.read_to_end(&mut bytes) {
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
-            read => break read.map(|_| Ok(())),
+            read => break read.map_err(Refusal::failed),
         }
         if let Err(refusal) = budget.check(group) {
-            break Ok(Err(refusal));
+            break Err(refusal);
         }
     };
     // The child is not reaped yet, so its id cannot name another group. A child that is exiting keeps its status.
     let _already_ended = kill_process_group(group, Signal::KILL);
     budget.release(group);
-    let status = child.wait()?;
+    let status = child.wait().map_err(Refusal::failed)?;
     // As the first process of a container, the server inherits the child's children.
     while waitpgid(group, WaitOptions::empty()).is_ok() {}
-    Ok(read?.map(|()| (status, bytes)))
+    read.map(|_| (status, bytes))
 }
 
 /// Checks that the bytes have the type that the job asked for.

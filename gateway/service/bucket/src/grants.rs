@@ -14,12 +14,16 @@ pub const OWNER_LINK_POLICY: &str = "owner-link-policy";
 /// Whether `issuer` can give access to a bucket of `owner` now: it is that owner or a manager of that team space, and is
 /// enabled. The shares and links of any other issuer are suspended.
 pub fn may_issue(identities: &Identities, bucket: BucketId, owner: &str, issuer: &str) -> bool {
-    let acts_for_owner = || {
-        identities.principal(issuer).is_some_and(|user| {
-            user.canonical == owner || user.team_role(bucket, owner) == Some(TeamRole::Manager)
-        })
-    };
-    identities.is_enabled(owner) && (issuer == owner || acts_for_owner())
+    identities.is_enabled(owner)
+        && (manages(identities, issuer, bucket, owner)
+            || identities.principal(issuer).is_some_and(|user| user.canonical == owner))
+}
+
+/// Whether a user owns the bucket or manages it for its team, and so needs no share of it.
+pub fn manages(identities: &Identities, user: &str, bucket: BucketId, owner: &str) -> bool {
+    user == owner
+        || identities.principal(user).and_then(|user| user.team_role(bucket, owner))
+            == Some(TeamRole::Manager)
 }
 
 /// One of the bucket's own link policies.

@@ -22,7 +22,7 @@ use holdfast_gateway_bucket::{
     encryption::BY_SYSTEM,
     lifecycle::{KEPT_MAX, SPACING},
 };
-use holdfast_gateway_identity::{Identities, Who, shown, teams::TeamRole};
+use holdfast_gateway_identity::{Who, shown, teams::TeamRole};
 use holdfast_gateway_pipeline::EngineError;
 use holdfast_meta_raft_machine::{
     ask::{AccountOf, BucketById, BucketOwners, GrantingBuckets, UsageOf},
@@ -379,13 +379,6 @@ impl Space {
             removed => Ok(removed?),
         }
     }
-}
-
-/// Whether a user owns the bucket or manages it for its team, and so needs no share of it.
-pub(crate) fn manages(identities: &Identities, user: &str, bucket: BucketId, owner: &str) -> bool {
-    user == owner
-        || identities.principal(user).and_then(|user| user.team_role(bucket, owner))
-            == Some(TeamRole::Manager)
 }
 
 /// The lifecycle rules of a space that keeps so many versions of each file, and perhaps for so many days, as S3 writes them.

@@ -7,7 +7,7 @@ use crate::{
 };
 use holdfast_boxed::boxed;
 use holdfast_core::ids::{NodeId, VersionId};
-use holdfast_gateway_bucket::{ErrorKind, Result};
+use holdfast_gateway_bucket::{ErrorKind, Result, grants};
 use holdfast_gateway_identity::attached::{self, Attached, Edit, Expect, Holder};
 pub use holdfast_gateway_inbox::COMMENT_PREFIX;
 use holdfast_meta_raft_machine::{
@@ -303,7 +303,7 @@ impl Files {
             let Some((name, owner)) = buckets.get(&bucket) else { continue };
             let is_open = !is_suspended(&key) && is_active(&identities, bucket, owner, issuer.as_deref());
             if !is_open
-                || crate::spaces::manages(&identities, &caller.user, bucket, owner)
+                || grants::manages(&identities, &caller.user, bucket, owner)
                 || taken[usize::from(is_file)] == max
             {
                 continue;

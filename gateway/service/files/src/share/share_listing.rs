@@ -4,7 +4,7 @@ use crate::{
     Files, Role, SpaceInfo,
     share::{SHOWN_MAX, issuer::is_active},
 };
-use holdfast_gateway_bucket::Result;
+use holdfast_gateway_bucket::{Result, grants};
 use holdfast_gateway_identity::shown;
 use holdfast_meta_raft_machine::records::Shares;
 use std::collections::BTreeMap;
@@ -35,7 +35,7 @@ impl Files {
         let mut active = Vec::new();
         for (bucket, subject, Shares(shares)) in found {
             let Some((name, owner)) = names.get(&bucket) else { continue };
-            if subject != user && crate::spaces::manages(&identities, user, bucket, owner) {
+            if subject != user && grants::manages(&identities, user, bucket, owner) {
                 continue;
             }
             for share in shares {

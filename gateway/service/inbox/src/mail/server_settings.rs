@@ -8,6 +8,7 @@ use holdfast_gateway_identity::{
     Identities, IdentityError, address,
     attached::{require_available, to_text},
     change::change,
+    revocation::require_version,
     sign_on::is_private_channel,
 };
 use holdfast_meta_raft_machine::cluster_version::TEAMS;
@@ -145,10 +146,8 @@ pub async fn set_settings(meta: &Meta, settings: Option<Settings>) -> Result<(),
     }
     require_available(meta).await?;
     // An older gateway would send the client secret to the mail server.
-    if settings.as_ref().is_some_and(|settings| settings.oauth.is_some()) && !meta.has_version(TEAMS).await? {
-        return Err(IdentityError::Busy(
-            "the cluster is being upgraded: try again after all hosts are upgraded",
-        ));
+    if settings.as_ref().is_some_and(|settings| settings.oauth.is_some()) {
+        require_version(meta, TEAMS).await?;
     }
     let text = settings.as_ref().map(to_text).transpose()?;
     change(meta, |records| {
