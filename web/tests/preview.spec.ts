@@ -104,7 +104,11 @@ test('an Office file has a thumbnail and a preview, also behind a link @long', a
   await expect(page.getByRole('group', { name: 'Page 1' })).toContainText('Orders', conversion);
 
   // Many programs export a web page under this extension. It has no grid, so its printout is shown.
-  await user.api.put(user.space, 'export.xls', '<html><body><table><tr><td>Stock</td></tr></table></body></html>');
+  await user.api.put(
+    user.space,
+    'export.xls',
+    '<html><body><table><tr><td>Stock</td></tr></table></body></html>',
+  );
   await button(page, 'Close').click();
   await openRow(page, 'export.xls');
   await expect(page.getByRole('group', { name: 'Page 1' })).toContainText('Stock', conversion);
