@@ -14,7 +14,7 @@ use std::{
     time::Instant,
 };
 
-/// Opens the device of a slot.
+/// Opens the device of a slot, and logs why it cannot.
 pub type OpenDevice = Arc<dyn Fn(DeviceId) -> Result<Device, DeviceError> + Send + Sync>;
 
 impl Maintenance {
@@ -63,26 +63,14 @@ impl Maintenance {
         let open = self.config.open_device.clone();
         let opened =
             tokio::task::spawn_blocking(move || open(slot)).await.map_err(|_| EngineError::ShuttingDown)?;
-        match opened {
-            Ok(device) => {
-                self.unopened.lock().unwrap_or_else(PoisonError::into_inner).remove(&slot);
-                if !self.admit(&device).await? {
-                    return Ok(false);
-                }
-                self.engine.shared.placement.devices.set(slot, Some(device.clone()));
-                tracing::warn!(device = %slot, "device back in service: missing shards will be rebuilt");
-                self.reconcile(&Arc::new(device), Extent::Whole).await?;
-                Ok(true)
-            }
-            Err(error) => {
-                // It is tried every second, and said once.
-                let mut unopened = self.unopened.lock().unwrap_or_else(PoisonError::into_inner);
-                if unopened.insert(slot, error.to_string()) != Some(error.to_string()) {
-                    tracing::warn!(device = %slot, %error, "cannot open device; will retry");
-                }
-                Ok(false)
-            }
+        let Ok(device) = opened else { return Ok(false) };
+        if !self.admit(&device).await? {
+            return Ok(false);
         }
+        self.engine.shared.placement.devices.set(slot, Some(device.clone()));
+        tracing::warn!(device = %slot, "device back in service: missing shards will be rebuilt");
+        self.reconcile(&Arc::new(device), Extent::Whole).await?;
+        Ok(true)
     }
 
     /// Tells the metadata if another disk stands in the slot; whether it may.

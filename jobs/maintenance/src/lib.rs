@@ -80,8 +80,6 @@ pub struct Maintenance {
     later: Arc<Mutex<BTreeMap<PackId, Instant>>>,
     /// Since when devices are away that may come back.
     away_since: Arc<Mutex<Option<Instant>>>,
-    /// Why devices cannot be opened, as it was said last.
-    unopened: Arc<Mutex<BTreeMap<DeviceId, String>>>,
     /// Devices that are out of service, or back and not yet compared with the metadata.
     out: Arc<Mutex<BTreeSet<DeviceId>>>,
     /// Since when this process has seen each replaceable device in service with its old disk.
@@ -97,7 +95,7 @@ pub struct Maintenance {
 impl Maintenance {
     pub fn new(engine: Engine, config: MaintenanceConfig) -> Self {
         let upkeep = Upkeep::new(engine.foreground().clone());
-        let (later, away_since, unopened, out, unreplaced_since, merge_cursor, degraded) = Default::default();
+        let (later, away_since, out, unreplaced_since, merge_cursor, degraded) = Default::default();
         let (config, refill_slots) = (Arc::new(config), Arc::new(Semaphore::new(REFILL_AT_ONCE)));
         Self {
             engine,
@@ -106,7 +104,6 @@ impl Maintenance {
             later,
             away_since,
             unreplaced_since,
-            unopened,
             out,
             merge_cursor,
             refill_slots,

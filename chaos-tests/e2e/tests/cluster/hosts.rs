@@ -96,6 +96,9 @@ fn no_disk_enters_service_without_an_order_and_a_dead_one_fails_alone() {
     operator.until("the other disk is up, and the status says why this one is not", |status| {
         device(status, "0")["up"] == true && status["problems"].to_string().contains("is empty, but device 1")
     });
+    let status = operator.order(&["status"]);
+    assert!(status.contains("unknown while devices are missing") && status.contains("\nmanual "), "{status}");
+    assert_eq!(host.log().matches("is empty, but device 1").count(), 1, "{}", host.log());
     assert!(operator.order(&["device", "replace", "0"]).contains("was in service"));
     assert!(!operator.order(&["device", "replace", "1"]).contains("was in service"));
     operator.until_healthy();

@@ -151,12 +151,16 @@ impl Disks {
     /// # Errors
     /// Where it is another, or cannot be opened.
     pub fn open(&self, slot: DeviceId) -> Result<Device, DeviceError> {
-        let opened = self.open_known(slot);
-        match &opened {
-            Ok(_) => self.open_errors().remove(&slot),
-            Err(error) => self.open_errors().insert(slot, error.to_string()),
-        };
-        opened
+        let device = self.open_known(slot).inspect_err(|error| self.report(slot, error))?;
+        self.open_errors().remove(&slot);
+        Ok(device)
+    }
+
+    /// Keeps the error for the status. Opening is tried every second, so only a new error is logged.
+    fn report(&self, slot: DeviceId, error: &DeviceError) {
+        if self.open_errors().insert(slot, error.to_string()) != Some(error.to_string()) {
+            tracing::error!(device = %slot, %error, "device out of service");
+        }
     }
 
     fn open_known(&self, slot: DeviceId) -> Result<Device, DeviceError> {
@@ -247,9 +251,7 @@ impl Disks {
                     return Ok(None);
                 }
             };
-            let failed =
-                |error: &DeviceError| tracing::error!(device = %slot, %error, "device out of service");
-            Ok::<_, SystemError>(opened?.inspect_err(failed).ok())
+            Ok::<_, SystemError>(opened?.ok())
         };
         let opened = join_all(ids.iter().map(open)).await;
         self.opener.close_early();
@@ -285,8 +287,9 @@ impl Disks {
         let (this, runtime) = (self.clone(), tokio::runtime::Handle::current());
         let opened = tokio::task::spawn_blocking(move || {
             // The early attempt may hang in this same read, before it knows which device to report.
-            this.opener.monitor(slot).track(|| Superblock::read(&dir))?;
-            runtime.block_on(this.opener.wait_for_early(&dir));
+            if this.opener.monitor(slot).track(|| Superblock::read(&dir)).is_ok() {
+                runtime.block_on(this.opener.wait_for_early(&dir));
+            }
             this.open(slot)
         })
         .await;
