@@ -13,7 +13,7 @@ use holdfast_meta_raft_machine::{
     records::{ARCHIVE_BUCKET, Maintenance},
 };
 use holdfast_server_health::{
-    Facts, assess, clocks,
+    Facts, clocks,
     impact::{Impact, Loss},
 };
 use serde::{Deserialize, Serialize};
@@ -124,13 +124,7 @@ impl Cluster {
         let facts = self.facts().await?;
         facts.maintenance.iter().for_each(|(id, _)| loss.add_host(&self.topology, *id));
         loss.add_slow_devices(&facts);
-        let mut slow = assess(&facts).reasons;
-        slow.retain(|reason| reason.code == holdfast_server_health::Code::DeviceSlow);
-        let mut impact = self.impact(facts, &loss).await?;
-        if !impact.ok {
-            impact.reasons.extend(slow);
-        }
-        Ok(impact)
+        self.impact(facts, &loss).await
     }
 
     pub(crate) async fn require_version(&self, version: u32, what: &str) -> Result<(), AdminError> {

@@ -13,6 +13,8 @@ use utoipa::ToSchema;
 pub struct Loss {
     pub hosts: BTreeSet<HostId>,
     pub devices: BTreeSet<DeviceId>,
+    /// Those of `devices` that are only slow.
+    slow: BTreeSet<DeviceId>,
 }
 
 impl Loss {
@@ -66,7 +68,8 @@ impl Loss {
     pub fn add_slow_devices(&mut self, facts: &Facts) {
         if !self.devices.is_empty() {
             let (live, all) = (facts.liveness(), facts.topology.devices.iter().map(|(id, _)| *id));
-            self.devices.extend(all.filter(|id| live.beat(*id).is_some_and(|beat| beat.slow)));
+            let is_slow = |id: &DeviceId| live.is_up(*id) && live.beat(*id).is_some_and(|beat| beat.slow);
+            self.slow.extend(all.filter(|id| is_slow(id) && self.devices.insert(*id)));
         }
     }
 
@@ -129,9 +132,15 @@ impl Impact {
         let serves = none_of(&[Code::NoQuorum, Code::PartitionUnavailable, Code::NoGateway]);
         let reads = serves && none_of(&[Code::GroupsUnreadable, Code::PacksUnreadable]);
         let writes = serves && none_of(&[Code::WritesRefused, Code::MetadataFull, Code::NoPool]);
+        let (ok, quorum) = (reads && writes, quorum && none_of(&[Code::PartitionUnavailable]));
+        reasons.extend(loss.slow.iter().filter(|_| !ok).map(|id| {
+            let message =
+                format!("device {id} is slow and counts as down: requests that need it can time out");
+            Reason { device: Some(id.0), ..Reason::new(Code::DeviceSlow, message, "see `holdfast status`") }
+        }));
         Self {
-            ok: reads && writes,
-            quorum: quorum && none_of(&[Code::PartitionUnavailable]),
+            ok,
+            quorum,
             reads,
             writes,
             hosts: loss.hosts.iter().map(|id| live.host_name(*id)).collect(),

@@ -62,16 +62,18 @@ fn lose(facts: &Facts, names: &[&str]) -> Impact {
 fn a_host_cannot_stop_if_writes_would_need_a_slow_disk() {
     let mut facts = cluster(3, 2, "3+3", FailureDomain::Node);
     let hosts = Vec::from_iter(facts.topology.hosts.iter().map(|(id, _)| *id));
-    let can_stop = |facts: &Facts, host| {
+    let stop = |facts: &Facts, host| {
         let (mut facts, mut loss) = (facts.clone(), Loss::default());
         loss.add_host(&facts.topology, host);
         loss.add_slow_devices(&facts);
         loss.apply(&mut facts);
-        Impact::of(&facts, &loss).ok
+        Impact::of(&facts, &loss)
     };
-    assert!(hosts.iter().all(|host| can_stop(&facts, *host)));
+    assert!(hosts.iter().all(|host| stop(&facts, *host).ok));
     facts.heartbeats.devices[0].beat.as_mut().unwrap().slow = true;
-    assert_eq!(Vec::from_iter(hosts.iter().map(|host| can_stop(&facts, *host))), [true, false, false]);
+    assert_eq!(Vec::from_iter(hosts.iter().map(|host| stop(&facts, *host).ok)), [true, false, false]);
+    let last_reason = stop(&facts, hosts[1]).reasons.pop().unwrap();
+    assert_eq!((last_reason.code, last_reason.device), (Code::DeviceSlow, Some(10)));
 }
 
 #[test]
