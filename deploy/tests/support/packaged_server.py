@@ -48,6 +48,7 @@ class Client:
         assert script, f"the page loads no script: {page}"
         self.http(f"http://127.0.0.1:9003{script[1]}", "--compressed", "--output", "/dev/null")
         assert 'id="no_quorum"' in self.http("http://127.0.0.1:9003/manual/reference/health.html", "--compressed")
+        assert "Architecture decision records" in self.http("http://127.0.0.1:9003/manual/adr/", "--compressed")
 
     def expect_no_secret(self, log: str) -> None:
         assert "ready s3=" in log, "the log does not show that the server started"

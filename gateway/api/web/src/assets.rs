@@ -125,6 +125,7 @@ async fn manual_file(path: &str) -> Response {
                     \"make manual\" builds it.\n";
         return (StatusCode::NOT_FOUND, text).into_response();
     };
+    let path = &if path.ends_with('/') { format!("{path}index.html") } else { path.to_owned() };
     let Some(content) = book.get(path).and_then(Asset::plain) else {
         return (StatusCode::NOT_FOUND, "Not found.\n").into_response();
     };
