@@ -122,8 +122,8 @@ impl Cluster {
                 && self.metadata().has_version(REPLACEMENTS_EXPIRE).await.unwrap_or_default()
             {
                 said.push(format!(
-                    "Its old disk was in service a moment ago. If it stays so for {} hours, the permission ends. Check \
-                     with \"holdfast device list\" that you named the right device",
+                    "Its old disk was in service a moment ago: check with \"holdfast device list\" that you named the \
+                     right device. If the disk is not swapped within {} hours, you must run this command again",
                     REPLACEMENT_PERIOD.as_secs() / 3600
                 ));
             }

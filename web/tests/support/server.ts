@@ -104,7 +104,8 @@ export async function startServer(base = ''): Promise<Server> {
     async stop() {
       process.off('exit', kill);
       if (kill()) await once(child, 'exit');
-      await rm(directory, { recursive: true, force: true });
+      // A converter ends a moment after its server, and may still write to its scratch directory.
+      await rm(directory, { recursive: true, force: true, maxRetries: 10 });
     },
   };
 }

@@ -80,6 +80,7 @@ fn a_system_whose_metadata_disk_is_lost_comes_back_from_its_devices() {
     assert!(!good && text.contains("the recovery key must be"), "{text}");
     let text = recover(&["--from-devices", "--data", &shown]);
     assert!(text.contains("Restored the metadata up to log entry"), "{text}");
+    assert!(text.contains("systemctl start holdfast"), "{text}");
     let (good, text) = holdfast(&["recover", "--from-devices", "--data", &shown]);
     assert!(!good && text.contains("already holds metadata"), "{text}");
 

@@ -226,6 +226,9 @@ fn a_guest_has_only_what_was_shared_and_finds_nobody() {
     refused(bob.json("PUT", "/shares", share("kim@example.net")), 404);
     assert_eq!(ok(admin.admin("GET", "/guests", Value::Null)), json!([]));
     ok(alice.json("PUT", "/shares", share("bob")));
+    // A share that fails uses up no link, so the next invitation still has one.
+    let missing = json!({ "space": "plans", "path": "gone", "user": "kim@example.net", "role": "editor" });
+    refused(alice.json("PUT", "/shares", missing), 404);
 
     let guest = FrontEnds::new(&world, invite(&alice, &smtp, share("kim@example.net")), "kim@example.net");
     let access = || guest.access(["plans", "plans (design)"], "open", true);

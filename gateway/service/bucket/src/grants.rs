@@ -14,9 +14,12 @@ pub const OWNER_LINK_POLICY: &str = "owner-link-policy";
 /// Whether `issuer` can give access to a bucket of `owner` now: it is that owner or a manager of that team space, and is
 /// enabled. The shares and links of any other issuer are suspended.
 pub fn may_issue(identities: &Identities, bucket: BucketId, owner: &str, issuer: &str) -> bool {
-    identities.is_enabled(owner)
-        && (manages(identities, issuer, bucket, owner)
-            || identities.principal(issuer).is_some_and(|user| user.canonical == owner))
+    let acts_for_owner = || {
+        identities.principal(issuer).is_some_and(|user| {
+            user.canonical == owner || user.team_role(bucket, owner) == Some(TeamRole::Manager)
+        })
+    };
+    identities.is_enabled(owner) && (issuer == owner || acts_for_owner())
 }
 
 /// Whether a user owns the bucket or manages it for its team, and so needs no share of it.

@@ -216,7 +216,7 @@ async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs)
     }
     let generation = claim(&origin, rand::random(), newest, args.copy).await?;
 
-    println!("Entering this host in the restored metadata.");
+    println!("Setting up this host with the restored metadata.");
     let node = start(&recovering.meta)?;
     let (location, keys) = (&source.location, &source.keys);
     let time_ms = summary.time_ms;
