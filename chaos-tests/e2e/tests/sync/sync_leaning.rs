@@ -74,6 +74,8 @@ impl Run {
             let (connection, space) = (door.signed_in(name).await, format!("{name}s"));
             let make = MakeSpace { name: space.clone(), versions: 1000, ..MakeSpace::default() };
             call(&connection, Asked::MakeSpace(make)).await.expect("it is made");
+            // The protection period would keep purged files from the collector.
+            door.server.order(&["protection", "set", &space, "--days", "0"]);
             users.push(User { connection, space, knows: BTreeSet::new(), guests: BTreeSet::new() });
         }
         let (files, receipts, counts) = Default::default();
