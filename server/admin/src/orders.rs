@@ -150,16 +150,32 @@ impl Cluster {
         Ok(said.join("\n"))
     }
 
-    async fn set_duty(&self, id: DeviceId, was: Duty, duty: Duty) -> Result<(), AdminError> {
-        let change = Request::idempotent(Command::ChangeDuty { id, was, duty });
-        let outcome = self.meta.submit(vec![change]).await?.pop();
-        match outcome {
-            // Members of the version before take part.
-            Some(Outcome::Rejected(Rejection::NeedsClusterVersion(_))) => {
-                self.order(Command::SetDuty { id, duty }).await
+    /// Changes a duty that was `was`. The cluster may have marked the device out or in since, which does not stop the
+    /// order. Another operator's change does.
+    async fn set_duty(&self, id: DeviceId, mut was: Duty, duty: Duty) -> Result<(), AdminError> {
+        loop {
+            let change = Request::idempotent(Command::ChangeDuty { id, was, duty });
+            match self.meta.submit(vec![change]).await?.pop() {
+                // Members of the version before take part.
+                Some(Outcome::Rejected(Rejection::NeedsClusterVersion(_))) => {
+                    return self.order(Command::SetDuty { id, duty }).await;
+                }
+                Some(Outcome::Rejected(Rejection::PreconditionFailed)) => {}
+                Some(Outcome::Rejected(rejection)) => return Err(rejection.into()),
+                Some(_) | None => return Ok(()),
             }
-            Some(Outcome::Rejected(rejection)) => Err(rejection.into()),
-            Some(_) | None => Ok(()),
+            let topology = self.meta.refresh().await?;
+            let (_, device) =
+                topology.devices.iter().find(|(known, _)| *known == id).ok_or(Rejection::NoSuchDevice)?;
+            if device.duty == Duty::Removed || ![was, device.duty].contains(&Duty::Out) {
+                return fail(
+                    Code::Conflict,
+                    format!(
+                        "device {id} has just changed its state: check \"holdfast device list\", and try again"
+                    ),
+                );
+            }
+            was = device.duty;
         }
     }
 

@@ -4,6 +4,7 @@ mod access;
 mod apply;
 mod backup;
 mod buckets;
+mod devices;
 mod mail;
 mod routes;
 mod search;
