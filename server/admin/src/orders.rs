@@ -90,7 +90,7 @@ impl Cluster {
 
     /// Changes what becomes of a device.
     pub async fn order_device(&self, id: u32, order: &DeviceOrder) -> Said {
-        let (id, device) = self.device(id)?;
+        let (id, _) = self.device(id)?;
         let mut said = Vec::new();
         if let Some(weight) = order.weight {
             self.order(Command::Reweigh { id, weight }).await?;
@@ -123,7 +123,8 @@ impl Cluster {
             {
                 said.push(format!(
                     "Its old disk was in service a moment ago: check with \"holdfast device list\" that you named the \
-                     right device. If the disk is not swapped within {} hours, you must run this command again",
+                     right device. If that disk stays in service for {} hours, counted anew when its host restarts, you \
+                     must run this command again",
                     REPLACEMENT_PERIOD.as_secs() / 3600
                 ));
             }
@@ -134,26 +135,29 @@ impl Cluster {
                 DutyOrder::Draining => {
                     (Duty::Draining, "is draining: unplug it when \"holdfast device list\" shows it as empty")
                 }
-                DutyOrder::Removed if !order.force && self.uses(id) => {
-                    return fail(
-                        Code::NotEmpty,
-                        format!(
-                            "device {id} still holds shards: drain it first, or pass --force to rebuild them on other devices"
-                        ),
-                    );
-                }
                 DutyOrder::Removed => (Duty::Removed, "was removed from the cluster"),
             };
-            self.set_duty(id, device.duty, duty).await?;
+            self.set_duty(id, duty, order.force).await?;
             said.push(format!("device {id} {text}"));
         }
         Ok(said.join("\n"))
     }
 
-    /// Changes a duty that was `was`. The cluster may have marked the device out or in since, which does not stop the
-    /// order. Another operator's change does.
-    async fn set_duty(&self, id: DeviceId, mut was: Duty, duty: Duty) -> Result<(), AdminError> {
+    /// Changes a device's duty. If that has changed since the look, as when the cluster marks the device out, the
+    /// order is checked again with a new look. Only `force` removes a device that holds shards.
+    async fn set_duty(&self, id: DeviceId, duty: Duty, force: bool) -> Result<(), AdminError> {
+        let mut newer;
+        let mut cluster = self;
         loop {
+            if duty == Duty::Removed && !force && cluster.uses(id) {
+                return fail(
+                    Code::NotEmpty,
+                    format!(
+                        "device {id} still holds shards: drain it first, or pass --force to rebuild them on other devices"
+                    ),
+                );
+            }
+            let was = cluster.device(id.0)?.1.duty;
             let change = Request::idempotent(Command::ChangeDuty { id, was, duty });
             match self.meta.submit(vec![change]).await?.pop() {
                 // Members of the version before take part.
@@ -164,18 +168,14 @@ impl Cluster {
                 Some(Outcome::Rejected(rejection)) => return Err(rejection.into()),
                 Some(_) | None => return Ok(()),
             }
-            let topology = self.meta.refresh().await?;
-            let (_, device) =
-                topology.devices.iter().find(|(known, _)| *known == id).ok_or(Rejection::NoSuchDevice)?;
-            if device.duty == Duty::Removed || ![was, device.duty].contains(&Duty::Out) {
+            newer = Self::look(self.meta.clone(), self.name.clone()).await?;
+            cluster = &newer;
+            if duty != Duty::Removed && cluster.device(id.0)?.1.duty == Duty::Removed {
                 return fail(
                     Code::Conflict,
-                    format!(
-                        "device {id} has just changed its state: check \"holdfast device list\", and try again"
-                    ),
+                    format!("device {id} has just been removed: check \"holdfast device list\""),
                 );
             }
-            was = device.duty;
         }
     }
 
@@ -183,8 +183,8 @@ impl Cluster {
     pub async fn drain_node(&self, node: &str) -> Said {
         let (host, _) = self.host_named(node)?;
         let devices = self.devices_of(host);
-        for (id, duty) in &devices {
-            self.set_duty(*id, *duty, Duty::Draining).await?;
+        for id in &devices {
+            self.set_duty(*id, Duty::Draining, false).await?;
         }
         Ok(format!(
             "{} devices of {node} are draining: unplug them when \"holdfast device list\" shows them as empty",
@@ -196,7 +196,7 @@ impl Cluster {
     pub async fn remove_node(&self, node: &str, force: bool) -> Said {
         let (host, _) = self.host_named(node)?;
         let devices = self.devices_of(host);
-        if !force && devices.iter().any(|(id, _)| self.uses(*id)) {
+        if !force && devices.iter().any(|id| self.uses(*id)) {
             return fail(
                 Code::NotEmpty,
                 format!(
@@ -205,8 +205,8 @@ impl Cluster {
             );
         }
         self.check_members_left(host, node).await?;
-        for (id, duty) in devices {
-            self.set_duty(id, duty, Duty::Removed).await?;
+        for id in devices {
+            self.set_duty(id, Duty::Removed, force).await?;
         }
         self.order(Command::RevokeHost { id: host }).await?;
         Ok(format!("{node} was removed from the cluster and can be unplugged"))
@@ -392,9 +392,9 @@ impl Cluster {
         })
     }
 
-    fn devices_of(&self, host: HostId) -> Vec<(DeviceId, Duty)> {
+    fn devices_of(&self, host: HostId) -> Vec<DeviceId> {
         let devices = self.topology.devices.iter();
         let mine = devices.filter(|(_, device)| device.host == host && device.duty != Duty::Removed);
-        mine.map(|(id, device)| (*id, device.duty)).collect()
+        mine.map(|(id, _)| *id).collect()
     }
 }

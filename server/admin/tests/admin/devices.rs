@@ -7,33 +7,61 @@ use holdfast_meta_raft_machine::{
     records::{DeviceSpec, Duty},
 };
 use holdfast_meta_raft_server::Meta;
-use holdfast_server_admin::{Code, submit};
+use holdfast_server_admin::{Cluster, Code, pools::NewPool, submit};
 use serde_json::json;
 
-#[tokio::test]
-async fn an_order_passes_the_clusters_own_change_but_not_an_operators() {
+const DEVICE: DeviceId = DeviceId(0);
+
+async fn look(service: &Service) -> Cluster {
+    service.admin.look().await.expect("the cluster")
+}
+
+async fn start_with_a_device() -> (Service, Meta) {
     let service = Service::start().await;
-    let look = async || service.admin.look().await.expect("the cluster");
-    let (meta, id) = (Meta::Remote(look().await.meta), DeviceId(0));
+    let meta = Meta::Remote(look(&service).await.meta);
     let place = "z/r/n".parse().expect("a place");
     let device = DeviceSpec { incarnation: Incarnation([1; 16]), place, weight: 1 };
-    submit(&meta, Command::AddDevice { id, host: HostId::LOCAL, device }).await.expect("a device");
+    submit(&meta, Command::AddDevice { id: DEVICE, host: HostId::LOCAL, device }).await.expect("a device");
+    (service, meta)
+}
+
+async fn set_duty(meta: &Meta, duty: Duty) {
+    submit(meta, Command::SetDuty { id: DEVICE, duty }).await.expect("a change");
+}
+
+#[tokio::test]
+async fn an_order_follows_a_change_of_state_but_brings_no_removed_device_back() {
+    let (service, meta) = start_with_a_device().await;
     for (before, meanwhile, order, expected) in [
         (Duty::Out, Duty::Draining, "serving", Duty::Serving),
         (Duty::Serving, Duty::Out, "draining", Duty::Draining),
         (Duty::Serving, Duty::Out, "removed", Duty::Removed),
-        (Duty::Draining, Duty::Serving, "removed", Duty::Serving),
         (Duty::Out, Duty::Removed, "serving", Duty::Removed),
     ] {
-        submit(&meta, Command::SetDuty { id, duty: before }).await.expect("a change");
-        let cluster = look().await;
-        submit(&meta, Command::SetDuty { id, duty: meanwhile }).await.expect("a change");
-        let result = cluster.order_device(id.0, &parse(json!({ "duty": order }))).await;
-        assert_eq!(look().await.topology.devices[0].1.duty, expected, "{result:?}");
+        set_duty(&meta, before).await;
+        let cluster = look(&service).await;
+        set_duty(&meta, meanwhile).await;
+        let result = cluster.order_device(DEVICE.0, &parse(json!({ "duty": order }))).await;
+        assert_eq!(look(&service).await.topology.devices[0].1.duty, expected, "{result:?}");
         if expected == meanwhile {
             assert_eq!(code(result), Code::Conflict);
         } else {
             result.expect("the order passes");
         }
     }
+}
+
+#[tokio::test]
+async fn a_device_that_has_just_returned_and_got_shards_is_not_removed() {
+    let (service, meta) = start_with_a_device().await;
+    set_duty(&meta, Duty::Out).await;
+    let cluster = look(&service).await;
+    set_duty(&meta, Duty::Serving).await;
+    let profile = Some("1+0".parse().expect("a profile"));
+    let pool = NewPool { profile, domain: None, groups: Some(1), class: None, on: None };
+    look(&service).await.create_pool(&pool).await.expect("a pool");
+
+    let result = cluster.order_device(DEVICE.0, &parse(json!({ "duty": "removed" }))).await;
+    assert_eq!(code(result), Code::NotEmpty);
+    assert_eq!(look(&service).await.topology.devices[0].1.duty, Duty::Serving);
 }
