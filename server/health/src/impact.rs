@@ -66,10 +66,15 @@ impl Loss {
 
     /// Adds the slow devices, if others are lost. Requests would have to wait for them, and can time out.
     pub fn add_slow_devices(&mut self, facts: &Facts) {
-        if !self.devices.is_empty() {
-            let (live, all) = (facts.liveness(), facts.topology.devices.iter().map(|(id, _)| *id));
-            let is_slow = |id: &DeviceId| live.is_up(*id) && live.beat(*id).is_some_and(|beat| beat.slow);
-            self.slow.extend(all.filter(|id| is_slow(id) && self.devices.insert(*id)));
+        if self.devices.is_empty() {
+            return;
+        }
+        let live = facts.liveness();
+        for &(id, _) in &facts.topology.devices {
+            let is_slow = live.is_up(id) && live.beat(id).is_some_and(|beat| beat.slow);
+            if is_slow && self.devices.insert(id) {
+                self.slow.insert(id);
+            }
         }
     }
 

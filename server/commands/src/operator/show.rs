@@ -190,6 +190,11 @@ impl Connection {
         }
         say(format!("groups    {}", status.groups));
         match (status.worst_spare, status.unreadable_packs) {
+            (None, _) if status.groups.degraded + status.groups.at_risk + status.groups.unreadable > 0 => {
+                say(
+                    "packs     all were written in full, but some shards may be on devices that are down or out",
+                )
+            }
             (None, _) => say("packs     all complete"),
             (Some(spare), 0) => say(format!(
                 "packs     {} lack shards; the worst can lose {spare} more",

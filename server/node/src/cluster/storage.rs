@@ -287,9 +287,9 @@ impl Disks {
         let (this, runtime) = (self.clone(), tokio::runtime::Handle::current());
         let opened = tokio::task::spawn_blocking(move || {
             // The early attempt may hang in this same read, before it knows which device to report.
-            if this.opener.monitor(slot).track(|| Superblock::read(&dir)).is_ok() {
-                runtime.block_on(this.opener.wait_for_early(&dir));
-            }
+            let read = this.opener.monitor(slot).track(|| Superblock::read(&dir));
+            read.map_err(DeviceError::from).inspect_err(|error| this.report(slot, error))?;
+            runtime.block_on(this.opener.wait_for_early(&dir));
             this.open(slot)
         })
         .await;
