@@ -22,7 +22,7 @@ PROGRAMS_TARGET = programs
 TEST_TARGETS = --bins --tests --bench '*'
 # The regular tests wait much of the time, so more of them run at once than there are cores.
 NEXTEST_TIER = --test-threads $$(($$(nproc) + 2)) $(if $(FILTER),--profile all)
-WEB_TIER = $(if $(FILTER),,--grep-invert @long)
+WEB_TIER = $(if $(FILTER),,--project desktop --project phone --grep-invert @long)
 DEPLOY_TIER = $(if $(FILTER),,-m 'not long')
 FUZZ_SECONDS = 60
 endif
@@ -154,7 +154,7 @@ test-rust: setup-test $(NEEDS_PROGRAMS)
 
 test-partitions: setup-test $(NEEDS_PROGRAMS) ## Run the S3, sync and web suites with their buckets outside partition 0
 	@$(WITH_PROGRAMS) HOLDFAST_TEST_PARTITIONS=3 && $(NEXTEST) --workspace --test s3 --test sync --test web \
-		--test-threads $$(($$(nproc) + 4)) $(if $(FILTER),-E '$(FILTER)')
+		--test-threads $$(($$(nproc) + 4)) --ignore-default-filter -E '$(or $(FILTER),default() | test(/^(front_ends|revocation)::/))'
 
 test-sim: setup-test ## Run the simulators with all their seeds
 	@$(CARGO) nextest run --release --locked --profile all $(SIMULATOR_TESTS)

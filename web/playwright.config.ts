@@ -1,6 +1,8 @@
 import { defineConfig } from '@playwright/test';
 import { launchOptions } from './tests/support/chromium.ts';
 
+const phone = { viewport: { width: 360, height: 740 }, isMobile: true, hasTouch: true };
+
 export default defineConfig({
   testDir: 'tests',
   // Each worker has its own server, on free ports and in its own temporary directory.
@@ -18,10 +20,8 @@ export default defineConfig({
   },
   projects: [
     { name: 'desktop', use: { viewport: { width: 1280, height: 800 } }, grepInvert: /@phone/ },
-    {
-      name: 'phone',
-      use: { viewport: { width: 360, height: 740 }, isMobile: true, hasTouch: true },
-      grepInvert: /@desktop/,
-    },
+    { name: 'phone', use: phone, grep: /@phone/ },
+    // Tests without a tag for a screen run on both, but `make test` leaves this project out.
+    { name: 'also-phone', use: phone, grepInvert: /@desktop|@phone/ },
   ],
 });

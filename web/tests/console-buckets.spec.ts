@@ -29,7 +29,7 @@ function awsCli(endpoint: string, directory: string, accessKey: string, secretKe
 
 // On a shared server, other tests' users could be the busiest.
 freshTest(
-  'a bucket, user, policy and key from the console work with the aws CLI',
+  'a bucket, user, policy and key from the console work with the aws CLI @long',
   DESKTOP,
   async ({ page, fresh: server }) => {
     const dialog = page.getByRole('dialog');

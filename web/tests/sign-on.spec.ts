@@ -32,7 +32,7 @@ async function signInAtProvider(page: Page, account: string) {
 const recoveryCodes = (page: Page) =>
   page.getByRole('list', { name: 'Recovery codes' }).getByRole('listitem');
 
-test('single sign-on maps a claim to a group, and an outage locks no administrator out @desktop', async ({
+test('single sign-on maps a claim to a group, and an outage locks no administrator out @desktop @long', async ({
   page,
   user,
   admin,

@@ -33,7 +33,7 @@ async function openLinks(page: Page, name: string) {
   await page.getByRole('tab', { name: 'Links' }).click();
 }
 
-test('two people and a visitor work together', async ({ page, fresh, smtp, otherPage }) => {
+test('two people and a visitor work together @long', async ({ page, fresh, smtp, otherPage }) => {
   test.slow();
   const api = new Api(page.request, fresh);
   await api.setUp('alice');
