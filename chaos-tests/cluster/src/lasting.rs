@@ -208,14 +208,16 @@ impl Scenario<'_> {
     fn data_disk(&mut self, fault: DiskFault, code: &str) -> Result<(), String> {
         let at = self.pick(Role::Storage, None);
         self.break_disk(at, fault)?;
-        let named = self.until_named(&[code], &[at]);
+        // A write that must read first fails too, and takes an unreadable disk out of service.
+        let codes: &[&str] = if fault == Unreadable { &[code, "device_down", "device_out"] } else { &[code] };
+        let named = self.until_named(codes, &[at]);
         let advice = self.check(named);
         self.check_service(at)?;
         match advice {
-            Some(advice) if fault == Unreadable => {
+            _ if fault == Unreadable => {
                 self.lab.faulty_disk(at)?.set(None);
                 // The errors stay in the health until they are acknowledged.
-                self.until_named(&[code], &[at])?;
+                let advice = self.until_named(&[code], &[at])?;
                 self.follow(&advice, "device acknowledge", "")?;
             }
             Some(advice) => self.retire_disk(at, &advice)?,
