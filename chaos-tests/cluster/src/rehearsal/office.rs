@@ -137,12 +137,15 @@ impl Computer {
                 let output = app.arg(self.dir.join("files")).arg(url).output();
                 let output = output.map_err(|error| error.to_string())?;
                 let log = if output.status.success() { "log" } else { "failure.log" };
-                fs::write(self.dir.join(log), [output.stdout, output.stderr].concat())
-                    .map_err(|it| it.to_string())?;
+                let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+                fs::write(self.dir.join(log), &text).map_err(|it| it.to_string())?;
                 if output.status.success() {
                     Ok(())
                 } else {
-                    Err(format!("nextcloudcmd ended with {}", output.status))
+                    let is_cause = |line: &&str| line.contains("[ warning") && line.contains("rror");
+                    let cause = text.lines().rfind(is_cause).and_then(|line| line.split_once("]:"));
+                    let cause = cause.map_or("", |(_, cause)| cause.trim());
+                    Err(format!("nextcloudcmd ended with {}: {cause}", output.status))
                 }
             }
         }
