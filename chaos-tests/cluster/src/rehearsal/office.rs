@@ -143,9 +143,11 @@ impl Computer {
                     Ok(())
                 } else {
                     let is_cause = |line: &&str| line.contains("[ warning") && line.contains("rror");
-                    let cause = text.lines().rfind(is_cause).and_then(|line| line.split_once("]:"));
+                    let line = text.lines().rfind(is_cause).unwrap_or_default();
+                    // Without the file's name, so that the report can count equal causes.
+                    let cause = line.split_once("SyncFileItem::").or_else(|| line.split_once("]:"));
                     let cause = cause.map_or("", |(_, cause)| cause.trim());
-                    Err(format!("nextcloudcmd ended with {}: {cause}", output.status))
+                    Err(format!("nextcloudcmd ended with {}: {cause:.90}", output.status))
                 }
             }
         }
