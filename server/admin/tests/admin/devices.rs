@@ -16,12 +16,15 @@ async fn look(service: &Service) -> Cluster {
     service.admin.look().await.expect("the cluster")
 }
 
-async fn start_with_a_device() -> (Service, Meta) {
+async fn start_with_two_devices() -> (Service, Meta) {
     let service = Service::start().await;
     let meta = Meta::Remote(look(&service).await.meta);
-    let place = "z/r/n".parse().expect("a place");
-    let device = DeviceSpec { incarnation: Incarnation([1; 16]), place, weight: 1 };
-    submit(&meta, Command::AddDevice { id: DEVICE, host: HostId::LOCAL, device }).await.expect("a device");
+    for number in 0..2 {
+        let place = "z/r/n".parse().expect("a place");
+        let device = DeviceSpec { incarnation: Incarnation([number + 1; 16]), place, weight: 1 };
+        let add = Command::AddDevice { id: DeviceId(number.into()), host: HostId::LOCAL, device };
+        submit(&meta, add).await.expect("a device");
+    }
     (service, meta)
 }
 
@@ -31,7 +34,7 @@ async fn set_duty(meta: &Meta, duty: Duty) {
 
 #[tokio::test]
 async fn an_order_follows_a_change_of_state_but_brings_no_removed_device_back() {
-    let (service, meta) = start_with_a_device().await;
+    let (service, meta) = start_with_two_devices().await;
     for (before, meanwhile, order, expected) in [
         (Duty::Out, Duty::Draining, "serving", Duty::Serving),
         (Duty::Serving, Duty::Out, "draining", Duty::Draining),
@@ -53,11 +56,11 @@ async fn an_order_follows_a_change_of_state_but_brings_no_removed_device_back() 
 
 #[tokio::test]
 async fn a_device_that_has_just_returned_and_got_shards_is_not_removed() {
-    let (service, meta) = start_with_a_device().await;
+    let (service, meta) = start_with_two_devices().await;
     set_duty(&meta, Duty::Out).await;
     let cluster = look(&service).await;
     set_duty(&meta, Duty::Serving).await;
-    let profile = Some("1+0".parse().expect("a profile"));
+    let profile = Some("1+1".parse().expect("a profile"));
     let pool = NewPool { profile, domain: None, groups: Some(1), class: None, on: None };
     look(&service).await.create_pool(&pool).await.expect("a pool");
 
