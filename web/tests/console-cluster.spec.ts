@@ -94,7 +94,8 @@ test(
       await button(page, 'Replace').click();
       await expect(dialog).toContainText('storage-2/disk-1');
       await confirm(page, 'Replace');
-      await expect(page.getByRole('button', { name: /^Disk \d+: Serving/ })).toHaveCount(4, {
+      // The disks are directories on this machine, which may be nearly full.
+      await expect(page.getByRole('button', { name: /^Disk \d+: (Serving|Nearly full)/ })).toHaveCount(4, {
         timeout: 30_000,
       });
 

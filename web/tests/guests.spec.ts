@@ -19,7 +19,12 @@ import {
 const ADDRESS = 'carla@client.example';
 const MESSAGE = 'Please check the price.';
 
-test('an invited guest edits and comments until the end date @long', async ({ page, fresh, smtp, otherPage }) => {
+test('an invited guest edits and comments until the end date @long', async ({
+  page,
+  fresh,
+  smtp,
+  otherPage,
+}) => {
   test.slow();
   const operator = await otherPage();
   const admin = new Api(operator.request, fresh);

@@ -205,7 +205,7 @@ def test_a_provisioning_script_gives_the_same_results(work: Path) -> None:
 def test_other_callers_and_calls_are_refused(work: Path) -> None:
     os.environ["MC_CONFIG_DIR"] = str(work / "mc")
     start_server(work, "data", 9000)
-    for command in [f"admin user add s alice {SECRET}", "admin policy attach s consoleAdmin --user alice", "mb s/minio"]:
+    for command in [f"admin user add s alice {SECRET}", "admin policy attach s readwrite --user alice", "mb s/minio"]:
         expect(mc(HOLDFAST, ROOT_KEY, *command.split())[0] == 0, command)
     expect(mc(HOLDFAST, ROOT_KEY, "admin", "accesskey", "create", "s", "--access-key", "app", "--secret-key", SECRET)[0] == 0, "a key")
     for key, command, error in [

@@ -20,6 +20,8 @@ PROMETHEUS = "127.0.0.1:9090"
 OPTIONAL_METRICS = {"holdfast_journal_unread_changes"}
 # These exist only with several partitions.
 OPTIONAL_METRICS |= {"holdfast_partition_up", "holdfast_partition_members_down", "holdfast_partition_busy_percent"}
+# This one exists only while a device has a fault.
+OPTIONAL_METRICS |= {"holdfast_device_fault"}
 
 
 def api(path: str, *options: str) -> Any:
