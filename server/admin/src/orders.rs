@@ -123,8 +123,8 @@ impl Cluster {
             {
                 said.push(format!(
                     "Its old disk was in service a moment ago: check with \"holdfast device list\" that you named the \
-                     right device. If that disk stays in service for {} hours, counted anew when its host restarts, you \
-                     must run this command again",
+                     right device. This confirmation expires when the old disk has been in service for {} hours \
+                     without a restart of its host",
                     REPLACEMENT_PERIOD.as_secs() / 3600
                 ));
             }
@@ -143,8 +143,8 @@ impl Cluster {
         Ok(said.join("\n"))
     }
 
-    /// Changes a device's duty. If that has changed since the look, as when the cluster marks the device out, the
-    /// order is checked again with a new look. Only `force` removes a device that holds shards.
+    /// Changes a device's duty. If the cluster has just marked the device out or in, the order is checked again against
+    /// the new state. Another operator's change is a conflict. Only `force` removes a device that holds shards.
     async fn set_duty(&self, id: DeviceId, duty: Duty, force: bool) -> Result<(), AdminError> {
         let mut newer;
         let mut cluster = self;
@@ -170,10 +170,14 @@ impl Cluster {
             }
             newer = Self::look(self.meta.clone(), self.name.clone()).await?;
             cluster = &newer;
-            if duty != Duty::Removed && cluster.device(id.0)?.1.duty == Duty::Removed {
+            let now = cluster.device(id.0)?.1.duty;
+            let is_automatic = now != Duty::Removed && [was, now].contains(&Duty::Out);
+            if now != duty && !is_automatic {
                 return fail(
                     Code::Conflict,
-                    format!("device {id} has just been removed: check \"holdfast device list\""),
+                    format!(
+                        "device {id} has just changed its state: check \"holdfast device list\", and try again"
+                    ),
                 );
             }
         }

@@ -33,12 +33,13 @@ async fn set_duty(meta: &Meta, duty: Duty) {
 }
 
 #[tokio::test]
-async fn an_order_follows_a_change_of_state_but_brings_no_removed_device_back() {
+async fn an_order_follows_the_clusters_own_change_but_conflicts_with_another_operators() {
     let (service, meta) = start_with_two_devices().await;
     for (before, meanwhile, order, expected) in [
         (Duty::Out, Duty::Draining, "serving", Duty::Serving),
         (Duty::Serving, Duty::Out, "draining", Duty::Draining),
         (Duty::Serving, Duty::Out, "removed", Duty::Removed),
+        (Duty::Draining, Duty::Serving, "removed", Duty::Serving),
         (Duty::Out, Duty::Removed, "serving", Duty::Removed),
     ] {
         set_duty(&meta, before).await;
