@@ -128,6 +128,31 @@ fn one_host_copies_between_partitions_sweeps_only_orphans_and_recovers_from_its_
 }
 
 #[test]
+fn after_a_restart_only_a_new_key_version_waits_for_the_archive() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let data = dir.path().join("data");
+    let put = |server: &Server| {
+        let encrypted = [("x-amz-server-side-encryption", "AES256")];
+        server.client().with_headers("PUT", "/box/empty", &encrypted, b"").status
+    };
+    let server = Server::start(&data, &[]);
+    server.order(&["partition", "add"]);
+    server.client().create_bucket("box");
+    assert_eq!(put(&server), 200);
+    server.kill();
+
+    // Without these devices the archive stalls. An empty object needs no device.
+    for device in ["dev-0", "dev-1"] {
+        fs::rename(data.join("devices").join(device), dir.path().join(device)).expect("a rename");
+    }
+    let server = Server::start(&data, &[]);
+    server.client().create_bucket("not-archived");
+    assert_eq!(put(&server), 200);
+    server.order(&["kms", "key", "rotate", "holdfast/s3"]);
+    eventually("the new version is refused", || put(&server) == 503);
+}
+
+#[test]
 fn a_quota_counts_an_owners_buckets_in_all_partitions() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let server = Server::start(&dir.path().join("data"), &[]);

@@ -323,6 +323,7 @@ mod tests {
             created_ms: 0,
             disabled: false,
             versions,
+            archived_version: None,
         })
     }
 

@@ -11,7 +11,7 @@ use crate::{
 };
 use holdfast_boxed::boxed;
 use holdfast_gateway_common::seal::{Purpose, Seal};
-use holdfast_meta_raft_server::{Meta, MetaError};
+use holdfast_meta_raft_server::{Meta, MetaError, audit_log::outside_action};
 use lru::LruCache;
 use std::{
     collections::HashMap,
@@ -125,14 +125,29 @@ impl Keyring {
         }
         let key = self.find(id)?;
         let number = key.versions.len().saturating_sub(1) as u32;
-        let archived = || self.archived.lock().unwrap_or_else(PoisonError::into_inner);
-        let is_safe = [SESSION_KEY, LINK_KEY, ACME_KEY].contains(&id) || archived().get(id) == Some(&number);
-        if !is_safe {
-            let created_ms = key.versions.last().map_or(0, |version| version.created_ms);
-            self.meta.until_root_archived(created_ms).await?;
-            archived().insert(id.to_owned(), number);
+        if ![SESSION_KEY, LINK_KEY, ACME_KEY].contains(&id) {
+            self.until_archived(&key, number).await?;
         }
         Ok((number, self.open(&key, number).await?))
+    }
+
+    /// Waits until a recovery would find the key's newest version, which is `number`. The key's record keeps the result, so
+    /// that a gateway which starts later can write while the archive is slow or is being rewritten.
+    async fn until_archived(&self, key: &KmsKey, number: u32) -> Result<(), MetaError> {
+        let archived = || self.archived.lock().unwrap_or_else(PoisonError::into_inner);
+        if key.archived_version == Some(number) || archived().get(&key.id) == Some(&number) {
+            return Ok(());
+        }
+        let created_ms = key.versions.last().map_or(0, |version| version.created_ms);
+        let was_checked = self.meta.until_root_archived(created_ms).await?;
+        let is_first = archived().insert(key.id.clone(), number) != Some(number);
+        if was_checked
+            && is_first
+            && let Err(error) = outside_action(kms::mark_archived(&self.meta, &key.id, number)).await
+        {
+            tracing::debug!(key = key.id, %error, "cannot record that a key is archived; the next start checks it again");
+        }
+        Ok(())
     }
 
     /// A version of a key.

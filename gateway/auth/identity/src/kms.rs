@@ -36,6 +36,9 @@ pub struct KmsKey {
     #[serde(default)]
     pub disabled: bool,
     pub versions: Vec<KeyVersion>,
+    /// The newest version that a gateway has found in partition 0's archive.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub archived_version: Option<u32>,
 }
 
 /// The material of one version, wrapped and in hexadecimal.
@@ -110,6 +113,7 @@ impl KmsKey {
             created_ms: first.created_ms,
             disabled: false,
             versions: vec![first],
+            archived_version: None,
         }
     }
 }
@@ -311,6 +315,17 @@ pub async fn rotate(meta: &Meta, id: &str, version: KeyVersion) -> Result<KmsKey
         key.versions.push(version.clone());
         write(records, path(id), &key)?;
         Ok(key)
+    })
+    .await
+}
+
+/// Records that partition 0's archive has a version of a key.
+#[boxed]
+pub(crate) async fn mark_archived(meta: &Meta, id: &str, number: u32) -> Result<(), IdentityError> {
+    change(meta, |records| {
+        let mut key: KmsKey = read(records, &path(id), "key")?;
+        key.archived_version = key.archived_version.max(Some(number));
+        write(records, path(id), &key)
     })
     .await
 }

@@ -130,11 +130,12 @@ impl Meta {
 
     /// Waits until the root's archive has a change that was made at about `made_ms`, if other partitions exist. Their
     /// archives are independent, so a recovery could otherwise keep data and lose the key that encrypts it.
+    /// Returns false if there are no other partitions, so that nothing was checked.
     #[boxed]
-    pub async fn until_root_archived(&self, made_ms: u64) -> Result<(), MetaError> {
-        let Self::Remote(remote) = self else { return Ok(()) };
+    pub async fn until_root_archived(&self, made_ms: u64) -> Result<bool, MetaError> {
+        let Self::Remote(remote) = self else { return Ok(false) };
         if remote.known_partitions().is_empty() {
-            return Ok(());
+            return Ok(false);
         }
         let mut rounds = BTreeSet::new();
         for _ in 0..ARCHIVE_POLLS {
@@ -142,7 +143,7 @@ impl Meta {
             rounds.insert(until_ms);
             // The third round that is seen began after this call did, whatever the clocks say.
             if until_ms > made_ms + CLOCK_MARGIN_MS || (rounds.len() > 2 && until_ms != 0) {
-                return Ok(());
+                return Ok(true);
             }
             tokio::time::sleep(ARCHIVE_POLL_PAUSE).await;
         }
