@@ -304,7 +304,7 @@ impl Lab {
         (1..self.hosts.len()).try_for_each(|at| self.join(at))?;
         let options = ["--profile", "4+2", "--domain", "rack"];
         self.hosts[0].server.create_pool(6, if self.layout == Layout::Office { &[] } else { &options })?;
-        // A cluster is healthy before its last member votes, but could not lose its leader then.
+        // Releases before 0.3.0 are healthy before the last member votes, but could not lose their leader then.
         let members = self.hosts.iter().filter(|host| host.role.has(Role::Meta)).count();
         until("all members to vote", || {
             self.status().is_some_and(|status| status["voters"].as_array().map(Vec::len) == Some(members))

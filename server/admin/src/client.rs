@@ -196,6 +196,7 @@ impl AdminClient {
             .method(method)
             .uri(path)
             .header(header::HOST, "holdfast")
+            .header(header::USER_AGENT, concat!("holdfast/", env!("CARGO_PKG_VERSION")))
             .header(header::CONTENT_TYPE, "application/json");
         let mut request = request.body(Body::from(body)).map_err(internal)?;
         let (status, body) = match &self.transport {

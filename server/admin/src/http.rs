@@ -24,6 +24,7 @@ mod links;
 pub mod local;
 mod mail;
 mod objects;
+mod older_commands;
 mod operations;
 mod partitions;
 mod people;

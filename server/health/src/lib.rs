@@ -63,6 +63,9 @@ macro_rules! codes {
         impl Code {
             pub const ALL: &[Self] = &[$(Self::$variant),*];
 
+            /// Stands for a code of a later release. The reason keeps its own level, message and action.
+            pub const UNKNOWN: Self = Self::MixedVersions;
+
             pub fn name(self) -> &'static str {
                 match self { $(Self::$variant => $name),* }
             }
@@ -94,6 +97,7 @@ codes! {
     KeyServiceFailing "key_service_failing" Warning,
     MemberStopped "member_stopped" Warning,
     MemberStalled "member_stalled" Warning,
+    MemberJoining "member_joining" Warning,
     MetadataDiskSlow "metadata_disk_slow" Warning,
     PartitionDegraded "partition_degraded" Warning,
     ClockSkew "clock_skew" Warning,
@@ -164,8 +168,7 @@ impl Serialize for Code {
 impl<'de> Deserialize<'de> for Code {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let name = String::deserialize(deserializer)?;
-        let code = Self::ALL.iter().copied().find(|code| code.name() == name);
-        code.ok_or_else(|| serde::de::Error::custom(format!("unknown health code {name}")))
+        Ok(Self::ALL.iter().copied().find(|code| code.name() == name).unwrap_or(Self::UNKNOWN))
     }
 }
 

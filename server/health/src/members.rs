@@ -1,4 +1,5 @@
-//! Names the metadata members that run but are sick: their log does not advance, or their disk is slow.
+//! Names the metadata members that run but are not fully in service: they have no vote yet, their log does not advance,
+//! or their disk is slow.
 
 use crate::{Code, Facts, Liveness, Reason, some_of};
 use holdfast_core::ids::{HostId, PartitionId};
@@ -6,6 +7,14 @@ use holdfast_core::ids::{HostId, PartitionId};
 pub(super) fn check(facts: &Facts, live: &Liveness<'_>) -> Vec<Reason> {
     let hosts = facts.topology.hosts.iter().filter(|(_, host)| !host.revoked);
     let mut reasons: Vec<Reason> = hosts.filter_map(|(id, _)| check_host(*id, live)).collect();
+    let is_joining = |id: &HostId| live.is_host_up(*id) && !facts.heartbeats.voters.contains(&id.0);
+    for id in facts.topology.members().map(|(id, _)| id).filter(is_joining) {
+        let name = live.host_name(id);
+        let message = format!("host {name} is a metadata member, but does not vote yet");
+        let action = "wait until it has copied the metadata, and stop no other member meanwhile; if this lasts, check its \
+                      log, its `roles`, and that the leader can connect to it";
+        reasons.push(Reason::new(Code::MemberJoining, message, action).on_host(&name));
+    }
     // A sole voter answers reads from memory while its disk hangs.
     if let [only] = facts.heartbeats.voters[..]
         && live.is_stalled(HostId(only), PartitionId::ROOT)
@@ -60,6 +69,19 @@ mod tests {
     use holdfast_meta_raft_machine::records::{Partition, PartitionPhase};
     use holdfast_proto::PartitionMember;
     use std::sync::Arc;
+
+    #[test]
+    fn a_member_without_a_vote_is_a_problem() {
+        let mut facts = cluster(3, 2, "2+1", FailureDomain::Node);
+        assert_eq!(assess(&facts).find(Code::MemberJoining), None);
+        // The leader first makes it a learner.
+        for learners in [vec![], vec![3]] {
+            (facts.heartbeats.voters, facts.heartbeats.learners) = (vec![1, 2], learners);
+            let health = assess(&facts);
+            let reason = health.find(Code::MemberJoining).expect("a reason");
+            assert_eq!((reason.host.as_deref(), reason.is_problem), (Some("h3"), true));
+        }
+    }
 
     #[test]
     fn a_sick_voter_of_any_partition_is_named_and_only_it_may_stop() {

@@ -223,3 +223,10 @@ fn a_stopped_single_host_gets_no_advice_for_a_cluster() {
     };
     assert!(action(1).starts_with("start the server") && action(3).starts_with("start the members"));
 }
+
+#[test]
+fn a_code_of_a_later_release_is_accepted() {
+    use serde::de::{Deserialize, value};
+    let parse = |name| Code::deserialize(value::StrDeserializer::<value::Error>::new(name)).unwrap();
+    assert_eq!(["no_pool", "later"].map(parse), [Code::NoPool, Code::UNKNOWN]);
+}

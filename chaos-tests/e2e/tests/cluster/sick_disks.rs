@@ -27,6 +27,14 @@ fn add_disk(server: &Server, dir: &Path) {
     server.order(&["device", "add", "local", &dir.to_string_lossy()]);
 }
 
+/// Sends the request of that release's `holdfast status`, which fails on a health code that it does not know.
+fn overview_for_release_0_2(data: &Path) -> String {
+    let mut curl = std::process::Command::new("curl");
+    curl.args(["--silent", "--noproxy", "*", "--header", "User-Agent:", "http://holdfast/v1/overview"]);
+    let output = curl.arg("--unix-socket").arg(data.join("admin.sock")).output().expect("curl runs");
+    String::from_utf8(output.stdout).expect("UTF-8")
+}
+
 #[test]
 fn read_errors_outlast_a_restart_until_they_are_acknowledged() {
     let (_dir, data) = prepared();
@@ -44,6 +52,10 @@ fn read_errors_outlast_a_restart_until_they_are_acknowledged() {
 
     let server = Server::start(&data, &[]);
     eventually("the disk is named again", || is_named(&server, "device_read_errors"));
+    assert!(server.order(&["status", "--json"]).contains("device_read_errors"));
+    let older = overview_for_release_0_2(&data);
+    assert!(older.contains("mixed_versions") && older.contains("device acknowledge 0"), "{older}");
+    assert!(!older.contains("device_read_errors"), "{older}");
     // The sick disk is needed for the write quorum.
     std::fs::rename(data.join("devices/dev-1"), data.join("unplugged")).expect("a rename");
     eventually("another disk is out", || server.metric("holdfast_devices_out") == 1.0);

@@ -1,6 +1,6 @@
 //! The routes for maintenance mode, simulated losses, confirming the time, damaged objects and usage.
 
-use super::{Answer, Problem};
+use super::{Answer, Problem, older_commands::replace_unknown_codes};
 use crate::{
     Admin, AdminError, Code,
     health::{DAMAGED_MAX, DamagedPage, MaintenanceWindow, UsagePage},
@@ -11,6 +11,7 @@ use axum::{
 };
 use holdfast_meta_raft_machine::health::BUCKETS_MAX;
 use holdfast_server_health::{impact::Impact, model::Said};
+use hyper::HeaderMap;
 use serde::Deserialize;
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::{router::OpenApiRouter, routes};
@@ -29,8 +30,14 @@ pub fn routes() -> OpenApiRouter<Admin> {
 /// Whether quorum, reads and writes would continue without a host.
 #[utoipa::path(get, path = "/v1/nodes/{node}/ok-to-stop", params(("node" = String, Path)),
     responses((status = 200, body = Impact), (status = 404, body = Problem)))]
-async fn ok_to_stop(State(admin): State<Admin>, Path(node): Path<String>) -> Answer<Impact> {
-    Ok(Json(admin.look().await?.ok_to_stop(&node).await?))
+async fn ok_to_stop(
+    State(admin): State<Admin>,
+    Path(node): Path<String>,
+    headers: HeaderMap,
+) -> Answer<Impact> {
+    let mut impact = admin.look().await?.ok_to_stop(&node).await?;
+    replace_unknown_codes(&headers, &mut impact.reasons);
+    Ok(Json(impact))
 }
 
 #[derive(Deserialize, IntoParams)]
@@ -43,9 +50,15 @@ struct Lose {
 /// The effect of a loss. Nothing is changed.
 #[utoipa::path(get, path = "/v1/what-if", params(Lose),
     responses((status = 200, body = Impact), (status = 400, body = Problem)))]
-async fn what_if(State(admin): State<Admin>, Query(wanted): Query<Lose>) -> Answer<Impact> {
+async fn what_if(
+    State(admin): State<Admin>,
+    Query(wanted): Query<Lose>,
+    headers: HeaderMap,
+) -> Answer<Impact> {
     let names: Vec<String> = wanted.lose.split(',').map(str::to_owned).collect();
-    Ok(Json(admin.look().await?.what_if(&names).await?))
+    let mut impact = admin.look().await?.what_if(&names).await?;
+    replace_unknown_codes(&headers, &mut impact.reasons);
+    Ok(Json(impact))
 }
 
 /// Confirms that the hosts' clocks are right after a jump. Data that has expired by them is then deleted.

@@ -1,6 +1,6 @@
 //! The routes for health without a quorum, new devices and hosts, garbage collection and the jobs' rate.
 
-use super::{Answer, HealthSource, Problem};
+use super::{Answer, HealthSource, Problem, older_commands::replace_unknown_codes};
 use crate::{
     Admin,
     hosts::{JoinOrder, JoinToken, NewDevice, Rejoin},
@@ -12,6 +12,7 @@ use axum::{
 };
 use holdfast_meta_raft_machine::ask::SettingsNow;
 use holdfast_server_health::{Health, model::Said};
+use hyper::HeaderMap;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
@@ -39,8 +40,10 @@ async fn health(Extension(source): Extension<HealthSource>) -> Json<Health> {
 
 /// What `holdfast status` prints.
 #[utoipa::path(get, path = "/v1/overview", responses((status = 200, body = Overview)))]
-async fn overview(State(admin): State<Admin>) -> Json<Overview> {
-    Json(admin.overview().await)
+async fn overview(State(admin): State<Admin>, headers: HeaderMap) -> Json<Overview> {
+    let mut overview = admin.overview().await;
+    replace_unknown_codes(&headers, &mut overview.status.health.reasons);
+    Json(overview)
 }
 
 /// Formats an empty directory on a running storage node, and adds it as a device.
