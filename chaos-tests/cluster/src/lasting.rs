@@ -272,8 +272,7 @@ impl Scenario<'_> {
         self.check_service(at)?;
         self.lab.faulty_disk(at)?.set(None);
         if fault == Unreadable {
-            // The member may have exited with the disk's error, which is no crash.
-            self.lab.kill(at);
+            self.lab.hosts[at].server.accept_exit_with_error("Input/output error");
             self.lab.restart(at)?;
         }
         self.until_recovered(codes)

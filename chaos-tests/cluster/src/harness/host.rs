@@ -201,6 +201,12 @@ impl Host {
         }
     }
 
+    /// Forgets a server that has exited by itself with status 1 and `error`. [`Self::stop`] reports any other exit.
+    pub fn accept_exit_with_error(&mut self, error: &str) {
+        let is_logged = self.log_tail().contains(error);
+        self.process.take_if(|process| is_logged && process.exit_code() == Some(1));
+    }
+
     pub fn kill(&mut self) {
         self.process = None;
     }

@@ -51,6 +51,11 @@ impl Daemon {
         wait_until("a process to be ready", Duration::from_millis(50), std::slice::from_mut(self), is_ready)
     }
 
+    /// `None` if the process runs, or a signal has ended it.
+    pub(super) fn exit_code(&mut self) -> Option<i32> {
+        self.child.try_wait().ok()??.code()
+    }
+
     /// Fails with the end of the log if the process has exited.
     pub fn check_running(&mut self) -> io::Result<()> {
         let Some(status) = self.child.try_wait()? else { return Ok(()) };

@@ -142,7 +142,8 @@ impl Computer {
                 if output.status.success() {
                     Ok(())
                 } else {
-                    let is_cause = |line: &&str| line.contains("[ warning") && line.contains("rror");
+                    let is_cause =
+                        |line: &&str| line.contains("[ warning") && line.to_lowercase().contains("error");
                     let line = text.lines().rfind(is_cause).unwrap_or_default();
                     // Without the file's name, so that the report can count equal causes.
                     let cause = line.split_once("SyncFileItem::").or_else(|| line.split_once("]:"));
