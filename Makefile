@@ -152,12 +152,9 @@ part-upgrade:
 test-rust: setup-test $(NEEDS_PROGRAMS)
 	@$(WITH_PROGRAMS) && $(NEXTEST) --workspace $(if $(SUITE),--test $(SUITE),--tests) $(NEXTEST_TIER) $(if $(FILTER),-E '$(FILTER)')
 
-# Modules whose long tests run with partitions too.
-ACROSS_BUCKETS = front_ends|moves|replication_guards|revocation|sync_shares|teams
-
-test-partitions: setup-test $(NEEDS_PROGRAMS) ## Run the regular S3, sync and web tests with their buckets outside partition 0
+test-partitions: setup-test $(NEEDS_PROGRAMS) ## Run the S3, sync and web tests with their buckets outside partition 0
 	@$(WITH_PROGRAMS) HOLDFAST_TEST_PARTITIONS=3 && $(NEXTEST) --workspace --test s3 --test sync --test web \
-		--test-threads $$(($$(nproc) + 4)) --ignore-default-filter -E '$(or $(FILTER),default() | test(/^($(ACROSS_BUCKETS))::/))'
+		--test-threads $$(($$(nproc) + 4)) --profile partitions $(if $(FILTER),--ignore-default-filter -E '$(FILTER)')
 
 test-sim: setup-test ## Run the simulators with all their seeds
 	@$(CARGO) nextest run --release --locked --profile all $(SIMULATOR_TESTS)
