@@ -3,6 +3,7 @@
 
 mod archive;
 mod backup;
+mod encryption_keys;
 mod partitions;
 pub(crate) mod pools;
 mod settle;
@@ -21,6 +22,7 @@ use holdfast_core::{
     roles::{Role, Roles},
     text,
 };
+use holdfast_gateway_identity::kms::KmsKey;
 use holdfast_gateway_search::status::request_rebuild;
 use holdfast_gateway_sync as sync;
 use holdfast_kv::durable;
@@ -409,7 +411,8 @@ async fn force_survivor(config: &HostConfig, other: Option<RecoveryKey>) -> Resu
     take_over_with(&node, take_over).await?;
     // What others moved lately is found where it is now; and another archive is begun, for theirs goes another way.
     let devices = match others {
-        Some((restored, devices)) => {
+        Some(OtherPartitions { restored, devices, archived_keys }) => {
+            encryption_keys::add_missing(&Meta::Local(node.handle()), &archived_keys).await?;
             partitions::Recovered::new(&node, &meta).take_over_all(restored, &devices).await?;
             Ok(devices)
         }
@@ -436,13 +439,19 @@ async fn force_survivor(config: &HostConfig, other: Option<RecoveryKey>) -> Resu
     Ok(())
 }
 
-/// Puts the survivor's other partitions together, before the root is changed. Returns them with the devices, if there are any.
+struct OtherPartitions {
+    restored: Vec<PartitionId>,
+    devices: LooseDevices,
+    archived_keys: Vec<KmsKey>,
+}
+
+/// Puts the survivor's other partitions together, before the root is changed.
 async fn surviving_partitions(
     config: &HostConfig,
     meta: &MetaConfig,
     identity: &HostIdentity,
     other: Option<RecoveryKey>,
-) -> Result<Option<(Vec<PartitionId>, LooseDevices)>, SystemError> {
+) -> Result<Option<OtherPartitions>, SystemError> {
     let Some(state) = Restore::peek(meta)? else { return Ok(None) };
     let records = PartitionsNow {}.answer(&state).map_err(MetaError::from)?;
     let keyring = query::keyring(&state).map_err(MetaError::from)?;
@@ -463,7 +472,13 @@ async fn surviving_partitions(
             "this host's metadata is older than partition {next}: move DATA/meta away, and use --from-devices"
         ));
     }
-    Ok(Some((partitions::restore_all(&records, meta, &devices, &keys).await?, devices)))
+    let archived_keys = if records.is_empty() {
+        Vec::new()
+    } else {
+        encryption_keys::archived(meta, &devices, &keys).await?
+    };
+    let restored = partitions::restore_all(&records, meta, &devices, &keys).await?;
+    Ok(Some(OtherPartitions { restored, devices, archived_keys }))
 }
 
 impl Found {

@@ -8,7 +8,7 @@ use crate::common::{
     noise,
 };
 use serde_json::{Value, json};
-use std::{fs, net::TcpStream, time::UNIX_EPOCH};
+use std::{fs, net::TcpStream, process::Command, time::UNIX_EPOCH};
 
 const PARTITIONS: u64 = 3;
 
@@ -248,6 +248,45 @@ fn a_cluster_replaces_a_lost_copy_and_recovers_from_the_loss_of_all_members() {
     h2.stop();
     crate::hosts::rejoin(&operator, &mut h2);
     until_whole(&operator, 2);
+}
+
+#[test]
+fn a_survivor_gets_the_encryption_keys_that_it_has_missed() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let (operator, [mut h1, mut h2, mut h3]) = Operator::of_three_hosts(dir.path(), "");
+    let (order, client) = (|args: &[&str]| operator.order(args), operator.client(&h1));
+    order(&["kms", "key", "create", "rotated"]);
+    order(&["partition", "add"]);
+    order(&["partition", "close", "0"]);
+    client.create_bucket("box");
+    // The survivor misses what follows: its metadata is set back to this copy.
+    let (meta, stale) = (h3.data().join("meta"), dir.path().join("stale"));
+    h3.kill();
+    assert!(Command::new("cp").arg("-a").args([&meta, &stale]).status().expect("cp runs").success());
+    h3.start(&[]);
+    until_whole(&operator, 3);
+    order(&["kms", "key", "rotate", "rotated"]);
+    order(&["kms", "key", "create", "new"]);
+    for key in ["new", "rotated"] {
+        let headers = [
+            ("x-amz-server-side-encryption", "aws:kms"),
+            ("x-amz-server-side-encryption-aws-kms-key-id", key),
+        ];
+        eventually("a write succeeds", || {
+            client.with_headers("PUT", &format!("/box/{key}"), &headers, &body(1, 9000)).status == 200
+        });
+    }
+    until_archived(&order);
+
+    [&mut h1, &mut h2, &mut h3].into_iter().for_each(|host| host.kill());
+    fs::remove_dir_all(&meta).and_then(|()| fs::rename(&stale, &meta)).expect("a rename");
+    serve_disks([&mut h1, &mut h2]);
+    order(&["recover", "--force-survivor", "--config", &h3.config()]);
+    h3.start(&[]);
+    until_whole(&operator, 1);
+    for key in ["new", "rotated"] {
+        assert!(operator.client(&h3).get(&format!("/box/{key}")) == body(1, 9000), "{key}");
+    }
 }
 
 #[test]

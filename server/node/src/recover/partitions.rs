@@ -187,7 +187,8 @@ pub async fn restore_all(
     Ok(ids)
 }
 
-async fn from_archive(
+/// Replays a partition's archive into `config.dir`. Returns `None` if the devices have none.
+pub async fn from_archive(
     id: PartitionId,
     config: &MetaConfig,
     devices: &LooseDevices,
