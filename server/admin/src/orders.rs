@@ -143,8 +143,8 @@ impl Cluster {
         Ok(said.join("\n"))
     }
 
-    /// Changes a device's duty. If the cluster has just marked the device out or in, the order is checked again against
-    /// the new state. Another operator's change is a conflict. Only `force` removes a device that holds shards.
+    /// Changes a device's duty. If the device has just entered or left the state `out`, the order is checked again against
+    /// the new state. Any other change is a conflict. Only `force` removes a device that holds shards.
     async fn set_duty(&self, id: DeviceId, duty: Duty, force: bool) -> Result<(), AdminError> {
         let mut newer;
         let mut cluster = self;

@@ -124,6 +124,7 @@ impl<'a> Checks<'a> {
             let action =
                 format!("start it; if it is permanently lost, run `holdfast node remove {name} --force`");
             let is_problem = facts.heartbeats.voters.contains(&id.0)
+                || host.roles.has(Role::Meta)
                 || devices.iter().any(|(_, device)| device.duty == Duty::Serving);
             self.reasons
                 .push(Reason { is_problem, ..Reason::new(Code::HostDown, message, action).on_host(name) });

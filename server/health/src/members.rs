@@ -11,8 +11,10 @@ pub(super) fn check(facts: &Facts, live: &Liveness<'_>) -> Vec<Reason> {
     for id in facts.topology.members().map(|(id, _)| id).filter(is_joining) {
         let name = live.host_name(id);
         let message = format!("host {name} is a metadata member, but does not vote yet");
-        let action = "wait until it has copied the metadata, and stop no other member meanwhile; if this lasts, check its \
-                      log, its `roles`, and that the leader can connect to it";
+        let action = format!(
+            "wait until it has copied the metadata; if this lasts, check its log, its `roles`, and that the \
+             leader can connect to it, or run `holdfast meta remove {name}`"
+        );
         reasons.push(Reason::new(Code::MemberJoining, message, action).on_host(&name));
     }
     // A sole voter answers reads from memory while its disk hangs.
@@ -81,6 +83,9 @@ mod tests {
             let reason = health.find(Code::MemberJoining).expect("a reason");
             assert_eq!((reason.host.as_deref(), reason.is_problem), (Some("h3"), true));
         }
+        facts.topology.devices.retain(|(_, device)| device.host != HostId(3));
+        facts.heartbeats.hosts[2].silent_ms = None;
+        assert!(assess(&facts).find(Code::HostDown).expect("a reason").is_problem);
     }
 
     #[test]

@@ -28,11 +28,11 @@ fn add_disk(server: &Server, dir: &Path) {
 }
 
 /// Sends the request of that release's `holdfast status`, which fails on a health code that it does not know.
-fn overview_for_release_0_2(data: &Path) -> String {
+fn health_for_release_0_2(data: &Path) -> String {
     let mut curl = std::process::Command::new("curl");
     curl.args(["--silent", "--noproxy", "*", "--header", "User-Agent:", "http://holdfast/v1/overview"]);
     let output = curl.arg("--unix-socket").arg(data.join("admin.sock")).output().expect("curl runs");
-    String::from_utf8(output.stdout).expect("UTF-8")
+    serde_json::from_slice::<Value>(&output.stdout).expect("JSON")["status"]["health"].to_string()
 }
 
 #[test]
@@ -52,8 +52,9 @@ fn read_errors_outlast_a_restart_until_they_are_acknowledged() {
 
     let server = Server::start(&data, &[]);
     eventually("the disk is named again", || is_named(&server, "device_read_errors"));
-    assert!(server.order(&["status", "--json"]).contains("device_read_errors"));
-    let older = overview_for_release_0_2(&data);
+    let current = server.order(&["status", "--json", "--data", data.to_str().expect("UTF-8")]);
+    assert!(current.contains(r#""code": "device_read_errors""#), "{current}");
+    let older = health_for_release_0_2(&data);
     assert!(older.contains("mixed_versions") && older.contains("device acknowledge 0"), "{older}");
     assert!(!older.contains("device_read_errors"), "{older}");
     // The sick disk is needed for the write quorum.
