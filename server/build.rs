@@ -1,0 +1,25 @@
+//! Has the linker merge identical functions in a release build, which makes the server about 2 MB smaller.
+
+use std::{env, error::Error, fs, path::PathBuf, process::Command};
+
+const MERGE_FUNCTIONS: &str = "-Wl,--icf=all";
+
+/// Links an empty program with the option. LLD has it, and GNU ld does not.
+fn linker_accepts(option: &str) -> Result<bool, Box<dyn Error>> {
+    let dir = PathBuf::from(env::var("OUT_DIR")?);
+    let source = dir.join("probe.rs");
+    fs::write(&source, "fn main() {}")?;
+    let mut rustc = Command::new(env::var("RUSTC")?);
+    rustc.arg(source).arg("--out-dir").arg(dir).args(["--target", &env::var("TARGET")?]);
+    rustc.args(env::var("RUSTC_LINKER").map(|linker| format!("-Clinker={linker}")));
+    rustc.args(env::var("CARGO_ENCODED_RUSTFLAGS")?.split_terminator('\x1f'));
+    Ok(rustc.arg(format!("-Clink-arg={option}")).output()?.status.success())
+}
+
+fn main() -> Result<(), Box<dyn Error>> {
+    println!("cargo::rerun-if-changed=build.rs");
+    if env::var("PROFILE")? == "release" && linker_accepts(MERGE_FUNCTIONS)? {
+        println!("cargo::rustc-link-arg-bins={MERGE_FUNCTIONS}");
+    }
+    Ok(())
+}
