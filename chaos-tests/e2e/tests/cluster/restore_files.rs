@@ -56,6 +56,23 @@ fn purge(server: &Server, bucket: &str, prefix: &str, packs: u64) {
 }
 
 #[test]
+fn the_printed_times_select_the_states_that_they_name() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let server = Server::start(&dir.path().join("data"), &OPTIONS);
+    server.client().create_bucket("docs");
+    backup::enable(&server, &dir.path().join("target"), &[]);
+    let list_at = |text: &str, label: &str| {
+        let time = text.split_once(label).and_then(|(_, rest)| rest.split_whitespace().next());
+        server.order(&["backup", "ls", "docs", "--at", time.expect("a time")])
+    };
+    server.client().put("/docs/newest", b"new");
+    let listing = list_at(&server.order(&["backup", "wait"]), "recovery point is");
+    assert!(listing.contains("newest"), "{listing}");
+    assert_eq!(list_at(&listing, "the backup at"), listing);
+    assert!(!list_at(&server.order(&["backup", "status"]), "earliest time").contains("newest"));
+}
+
+#[test]
 fn a_purged_folder_comes_back_with_its_versions_and_nothing_is_overwritten() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let server = Server::start(&dir.path().join("data"), &OPTIONS);

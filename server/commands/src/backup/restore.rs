@@ -6,7 +6,10 @@ use super::{
 };
 use crate::units::{size, time};
 use holdfast_core::text::in_one_line;
-use holdfast_gateway_backup::restore::{BackupEntry, BackupListing, NewRestore, RestoreJob, RestoreState};
+use holdfast_gateway_backup::{
+    restore::{BackupEntry, BackupListing, NewRestore, RestoreJob, RestoreState},
+    show_time,
+};
 use holdfast_server_admin::{
     backup::{BackupPage, BrowseBackup},
     client::AdminClient,
@@ -36,8 +39,8 @@ async fn browse(client: &AdminClient, query: &BrowseBackup) -> Result<BackupList
         if let Some(at_ms) = query.at_ms.filter(|at_ms| listing.time_ms < *at_ms) {
             eprintln!(
                 "the backup does not cover {}; the nearest earlier time is {}",
-                time(at_ms),
-                time(listing.time_ms)
+                show_time(at_ms),
+                show_time(listing.time_ms)
             );
         }
         return Ok(listing);
@@ -66,7 +69,7 @@ pub(super) async fn list(
     // The point of the list of buckets lacks their partitions.
     let point = if query.bucket.is_empty() { String::new() } else { format!(" (point {})", all.point) };
     let rows: String = all.entries.iter().map(row).collect();
-    print(json, &json!(all), &format!("the backup at {}{point}{rows}", time(all.time_ms)));
+    print(json, &json!(all), &format!("the backup at {}{point}{rows}", show_time(all.time_ms)));
     Ok(())
 }
 
@@ -140,7 +143,8 @@ fn progress(job: &RestoreJob) -> String {
 
 fn show(job: &RestoreJob) -> String {
     let RestoreJob { id, bucket, path, to_bucket, to_path, files_failed, .. } = job;
-    let title = format!("restore {id}: {bucket}/{path} at {} to {to_bucket}/{to_path}", time(job.time_ms));
+    let title =
+        format!("restore {id}: {bucket}/{path} at {} to {to_bucket}/{to_path}", show_time(job.time_ms));
     let mut lines =
         vec![title, format!("{}: {}", json!(job.state).as_str().unwrap_or_default(), progress(job))];
     lines.extend(

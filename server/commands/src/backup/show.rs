@@ -1,6 +1,7 @@
-//! The backup's status as text for people.
+//! The backup's status as text for people. Restorable times keep their milliseconds, because people pass them to `--at`.
 
 use crate::units::{duration, rate, size, time};
+use holdfast_gateway_backup::show_time;
 use holdfast_server_admin::backup::{BackupEnabled, BackupState, BackupStatus, BackupVerification};
 
 const NO_BACKUP: &str = "none: see \"holdfast backup enable --help\"";
@@ -23,11 +24,11 @@ pub(super) fn recovery_point(status: &BackupStatus) -> String {
         Some((point, age)) if status.recovery_point_incomplete => {
             format!(
                 "{} ({} ago; incomplete until missing or damaged packs are uploaded again)",
-                time(point),
+                show_time(point),
                 duration(age)
             )
         }
-        Some((point, age)) => format!("{} ({} ago)", time(point), duration(age)),
+        Some((point, age)) => format!("{} ({} ago)", show_time(point), duration(age)),
         None => "none yet".to_owned(),
     }
 }
@@ -80,7 +81,7 @@ pub(super) fn expiring_times(status: &BackupStatus) -> String {
     let range = status
         .earliest_ms
         .filter(|ms| *ms < limit_ms)
-        .map(|ms| format!(" ({} to {})", time(ms), time(limit_ms)));
+        .map(|ms| format!(" ({} to {})", show_time(ms), show_time(limit_ms)));
     format!("all times older than {}{}", in_words(status.retention_s), range.unwrap_or_default())
 }
 
@@ -123,7 +124,7 @@ pub(super) fn status(status: &BackupStatus) -> String {
         let verified = status.verification.as_ref().map_or_else(|| "not yet".to_owned(), verification);
         rows.extend([
             ("recovery point", Some(recovery_point(status))),
-            ("earliest time", status.earliest_ms.map(time)),
+            ("earliest time", status.earliest_ms.map(show_time)),
             ("retention", Some(duration(status.retention_s))),
             ("shortened", hold(status)),
             ("history lost", status.history_lost.clone()),
