@@ -332,6 +332,18 @@ def attack() -> None:
             s3.delete_object(Bucket=BUCKET, Key=entry["Key"])
 
 
+def test_a_repeated_enable_reports_the_current_protection(work: Path) -> None:
+    start_target(work)
+    minio.mc(f"version suspend m/{BUCKET}")
+    start_server(work, "old", 9000)
+    holdfast = holdfast_with(work / "old")
+    assert enable(holdfast) == "none"
+    minio.mc(f"version enable m/{BUCKET}")
+    assert "keeps versions that these credentials cannot delete" in holdfast(*printed("backup enable --remote"))
+    catch_up(holdfast)
+    holdfast("backup", "verify")
+
+
 @pytest.mark.parametrize("protection", ["versioned", "locked"])
 def test_a_rollback_undoes_an_attack_with_the_clusters_credentials(work: Path, protection: str) -> None:
     start_target(work, locked=protection == "locked")

@@ -87,7 +87,7 @@ pub struct ResumeJobs {
 pub struct BackupEnabled {
     pub status: BackupStatus,
     /// How the target resists an attacker with the cluster's credentials: `none`, `versions_deletable`, `versioned`,
-    /// `locked` or `unknown`. It is null if the target was already in use, because it is not tested again.
+    /// `locked` or `unknown`. It is null if the target was already in use. The first note describes it in either case.
     pub protection: Option<String>,
     /// The command that restores this backup.
     pub recover_command: String,
@@ -257,7 +257,7 @@ impl Admin {
         submit_all(&self.metadata(), all.map(|change| Request::idempotent(change.into())).collect()).await
     }
 
-    /// Tests a target and starts the backup to it. For the current target it only changes the limits.
+    /// Tests a target and starts the backup to it. For the current target it changes the limits, and reports its protection.
     ///
     /// # Errors
     /// If the target fails its test or is unsuitable, or the cluster must not leave its current target.
@@ -288,7 +288,10 @@ impl Admin {
             Some(_) | None => false,
         };
         let changes = match is_unchanged {
-            true => vec![BackupChange::SetLimits(limits)],
+            true => {
+                notes.push(explain(target::current_protection(&location).await, &location).1.to_owned());
+                vec![BackupChange::SetLimits(limits)]
+            }
             false => {
                 current.map_or(Ok(()), |current| check_may_leave(current, new.force))?;
                 let (name, meaning) = explain(

@@ -26,6 +26,23 @@ use std::{
 /// Shorter than the admin API's limit for a request, so that the error names the target.
 const TEST_TIMEOUT: Duration = Duration::from_secs(24);
 
+/// Leaves time to change the limits of a backup whose target is down.
+const RETEST_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// How the target in use protects the backup now. Its versioning or its policy can have changed since the first test.
+#[boxed]
+pub(super) async fn current_protection(location: &Location) -> Protection {
+    if let Location::Directory(_) = location {
+        return Protection::None;
+    }
+    let test = async {
+        // The test would write a missing marker, and so hide that the bucket was emptied.
+        location.open().ok()?.size(MARKER).await.ok()??;
+        location.prepare().await.ok()
+    };
+    tokio::time::timeout(RETEST_TIMEOUT, test).await.ok().flatten().unwrap_or(Protection::Unknown)
+}
+
 pub(super) fn unusable(error: impl Display) -> AdminError {
     AdminError::invalid(error.to_string())
 }

@@ -40,6 +40,7 @@ async fn a_backup_is_enabled_changed_and_disabled() {
 
     let again = done(&service, ENABLE, json!({ "dir": dir.path(), "bytes_per_s": 1_000_000 })).await;
     assert_eq!(again["protection"], Value::Null);
+    assert_eq!(again["notes"][0], enabled["notes"][0]);
     assert_eq!(
         (&again["status"]["retention_s"], &again["status"]["bytes_per_s"]),
         (&json!(3600), &json!(1_000_000))
