@@ -192,8 +192,9 @@ fn a_restore_gives_everything_back_and_replaces_the_old_site() {
     write_plain(&client, ORIGINAL);
     let before_overwrite = backup::now(&old);
     write_plain(&client, OVERWRITTEN);
+    // The entries of other partitions arrive a moment later.
+    eventually("each link is in the audit log", || audited(&old).len() == samples.len());
     let audit_log = audited(&old);
-    assert_eq!(audit_log.len(), samples.len());
     backup::wait(&old);
     let offsite = Offsite::of(&old, &target);
     old.kill();
