@@ -201,7 +201,7 @@ pub async fn empty_trash(api: &Api, space: &str) -> Result<()> {
 
 pub fn report_purge(removed: u64, kept: u64) {
     say!(
-        "Permanently deleted {}. The quota is free again. Within a protection period, \"hf restore --at\" can still undo this",
+        "Permanently deleted {}. The quota is free again. Within a protection period, \"hf restore --at\" can bring the files back, without their shares, links and history",
         count(removed, "version")
     );
     if kept > 0 {

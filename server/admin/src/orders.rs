@@ -117,7 +117,9 @@ impl Cluster {
         }
         if order.replaceable {
             self.order(Command::AllowReplacement { id }).await?;
-            said.push(format!("device {id} can now be replaced by an empty disk"));
+            said.push(format!(
+                "device {id} now accepts an empty disk, and will be rebuilt on it: check \"holdfast status\""
+            ));
             if self.health().await.is_ok_and(|health| Liveness::new(&self.topology, &health).is_up(id))
                 && self.metadata().has_version(REPLACEMENTS_EXPIRE).await.unwrap_or_default()
             {

@@ -178,10 +178,12 @@ impl<'a> Checks<'a> {
         let reason = |code, state: &str, action: &str| {
             Some(Reason::new(code, format!("device {} {state}", self.describe(id, device)), action))
         };
+        let replace = format!(
+            "to replace the disk, mount a new one, create the device's directory with the server's user as its owner, and \
+             run `holdfast device replace {id}`"
+        );
         if device.duty == Duty::Out {
-            let action = format!(
-                "swap the disk and run `holdfast device replace {id}`, or run `holdfast device remove {id}`"
-            );
+            let action = format!("{replace}; or run `holdfast device remove {id}`");
             return reason(Code::DeviceOut, "is out: it was down for longer than out_after", &action);
         }
         let is_drained = device.duty == Duty::Draining && !self.in_use.contains(&id);
@@ -189,9 +191,7 @@ impl<'a> Checks<'a> {
             return None;
         }
         if !self.live.is_up(id) {
-            let action = format!(
-                "check the mount and the host's log; after swapping the disk, run `holdfast device replace {id}`"
-            );
+            let action = format!("check the mount and the host's log; {replace}");
             let cause = self.live.open_error(device.host, id).map(|error| format!(": {error}"));
             return reason(
                 Code::DeviceDown,
