@@ -188,6 +188,11 @@ impl Server {
         text
     }
 
+    /// Waits until the audit log has `text`. The entries of partitions other than 0 arrive a moment late.
+    pub fn until_audited(&self, text: &str) {
+        eventually(&format!("the audit log has {text}"), || self.order(&["audit", "list"]).contains(text));
+    }
+
     pub fn pid(&self) -> u32 {
         self.child.id()
     }

@@ -165,7 +165,7 @@ fn an_undo_restores_everything_and_leaves_no_copy() {
         assert_eq!(each(&ok(bob.json("POST", "/rewind", rewind))["failures"], "reason"), ["erased"]);
         refused(bob.get("/versions", &[("space", "sales"), ("path", path)]), 404);
     }
-    assert!(world.server.as_ref().unwrap().order(&["audit", "list"]).contains("space.undo-move"));
+    world.server.as_ref().unwrap().until_audited("space.undo-move");
 
     plain_bucket(world);
     alice.put("plain", "logs/one", b"no trash");

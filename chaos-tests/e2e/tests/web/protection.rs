@@ -96,7 +96,7 @@ fn an_administrator_is_alerted_signs_the_device_out_and_undoes_its_changes() {
         [&b"good"[..], b"later work"]
     );
     assert_eq!([&admin, &alice, &bob].map(|web| alerts(web).len()), [1, 1, 0]);
-    assert!(world.server.as_ref().unwrap().order(&["audit", "list"]).contains("space.rewind"));
+    world.server.as_ref().unwrap().until_audited("space.rewind");
 }
 
 #[test]
@@ -141,9 +141,7 @@ fn only_an_administrator_takes_a_history_out_of_a_denied_folder() {
     for route in ["/rewind/preview", "/rewind"] {
         assert_eq!(reasons(&alice, route, &request), ["refused"]);
     }
-    assert!(
-        world.server.as_ref().unwrap().order(&["audit", "list"]).contains("some files were not restored")
-    );
+    world.server.as_ref().unwrap().until_audited("some files were not restored");
     assert_eq!(alice.names("docs", ""), ["secret"]);
     world.operate(&["user", "role", "alice", "administrator"]);
     assert!(reasons(&Web::sign_in(world.web(), "alice"), "/rewind", &request).is_empty());
