@@ -293,6 +293,8 @@ impl Lab {
         }
         if *role == Role::All {
             text += &format!("sync = '{address}:{SYNC}'\nweb = '{address}:{WEB}'\n");
+            // As the manual says for gateways behind a load balancer.
+            text += "shutdown_delay = '2s'\n";
         }
         server.configure(&text, &server.dir, role.devices())
     }
