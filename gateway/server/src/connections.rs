@@ -4,7 +4,7 @@ use crate::{
     idle::HeadTimer,
     listener::usable,
     minio::MinioRoutes,
-    minio_health::{MinioProbe, is_web_probe},
+    minio_health::{Availability, AvailabilityCheck, MinioProbe, is_web_probe},
     patience, responses,
     routes::Routes,
     streams::{BACKLOG_TIME_MAX, OfConnection, Streams},
@@ -124,7 +124,6 @@ pub async fn serve(
             listener,
             Arc::new(WebRoutes {
                 base: web_path,
-                availability: minio.availability.clone(),
                 app,
                 dav: Dav::new(files),
                 nextcloud,
@@ -134,12 +133,14 @@ pub async fn serve(
             }),
         )
     });
+    let availability = minio.availability.clone();
     let routes = Routes { iam: Iam::new(gateway.meta().clone(), gateway.identities.clone()), links, minio };
     // One address gets three quarters of each limit.
     let requests = connections / 8 * 7;
     let front = Front::new(gateway.clone(), domains, Arc::new(routes), (requests, requests / 4 * 3));
     let server = Connections {
         front,
+        availability,
         web: None,
         gateway: gateway.clone(),
         streams: Streams::new(2 * connections),
@@ -219,6 +220,7 @@ fn header_timeout(engine: &Engine) -> Duration {
 #[derive(Clone)]
 struct Connections {
     front: Front,
+    availability: AvailabilityCheck,
     /// Set for a connection to the web port.
     web: Option<Arc<WebRoutes>>,
     gateway: Gateway,
@@ -440,11 +442,20 @@ impl Connections {
     ) -> Result<Response<s3s::Body>, s3s::HttpError> {
         let is_repeatable = responses::is_repeatable(request.method());
         let mut response = match &self.web {
-            Some(web) => match crate::minio_health::web_probe(&request, &web.availability) {
+            Some(web) => match crate::minio_health::web_probe(&request, &self.availability) {
                 Some(response) => response,
                 None => meter.scope(web.answer(peer, request)).await,
             },
-            None => meter.scope(self.front.answer(peer, request)).await?,
+            None => {
+                let is_head = request.method() == Method::HEAD;
+                let response = meter.scope(self.front.answer(peer, request)).await?;
+                match response.status() == StatusCode::FORBIDDEN
+                    && !(self.availability)(Availability::RightClock)
+                {
+                    true => wrong_clock().map(|body| if is_head { s3s::Body::empty() } else { body }),
+                    false => response,
+                }
+            }
         };
         let party = || match meter.caller() {
             Some(Some(user)) => Some(Party::User(user)),
@@ -491,4 +502,11 @@ impl Connections {
         drop(RequestBody::of(body, head.version, &head.headers));
         slow_down().map(|_| s3s::Body::empty())
     }
+}
+
+/// Replaces a denial, which a wrong clock can have caused. Clients retry this answer, and can reach another gateway.
+fn wrong_clock() -> Response<s3s::Body> {
+    let message =
+        "This gateway's clock is over 15 minutes from the cluster's. Try again, or synchronize it with NTP.";
+    refuse(StatusCode::SERVICE_UNAVAILABLE, "ServiceUnavailable", message)
 }

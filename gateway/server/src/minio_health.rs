@@ -7,7 +7,7 @@ use hyper::{
 };
 use std::sync::Arc;
 
-/// A condition that a probe asks for. Each includes that this host is ready.
+/// A condition of this host. `Reads` and `Writes` include `Ready`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Availability {
     Ready,
@@ -15,6 +15,8 @@ pub enum Availability {
     Reads,
     /// The cluster can read and write.
     Writes,
+    /// Nothing shows that this host's clock is too far off to check signatures.
+    RightClock,
 }
 
 /// Tells without waiting whether a condition holds.

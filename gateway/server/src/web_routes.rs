@@ -45,7 +45,6 @@ fn add_slash(base: &BasePath, request: &Request<Incoming>) -> Option<Response<s3
 }
 
 pub struct WebRoutes {
-    pub availability: crate::AvailabilityCheck,
     pub base: BasePath,
     pub app: WebApp,
     pub dav: Dav,

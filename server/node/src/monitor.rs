@@ -209,7 +209,9 @@ impl Monitor {
             return Some((reason.code.name(), reason.message.clone()));
         }
         let agreed_time = snapshot.and_then(|snapshot| snapshot.agreed_time);
-        if self.is_gateway && agreed_time.is_some_and(clock::AgreedTime::rejects_signatures) {
+        if self.is_gateway
+            && agreed_time.is_some_and(|agreed| agreed.is_outvoted && agreed.rejects_signatures())
+        {
             let message = "this host's clock is over 15 minutes from the cluster's: synchronize it with NTP";
             return Some((Code::ClockSkew.name(), message.to_owned()));
         }
@@ -263,8 +265,9 @@ impl Monitor {
             let snapshot = match quorum::unless_lost(&tls, &members, gather).await {
                 Ok(Ok(facts)) => {
                     members = members_of(&facts.topology);
+                    let host = self.host;
                     let assessed =
-                        tokio::task::spawn_blocking(move || assess_after(before.as_deref(), facts));
+                        tokio::task::spawn_blocking(move || assess_after(host, before.as_deref(), facts));
                     assessed.await.map_err(crate::system::panicked)?
                 }
                 Ok(Err(error)) => outage(Outage::other(&error)),
@@ -332,14 +335,15 @@ impl Monitor {
 }
 
 /// Assesses the facts. The planner runs only if the topology has changed.
-fn assess_after(before: Option<&Snapshot>, mut facts: Facts) -> Snapshot {
+fn assess_after(host: HostId, before: Option<&Snapshot>, mut facts: Facts) -> Snapshot {
     let same = before.and_then(|before| before.facts.as_ref()).filter(|old| old.topology == facts.topology);
     facts.stuck = match same {
         Some(old) => old.stuck.clone(),
         None => plan(&facts.topology).stuck.into_iter().next(),
     };
     let health = assess(&facts);
-    let agreed_time = clock::AgreedTime::of(&facts, &health, before.and_then(|before| before.agreed_time));
+    let agreed_time =
+        clock::AgreedTime::of(host, &facts, &health, before.and_then(|before| before.agreed_time));
     Snapshot { health, agreed_time, facts: Some(facts) }
 }
 

@@ -7,7 +7,10 @@ use crate::common::{
 };
 use holdfast_chaos_tests_cluster::client::exchange;
 use serde_json::Value;
-use std::sync::{Arc, atomic::AtomicI64};
+use std::{
+    path::Path,
+    sync::{Arc, atomic::AtomicI64},
+};
 
 fn at(days: i64, client: Client) -> Client {
     client.with_clock(Arc::new(AtomicI64::new(days * DAY)))
@@ -104,13 +107,47 @@ fn on_a_single_host_expiry_waits_until_the_time_is_confirmed() {
     eventually("a stop of a month gives only advice", || jump(&server) == Some(true));
 }
 
+fn cluster_with_clocks(dir: &Path) -> (Operator, [Host; 3], [Clock; 3]) {
+    let mut hosts = ["h1", "h2", "h3"].map(|name| Host::new(dir, name, "lifecycle_day = 1"));
+    let clocks = hosts.each_ref().map(|host| Clock::new(&host.dir, &host.name).expect("a clock"));
+    hosts.iter_mut().zip(&clocks).for_each(|(host, clock)| host.set_environment(clock.environment()));
+    let (operator, hosts) = Operator::of_hosts(dir, hosts);
+    (operator, hosts, clocks)
+}
+
+fn is_ready(host: &Host) -> bool {
+    let probe = "GET /minio/health/ready HTTP/1.1\r\nhost: s3\r\nconnection: close\r\n\r\n";
+    exchange(&host.s3, probe.as_bytes(), b"", false).expect("an answer").status == 200
+}
+
+#[test]
+fn a_gateway_with_a_wrong_clock_asks_for_a_retry() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let (operator, hosts, clocks) = cluster_with_clocks(dir.path());
+    eventually("all hosts are ready", || hosts.iter().all(is_ready));
+    let list = |days| at(days, operator.client(&hosts[2])).request("GET", "/", &[], b"");
+    assert_eq!(list(1).status, 403, "the client's clock is the wrong one");
+    clocks[2].set(40 * DAY).unwrap();
+    let answer = list(0);
+    assert!(answer.status == 503 && answer.text().contains("clock"), "{}", answer.text());
+}
+
+#[test]
+fn a_jump_of_all_clocks_leaves_a_gateway_ready() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let (operator, hosts, clocks) = cluster_with_clocks(dir.path());
+    eventually("all hosts are ready", || hosts.iter().all(is_ready));
+    clocks.iter().for_each(|clock| clock.set(40 * DAY).unwrap());
+    eventually("a warning", || {
+        assert!(hosts.iter().any(is_ready));
+        reason(&operator.json(&["status"]), "clock_jump").is_some()
+    });
+}
+
 #[test]
 fn a_leader_with_a_wrong_clock_hands_over_and_a_jump_of_all_clocks_leaves_no_trace() {
     let dir = tempfile::tempdir().expect("a temporary directory");
-    let mut hosts = ["h1", "h2", "h3"].map(|name| Host::new(dir.path(), name, "lifecycle_day = 1"));
-    let clocks = hosts.each_ref().map(|host| Clock::new(&host.dir, &host.name).unwrap());
-    hosts.iter_mut().zip(&clocks).for_each(|(host, clock)| host.set_environment(clock.environment()));
-    let (operator, mut hosts) = Operator::of_hosts(dir.path(), hosts);
+    let (operator, mut hosts, clocks) = cluster_with_clocks(dir.path());
     let client = operator.client(&hosts[1]);
     create_buckets(&client);
     eventually("h1 leads", || {
@@ -125,10 +162,6 @@ fn a_leader_with_a_wrong_clock_hands_over_and_a_jump_of_all_clocks_leaves_no_tra
         status["leader"].as_u64() > Some(1) && reason(status, "clock_skew").is_some()
     });
     assert!(operator.refused(&["meta", "transfer-leader", "h1"]).contains("clock"));
-    let is_ready = |host: &Host| {
-        let probe = "GET /minio/health/ready HTTP/1.1\r\nhost: s3\r\nconnection: close\r\n\r\n";
-        exchange(&host.s3, probe.as_bytes(), b"", false).expect("an answer").status == 200
-    };
     eventually("only the host with the wrong clock is unready", || {
         hosts.each_ref().map(is_ready) == [false, true, true]
     });

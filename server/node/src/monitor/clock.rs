@@ -59,23 +59,30 @@ const AGREEMENT_KEPT: Duration = Duration::from_secs(60);
 
 /// The time on which most hosts agreed, and when that was.
 #[derive(Clone, Copy)]
-pub(super) struct AgreedTime(u64, Instant);
+pub(super) struct AgreedTime {
+    time_ms: u64,
+    at: Instant,
+    /// This host's clock was far from it already then. After a later jump, the other clocks may have jumped too.
+    pub is_outvoted: bool,
+}
 
 impl AgreedTime {
     /// `None` where a host cannot conclude that its own clock is the wrong one.
-    pub fn of(facts: &Facts, health: &Health, before: Option<Self>) -> Option<Self> {
+    pub fn of(host: HostId, facts: &Facts, health: &Health, before: Option<Self>) -> Option<Self> {
         let is_in_doubt =
             [Code::ClockJump, Code::ClockGap].into_iter().any(|code| health.find(code).is_some());
         if is_in_doubt || facts.topology.hosts.len() < 3 {
             return None;
         }
-        let now = agreed_ms(&facts.liveness()).map(|time_ms| Self(time_ms, Instant::now()));
-        now.or(before.filter(|before| before.1.elapsed() < AGREEMENT_KEPT))
+        let live = facts.liveness();
+        let is_outvoted = offsets(&live).iter().any(|(id, ms)| *id == host && ms.unsigned_abs() > SKEW_MS);
+        let now = agreed_ms(&live).map(|time_ms| Self { time_ms, at: Instant::now(), is_outvoted });
+        now.or(before.filter(|before| before.at.elapsed() < AGREEMENT_KEPT))
     }
 
     /// Whether this host's clock is now so far from it that correctly signed requests would be refused.
     pub fn rejects_signatures(self) -> bool {
-        unix_ms().abs_diff(self.0.saturating_add(self.1.elapsed().as_millis() as u64)) > SKEW_MS
+        unix_ms().abs_diff(self.time_ms.saturating_add(self.at.elapsed().as_millis() as u64)) > SKEW_MS
     }
 }
 
