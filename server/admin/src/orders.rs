@@ -152,12 +152,7 @@ impl Cluster {
         let mut cluster = self;
         loop {
             if duty == Duty::Removed && !force && cluster.uses(id) {
-                return fail(
-                    Code::NotEmpty,
-                    format!(
-                        "device {id} still holds shards: drain it first, or pass --force to rebuild them on other devices"
-                    ),
-                );
+                return cluster.not_empty(&format!("device {id}"), &[id]);
             }
             let was = cluster.device(id.0)?.1.duty;
             let change = Request::idempotent(Command::ChangeDuty { id, was, duty });
@@ -203,12 +198,7 @@ impl Cluster {
         let (host, _) = self.host_named(node)?;
         let devices = self.devices_of(host);
         if !force && devices.iter().any(|id| self.uses(*id)) {
-            return fail(
-                Code::NotEmpty,
-                format!(
-                    "the devices of {node} still hold shards: drain it first, or pass --force to rebuild them on other hosts"
-                ),
-            );
+            return self.not_empty(&format!("host {node}"), &devices);
         }
         self.check_members_left(host, node).await?;
         for id in devices {
@@ -374,6 +364,18 @@ impl Cluster {
         self.change_settings(|settings| settings.scrub_asked_ms = now.max(settings.scrub_asked_ms + 1))
             .await?;
         Ok("a scrub of all devices has started: \"holdfast job list\" shows the progress".to_owned())
+    }
+
+    /// Refuses to remove a device or a host whose `devices` are in use, or may be.
+    fn not_empty<T>(&self, name: &str, devices: &[DeviceId]) -> Result<T, AdminError> {
+        let holds_shards = self.topology.pgs.iter().any(|(_, pg)| devices.iter().any(|id| pg.uses(*id)));
+        let problem = match holds_shards {
+            true => "still holds shards: drain it first, or pass --force to rebuild them elsewhere",
+            false => {
+                "is not yet known to be empty in every partition: check \"holdfast status\", and try again"
+            }
+        };
+        fail(Code::NotEmpty, format!("{name} {problem}"))
     }
 
     /// Whether any placement group has shards on a device, or may have.
