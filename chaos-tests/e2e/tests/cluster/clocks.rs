@@ -138,9 +138,9 @@ fn a_jump_of_all_clocks_leaves_a_gateway_ready() {
     let (operator, hosts, clocks) = cluster_with_clocks(dir.path());
     eventually("all hosts are ready", || hosts.iter().all(is_ready));
     clocks.iter().for_each(|clock| clock.set(40 * DAY).unwrap());
-    eventually("a warning", || {
+    operator.until("a warning", |status| {
         assert!(hosts.iter().any(is_ready));
-        reason(&operator.json(&["status"]), "clock_jump").is_some()
+        reason(status, "clock_jump").is_some()
     });
 }
 
