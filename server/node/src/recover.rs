@@ -111,7 +111,7 @@ pub async fn run(args: RecoverArgs, operator: &Path) -> Result<(), SystemError> 
         }
     };
     if args.force_survivor {
-        return force_survivor(&config, other).await;
+        return force_survivor(&config, other, args.accept_missing).await;
     }
     let places = [operator, &config.data].map(|dir| dir.join(credentials::RECOVERY_FILE));
     let kept = places.iter().find(|path| path.exists()).unwrap_or(&places[0]);
@@ -392,13 +392,17 @@ async fn recover_host(
 }
 
 /// Goes on with the one member that is left.
-async fn force_survivor(config: &HostConfig, other: Option<RecoveryKey>) -> Result<(), SystemError> {
+async fn force_survivor(
+    config: &HostConfig,
+    other: Option<RecoveryKey>,
+    accept_missing: bool,
+) -> Result<(), SystemError> {
     let _lock = lock(&config.data)?;
     let identity = HostIdentity::read(&config.data)?;
     let Some(identity) = identity else { return refuse("this host belongs to no cluster") };
     let id = identity.host();
     let meta = MetaConfig::new(config.data.join("meta"), MemberId(id.0), false, rand::random());
-    let others = surviving_partitions(config, &meta, &identity, other).await?;
+    let others = surviving_partitions(config, &meta, &identity, other, accept_missing).await?;
     survive(&meta)?;
     let node = start(&meta)?;
     let hosts = node.handle().glance(&holdfast_meta_raft_machine::ask::HostOf { id })?;
@@ -451,6 +455,7 @@ async fn surviving_partitions(
     meta: &MetaConfig,
     identity: &HostIdentity,
     other: Option<RecoveryKey>,
+    accept_missing: bool,
 ) -> Result<Option<OtherPartitions>, SystemError> {
     let Some(state) = Restore::peek(meta)? else { return Ok(None) };
     let records = PartitionsNow {}.answer(&state).map_err(MetaError::from)?;
@@ -475,7 +480,7 @@ async fn surviving_partitions(
     let archived_keys = if records.is_empty() {
         Vec::new()
     } else {
-        encryption_keys::archived(meta, &devices, &keys).await?
+        encryption_keys::archived(meta, &devices, &keys, accept_missing).await?
     };
     let restored = partitions::restore_all(&records, meta, &devices, &keys).await?;
     Ok(Some(OtherPartitions { restored, devices, archived_keys }))

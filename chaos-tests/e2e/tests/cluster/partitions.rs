@@ -280,13 +280,30 @@ fn a_survivor_gets_the_encryption_keys_that_it_has_missed() {
 
     [&mut h1, &mut h2, &mut h3].into_iter().for_each(|host| host.kill());
     fs::remove_dir_all(&meta).and_then(|()| fs::rename(&stale, &meta)).expect("a rename");
+    let recover = ["recover", "--force-survivor", "--config", &h3.config()];
+    assert!(operator.refused(&recover).contains("--accept-missing"), "the archive needs the other disks");
     serve_disks([&mut h1, &mut h2]);
-    order(&["recover", "--force-survivor", "--config", &h3.config()]);
+    order(&recover);
     h3.start(&[]);
     until_whole(&operator, 1);
     for key in ["new", "rotated"] {
         assert!(operator.client(&h3).get(&format!("/box/{key}")) == body(1, 9000), "{key}");
     }
+}
+
+#[test]
+fn a_survivor_can_do_without_the_archive_if_the_operator_accepts_that() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let (operator, mut hosts) = Operator::of_three_hosts(dir.path(), "");
+    operator.order(&["partition", "add"]);
+    until_whole(&operator, 3);
+    hosts.iter_mut().for_each(|host| host.kill());
+    let said =
+        operator.order(&["recover", "--force-survivor", "--accept-missing", "--config", &hosts[0].config()]);
+    assert!(
+        said.contains("objects will be unreadable") && said.contains("the only metadata member"),
+        "{said}"
+    );
 }
 
 #[test]
