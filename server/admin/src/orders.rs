@@ -151,8 +151,8 @@ impl Cluster {
         let mut newer;
         let mut cluster = self;
         loop {
-            if duty == Duty::Removed && !force && cluster.uses(id) {
-                return cluster.not_empty(&format!("device {id}"), &[id]);
+            if duty == Duty::Removed && !force {
+                cluster.check_empty(&format!("device {id}"), &[id])?;
             }
             let was = cluster.device(id.0)?.1.duty;
             let change = Request::idempotent(Command::ChangeDuty { id, was, duty });
@@ -197,8 +197,8 @@ impl Cluster {
     pub async fn remove_node(&self, node: &str, force: bool) -> Said {
         let (host, _) = self.host_named(node)?;
         let devices = self.devices_of(host);
-        if !force && devices.iter().any(|id| self.uses(*id)) {
-            return self.not_empty(&format!("host {node}"), &devices);
+        if !force {
+            self.check_empty(&format!("host {node}"), &devices)?;
         }
         self.check_members_left(host, node).await?;
         for id in devices {
@@ -367,22 +367,29 @@ impl Cluster {
     }
 
     /// Refuses to remove a device or a host whose `devices` are in use, or may be.
-    fn not_empty<T>(&self, name: &str, devices: &[DeviceId]) -> Result<T, AdminError> {
-        let holds_shards = self.topology.pgs.iter().any(|(_, pg)| devices.iter().any(|id| pg.uses(*id)));
-        let problem = match holds_shards {
-            true => "still holds shards: drain it first, or pass --force to rebuild them elsewhere",
-            false => {
-                "is not yet known to be empty in every partition: check \"holdfast status\", and try again"
-            }
+    fn check_empty(&self, name: &str, devices: &[DeviceId]) -> Result<(), AdminError> {
+        let problem = if devices.iter().any(|id| self.holds_shards(*id)) {
+            "still holds shards: drain it first, or pass --force to rebuild them elsewhere"
+        } else if devices.iter().any(|id| self.awaits_partitions(*id)) {
+            "is not yet known to be empty in every partition: check \"holdfast status\", and try again"
+        } else {
+            return Ok(());
         };
         fail(Code::NotEmpty, format!("{name} {problem}"))
     }
 
     /// Whether any placement group has shards on a device, or may have.
     pub(crate) fn uses(&self, id: DeviceId) -> bool {
-        !self.partitions.silent.is_empty()
-            || self.partitions.unmirrored.contains(&id)
-            || self.topology.pgs.iter().any(|(_, pg)| pg.uses(id))
+        self.awaits_partitions(id) || self.holds_shards(id)
+    }
+
+    fn holds_shards(&self, id: DeviceId) -> bool {
+        self.topology.pgs.iter().any(|(_, pg)| pg.uses(id))
+    }
+
+    /// Whether a partition does not answer, or may still place shards on a device.
+    fn awaits_partitions(&self, id: DeviceId) -> bool {
+        !self.partitions.silent.is_empty() || self.partitions.unmirrored.contains(&id)
     }
 
     /// The host that people call so.

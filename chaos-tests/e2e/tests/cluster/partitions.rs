@@ -306,6 +306,33 @@ fn a_survivor_can_do_without_the_archive_if_the_operator_accepts_that() {
     );
 }
 
+/// Restarts two of three members without their copies of partition 1.
+fn lose_partition_1(operator: &Operator, mut hosts: [&mut Host; 2]) {
+    for host in &mut hosts {
+        host.kill();
+        fs::remove_dir_all(host.data().join("meta/partitions/1")).expect("a removal");
+    }
+    hosts.into_iter().for_each(|host| host.spawn(&[]));
+    operator.until("the outage is reported", |status| {
+        status["members_down"] == 0 && status["problems"].to_string().contains("partition 1 has no quorum")
+    });
+}
+
+#[test]
+fn a_drained_device_is_not_removed_while_a_partition_does_not_answer() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let (operator, [mut h1, mut h2, h3]) = Operator::of_three_hosts(dir.path(), "");
+    grow(&|args: &[&str]| operator.order(args), &operator.client(&h3));
+    let device = operator.json(&["status"])["devices"][0]["id"].to_string();
+    assert!(operator.refused(&["device", "remove", &device]).contains("drain it first"));
+    operator.order(&["device", "drain", &device]);
+    operator.until("the device is empty", |status| status["devices"][0]["empty"] == true);
+
+    lose_partition_1(&operator, [&mut h1, &mut h2]);
+    let refusal = operator.refused(&["device", "remove", &device]);
+    assert!(refusal.contains("not yet known to be empty in every partition"), "{refusal}");
+}
+
 #[test]
 fn a_partition_without_a_quorum_affects_only_its_buckets_and_a_survivor_recovers_it() {
     let dir = tempfile::tempdir().expect("a temporary directory");
@@ -313,14 +340,7 @@ fn a_partition_without_a_quorum_affects_only_its_buckets_and_a_survivor_recovers
     let (order, client) = (|args: &[&str]| operator.order(args), operator.client(&h3));
     grow(&order, &client);
     until_archived(&order);
-    for host in [&mut h1, &mut h2] {
-        host.kill();
-        fs::remove_dir_all(host.data().join("meta/partitions/1")).expect("a removal");
-    }
-    [&mut h1, &mut h2].into_iter().for_each(|host| host.spawn(&[]));
-    operator.until("the outage is reported", |status| {
-        status["members_down"] == 0 && status["problems"].to_string().contains("partition 1 has no quorum")
-    });
+    lose_partition_1(&operator, [&mut h1, &mut h2]);
     std::thread::scope(|scope| {
         let refused = ["/", "/in-1/100"].map(|path| {
             let client = &client;

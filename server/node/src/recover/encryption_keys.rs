@@ -44,8 +44,8 @@ pub async fn archived(
             Ok(Vec::new())
         }
         Err(cause) => refuse(format!(
-            "cannot check whether this host has missed encryption keys: {cause}. Fix that and try again, or pass \
-             --accept-missing, which makes objects with such keys unreadable for good"
+            "cannot check whether this host has missed encryption keys: {cause}. Make the archive readable and \
+             try again. With --accept-missing the recovery continues, and objects whose key this host has missed are lost"
         )),
     }
 }
