@@ -132,7 +132,12 @@ impl Operator {
     }
 
     /// The same with hosts that the caller has prepared.
-    pub fn of_hosts(root: &Path, mut hosts: [Host; 3]) -> (Self, [Host; 3]) {
+    pub fn of_hosts(root: &Path, hosts: [Host; 3]) -> (Self, [Host; 3]) {
+        Self::with_profile(root, hosts, "2+2")
+    }
+
+    /// The same with another erasure profile.
+    pub fn with_profile(root: &Path, mut hosts: [Host; 3], profile: &str) -> (Self, [Host; 3]) {
         let [first, others @ ..] = &mut hosts;
         check(first.init_cluster());
         let (access_key, secret_key) = check(first.root_key());
@@ -141,7 +146,7 @@ impl Operator {
         operator.until("six disks and three voters", |status| {
             length(&status["devices"]) == 6 && length(&status["voters"]) == 3
         });
-        operator.order(&["pool", "create", "--profile", "2+2", "--domain", "node", "--groups", "4"]);
+        operator.order(&["pool", "create", "--profile", profile, "--domain", "node", "--groups", "4"]);
         hosts.iter_mut().for_each(|host| host.until_logged("ready "));
         operator.until_healthy();
         (operator, hosts)

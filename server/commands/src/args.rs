@@ -99,7 +99,7 @@ pub enum Command {
     ///
     /// --from-devices rebuilds the metadata from its archive in the storage pool. Changes from about the last
     /// second before the loss may be missing. --force-survivor makes one stopped metadata member continue
-    /// alone. Changes that only the other members had are lost. --from-backup restores everything onto empty disks.
+    /// alone, from its own copy or from the archive if that is newer. --from-backup restores everything onto empty disks.
     #[command(after_help = examples::RECOVER)]
     Recover(RecoverArgs),
     /// Resume garbage collection on a stopped single-host server

@@ -142,7 +142,7 @@ pub struct RecoverArgs {
     /// Restore a copy that only reads the backup; the old site keeps running
     #[arg(long, conflicts_with_all = LOCAL_SOURCES)]
     pub copy: bool,
-    /// Restore what is left of a damaged backup, and list what is lost; with --force-survivor, continue if the archive is unreadable, and lose the objects whose encryption key this host has missed
+    /// Restore what is left of a damaged backup, and list what is lost; with --force-survivor, continue if the archive is unreadable, and lose all changes that this host has missed
     #[arg(long, conflicts_with = "from_devices")]
     pub accept_missing: bool,
     /// After a compromise: replace the keys as "holdfast cluster rotate-keys" does, before the first start

@@ -20,6 +20,9 @@ pub const OPERATOR_DIR: &str = "operator";
 /// Exists in the data directory from the start of a restore from a backup until it has finished.
 pub const RESTORING: &str = "restore-unfinished";
 
+/// Exists in the data directory while `recover --force-survivor` changes the metadata. It is removed with the metadata.
+pub const SURVIVING: &str = "meta/recovery-unfinished";
+
 #[derive(Debug, Clone, Serialize, Deserialize, PartialEq, Eq)]
 #[serde(deny_unknown_fields)]
 pub struct Identity {
@@ -65,6 +68,8 @@ pub enum IdentityError {
          directory"
     )]
     Restoring(String),
+    #[error("a recovery in {0} has not finished: run \"holdfast recover --force-survivor\" again")]
+    Surviving(String),
 }
 
 impl Identity {
@@ -159,10 +164,12 @@ pub fn has_metadata(data: &std::path::Path) -> bool {
 /// Keeps a host from starting empty, or half restored, where the operator expects the restored data.
 ///
 /// # Errors
-/// If a restore into `data` has begun and not finished.
+/// If a restore or a recovery in `data` has begun and not finished.
 pub fn check_not_restoring(data: &Path) -> Result<(), IdentityError> {
     if data.join(RESTORING).exists() {
         Err(IdentityError::Restoring(data.display().to_string()))
+    } else if data.join(SURVIVING).exists() {
+        Err(IdentityError::Surviving(data.display().to_string()))
     } else {
         Ok(())
     }

@@ -3,10 +3,11 @@
 
 mod archive;
 mod backup;
-mod encryption_keys;
 mod partitions;
 pub(crate) mod pools;
 mod settle;
+mod source;
+mod survivor;
 
 use crate::{
     cluster::{
@@ -18,26 +19,22 @@ use crate::{
 use archive::{Found, Sources};
 use holdfast_boxed::boxed;
 use holdfast_core::{
-    ids::{HostId, PartitionId},
+    ids::HostId,
     roles::{Role, Roles},
     text,
 };
-use holdfast_gateway_identity::kms::KmsKey;
 use holdfast_gateway_search::status::request_rebuild;
 use holdfast_gateway_sync as sync;
 use holdfast_kv::durable;
-use holdfast_meta_raft_archive::{ArchiveKey, RecoveryKey};
+use holdfast_meta_raft_archive::RecoveryKey;
 use holdfast_meta_raft_machine::{
     CLUSTER_VERSION,
-    ask::{AccessKeys, PartitionsNow, Question},
-    cluster_version::PARTITIONS,
+    ask::AccessKeys,
     command::{Command, Request},
     query,
-    records::{Archive, Host},
+    records::Host,
 };
-use holdfast_meta_raft_server::{
-    MemberId, Meta, MetaConfig, MetaError, MetaMetrics, MetaNode, NoPeers, Restore, survive,
-};
+use holdfast_meta_raft_server::{MemberId, Meta, MetaConfig, MetaError, MetaMetrics, MetaNode, NoPeers};
 use holdfast_server_config::{
     ConfigError,
     check::Source,
@@ -47,7 +44,6 @@ use holdfast_server_config::{
     host_identity::HostIdentity,
     identity::{Identity, RESTORING},
 };
-use holdfast_storage_node_maintenance::LooseDevices;
 use prometheus::Registry;
 use std::{
     path::{Path, PathBuf},
@@ -111,7 +107,7 @@ pub async fn run(args: RecoverArgs, operator: &Path) -> Result<(), SystemError> 
         }
     };
     if args.force_survivor {
-        return force_survivor(&config, other, args.accept_missing).await;
+        return survivor::run(&config, other, args.accept_missing).await;
     }
     let places = [operator, &config.data].map(|dir| dir.join(credentials::RECOVERY_FILE));
     let kept = places.iter().find(|path| path.exists()).unwrap_or(&places[0]);
@@ -389,101 +385,6 @@ async fn recover_host(
         config.advertise
     );
     Ok(())
-}
-
-/// Goes on with the one member that is left.
-async fn force_survivor(
-    config: &HostConfig,
-    other: Option<RecoveryKey>,
-    accept_missing: bool,
-) -> Result<(), SystemError> {
-    let _lock = lock(&config.data)?;
-    let identity = HostIdentity::read(&config.data)?;
-    let Some(identity) = identity else { return refuse("this host belongs to no cluster") };
-    let id = identity.host();
-    let meta = MetaConfig::new(config.data.join("meta"), MemberId(id.0), false, rand::random());
-    let others = surviving_partitions(config, &meta, &identity, other, accept_missing).await?;
-    survive(&meta)?;
-    let node = start(&meta)?;
-    let hosts = node.handle().glance(&holdfast_meta_raft_machine::ask::HostOf { id })?;
-    let Some(host) = hosts else { return refuse("the metadata has no record of this host") };
-    let gone = node.handle().glance(&holdfast_meta_raft_machine::ask::TopologyNow {})?;
-    let gone: Vec<String> =
-        gone.members().filter(|(other, _)| *other != id).map(|(_, host)| host.name.clone()).collect();
-    let host = Host { revoked: false, roles: host.roles.with(Role::Meta), ..host };
-    let take_over = Command::TakeOver { id, host, skip_epochs: SKIPPED_EPOCHS };
-    take_over_with(&node, take_over).await?;
-    // What others moved lately is found where it is now; and another archive is begun, for theirs goes another way.
-    let devices = match others {
-        Some(OtherPartitions { restored, devices, archived_keys }) => {
-            encryption_keys::add_missing(&Meta::Local(node.handle()), &archived_keys).await?;
-            partitions::Recovered::new(&node, &meta).take_over_all(restored, &devices).await?;
-            Ok(devices)
-        }
-        None => archive::devices_of(&node.handle(), identity, &[]).await,
-    };
-    let compared = match devices {
-        Ok(devices) => settle::compare(&node.handle(), &devices).await,
-        Err(error) => Err(error),
-    };
-    if let Err(error) = compared {
-        println!(
-            "Could not compare the devices with the metadata, which may lack recent data moves: {error}"
-        );
-    }
-    let anew = Command::NoteArchive { archive: Archive::default() };
-    settle::submit(&node.handle(), vec![Request::idempotent(anew)]).await?;
-    drop(node);
-    println!("{} is now the only metadata member. Removed members: {}.", config.name, gone.join(", "));
-    println!(
-        "Changes that only they had stored are lost. Never start them with their old metadata. On each of \
-         them, remove"
-    );
-    println!("only DATA/meta, and run \"holdfast node rejoin NAME --meta\".");
-    Ok(())
-}
-
-struct OtherPartitions {
-    restored: Vec<PartitionId>,
-    devices: LooseDevices,
-    archived_keys: Vec<KmsKey>,
-}
-
-/// Puts the survivor's other partitions together, before the root is changed.
-async fn surviving_partitions(
-    config: &HostConfig,
-    meta: &MetaConfig,
-    identity: &HostIdentity,
-    other: Option<RecoveryKey>,
-    accept_missing: bool,
-) -> Result<Option<OtherPartitions>, SystemError> {
-    let Some(state) = Restore::peek(meta)? else { return Ok(None) };
-    let records = PartitionsNow {}.answer(&state).map_err(MetaError::from)?;
-    let keyring = query::keyring(&state).map_err(MetaError::from)?;
-    let version = query::header(&state).map_err(MetaError::from)?.map_or(0, |header| header.cluster_version);
-    let Some(keyring) = keyring.filter(|_| version >= PARTITIONS) else { return Ok(None) };
-    drop(state);
-    let keys = archive::ArchiveKeys { of_root: ArchiveKey::new(keyring.archive), other };
-    let devices = match archive::devices_of(&start(meta)?.handle(), identity.clone(), &dirs_of(config)?).await
-    {
-        // The root alone can do without the devices.
-        Err(_) if records.is_empty() => return Ok(None),
-        devices => devices?,
-    };
-    if let Some(next) = PartitionId::new(records.len().max(1) as u64)
-        && devices.roots(next).await.is_ok_and(|roots| !roots.is_empty())
-    {
-        return refuse(format!(
-            "this host's metadata is older than partition {next}: move DATA/meta away, and use --from-devices"
-        ));
-    }
-    let archived_keys = if records.is_empty() {
-        Vec::new()
-    } else {
-        encryption_keys::archived(meta, &devices, &keys, accept_missing).await?
-    };
-    let restored = partitions::restore_all(&records, meta, &devices, &keys).await?;
-    Ok(Some(OtherPartitions { restored, devices, archived_keys }))
 }
 
 impl Found {

@@ -251,11 +251,13 @@ fn a_cluster_replaces_a_lost_copy_and_recovers_from_the_loss_of_all_members() {
 }
 
 #[test]
-fn a_survivor_gets_the_encryption_keys_that_it_has_missed() {
+fn a_survivor_gets_what_it_has_missed_and_does_not_start_half_recovered() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let (operator, [mut h1, mut h2, mut h3]) = Operator::of_three_hosts(dir.path(), "");
     let (order, client) = (|args: &[&str]| operator.order(args), operator.client(&h1));
     order(&["kms", "key", "create", "rotated"]);
+    order(&["user", "create", "leaver"]);
+    client.create_bucket("first");
     order(&["partition", "add"]);
     order(&["partition", "close", "0"]);
     client.create_bucket("box");
@@ -265,6 +267,10 @@ fn a_survivor_gets_the_encryption_keys_that_it_has_missed() {
     assert!(Command::new("cp").arg("-a").args([&meta, &stale]).status().expect("cp runs").success());
     h3.start(&[]);
     until_whole(&operator, 3);
+    order(&["user", "delete", "leaver"]);
+    eventually("a write succeeds", || {
+        client.request("PUT", "/first/late", &[], &body(0, 9000)).status == 200
+    });
     order(&["kms", "key", "rotate", "rotated"]);
     order(&["kms", "key", "create", "new"]);
     for key in ["new", "rotated"] {
@@ -283,9 +289,19 @@ fn a_survivor_gets_the_encryption_keys_that_it_has_missed() {
     let recover = ["recover", "--force-survivor", "--config", &h3.config()];
     assert!(operator.refused(&recover).contains("--accept-missing"), "the archive needs the other disks");
     serve_disks([&mut h1, &mut h2]);
+    // A file in the place of partition 1 stops the command after it has changed partition 0.
+    let obstacle = meta.join("partitions/1");
+    fs::remove_dir_all(&obstacle).and_then(|()| fs::write(&obstacle, "")).expect("a file");
+    assert!(operator.refused(&recover).contains("partitions/1"));
+    h3.spawn(&[]);
+    eventually("the server refuses to start", || h3.log().contains("has not finished"));
+    h3.kill();
+    fs::remove_file(&obstacle).expect("a removal");
     order(&recover);
     h3.start(&[]);
     until_whole(&operator, 1);
+    assert!(!order(&["user", "list"]).contains("leaver"));
+    assert!(operator.client(&h3).get("/first/late") == body(0, 9000));
     for key in ["new", "rotated"] {
         assert!(operator.client(&h3).get(&format!("/box/{key}")) == body(1, 9000), "{key}");
     }
@@ -294,16 +310,18 @@ fn a_survivor_gets_the_encryption_keys_that_it_has_missed() {
 #[test]
 fn a_survivor_can_do_without_the_archive_if_the_operator_accepts_that() {
     let dir = tempfile::tempdir().expect("a temporary directory");
-    let (operator, mut hosts) = Operator::of_three_hosts(dir.path(), "");
+    // With replicas, the survivor's own disks hold a readable archive. It cannot tell whether that goes on elsewhere.
+    let hosts = ["h1", "h2", "h3"].map(|name| Host::new(dir.path(), name, ""));
+    let (operator, mut hosts) = Operator::with_profile(dir.path(), hosts, "1+2");
     operator.order(&["partition", "add"]);
     until_whole(&operator, 3);
+    until_archived(&|args: &[&str]| operator.order(args));
     hosts.iter_mut().for_each(|host| host.kill());
-    let said =
-        operator.order(&["recover", "--force-survivor", "--accept-missing", "--config", &hosts[0].config()]);
-    assert!(
-        said.contains("objects will be unreadable") && said.contains("the only metadata member"),
-        "{said}"
-    );
+    let recover = ["recover", "--force-survivor", "--config", &hosts[0].config()];
+    let refusal = operator.refused(&recover);
+    assert!(refusal.contains("may be on unreachable devices"), "{refusal}");
+    let said = operator.order(&[&recover[..], &["--accept-missing"]].concat());
+    assert!(said.contains("has missed is lost") && said.contains("the only metadata member"), "{said}");
 }
 
 /// Restarts two of three members without their copies of partition 1.
@@ -323,7 +341,7 @@ fn a_drained_device_is_not_removed_while_a_partition_does_not_answer() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let (operator, [mut h1, mut h2, h3]) = Operator::of_three_hosts(dir.path(), "");
     grow(&|args: &[&str]| operator.order(args), &operator.client(&h3));
-    let device = operator.json(&["status"])["devices"][0]["id"].to_string();
+    let device = operator.json(&["status"])["devices"][0]["device"].to_string();
     assert!(operator.refused(&["device", "remove", &device]).contains("drain it first"));
     operator.order(&["device", "drain", &device]);
     operator.until("the device is empty", |status| status["devices"][0]["empty"] == true);

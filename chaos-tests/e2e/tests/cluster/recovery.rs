@@ -266,6 +266,16 @@ async fn epoch(connection: &Connection, device: &SignIn) -> Option<String> {
 
 #[test]
 fn one_member_that_is_left_goes_on_alone() {
+    recover_a_stale_survivor(false);
+}
+
+#[test]
+fn a_survivor_takes_the_newer_archive() {
+    recover_a_stale_survivor(true);
+}
+
+/// The archive is readable if the storage nodes run during the recovery.
+fn recover_a_stale_survivor(has_archive: bool) {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let cluster = Cluster::up(&dir.path().join("c"), &[]);
     cluster.client(0).create_bucket("kept");
@@ -284,12 +294,23 @@ fn one_member_that_is_left_goes_on_alone() {
     (0..50).for_each(|number| cluster.client(0).put(&format!("/kept/lost-{number}"), b"lost"));
     cluster.order(&["user", "create", "bob"]);
     check_all(&cluster.client(0), 0..1);
+    let now_ms = std::time::UNIX_EPOCH.elapsed().expect("a time").as_millis() as u64;
+    cluster.until("all is archived", |status| status["archived_until_ms"].as_u64() > Some(now_ms));
     for member in ["meta-1", "meta-3"] {
         cluster.script("kill", &[member]);
         wipe(&cluster.dir(member).join("data"));
     }
     let config = cluster.dir("meta-2").join("config.toml").display().to_string();
+    let stopped: Vec<String> =
+        (1..=6).filter(|_| !has_archive).map(|number| format!("storage-{number}")).collect();
+    for node in &stopped {
+        cluster.script("kill", &[node]);
+    }
     let text = recover(&["--force-survivor", "--config", &config]);
+    assert_eq!(text.contains("has missed is lost"), !has_archive, "{text}");
+    for node in &stopped {
+        cluster.script("start", &[node, "--no-wait"]);
+    }
     assert!(
         text.contains("meta-2 is now the only metadata member. Removed members: meta-1, meta-3"),
         "{text}"
@@ -297,6 +318,8 @@ fn one_member_that_is_left_goes_on_alone() {
     cluster.script("start", &["meta-2"]);
     cluster.until_healthy();
     check_all(&cluster.client(1), 0..9);
+    assert_eq!(cluster.order(&["user", "list"]).contains("bob"), has_archive);
+    assert_eq!(cluster.client(1).request("GET", "/kept/lost-49", &[], b"").status == 200, has_archive);
     put_all(&cluster.client(0), 9..12);
     check_all(&cluster.client(1), 9..12);
     let answer = runtime.block_on(door::call(&old_connection, Asked::ListDevices(ListDevices {})));

@@ -8,14 +8,15 @@ use holdfast_core::{
     ids::{DeviceId, Incarnation, PartitionId, PgId},
     roles::{Role, Roles},
 };
+use holdfast_kv::Family;
 use holdfast_meta_raft_archive::{
     ATTEMPTS, ArchiveKey, Contents, Origin, Piece, RecoveryKey, Root, RootVersion, StreamId,
 };
 use holdfast_meta_raft_machine::{
-    ask::{AuthorityNow, TopologyNow},
+    ask::{AuthorityNow, Question, TopologyNow},
     records::Archive,
 };
-use holdfast_meta_raft_server::{MetaConfig, MetaHandle, Restore};
+use holdfast_meta_raft_server::{MetaConfig, MetaError, Restore};
 use holdfast_net::{Remote, Target, Tls, authority, transport};
 use holdfast_proto as proto;
 use holdfast_proto::call::Method;
@@ -226,7 +227,8 @@ impl Sources {
             .collect())
     }
 
-    async fn those_there(self, cluster: &str, contents: &Contents) -> Result<LooseDevices, SystemError> {
+    /// The devices of `contents` that answer.
+    pub async fn those_there(&self, cluster: &str, contents: &Contents) -> Result<LooseDevices, SystemError> {
         let mut devices = LooseDevices::new(self.reach(cluster, contents).await?);
         for (device, error) in devices.leave_out_absent().await {
             tracing::warn!(%device, %error, "ignoring an unreachable device: its shards are not read, and not marked missing");
@@ -236,7 +238,7 @@ impl Sources {
 
     /// The devices that the root names: those that are here, and those of storage nodes.
     async fn reach(
-        self,
+        &self,
         cluster: &str,
         contents: &Contents,
     ) -> Result<BTreeMap<DeviceId, DeviceAccess>, SystemError> {
@@ -272,29 +274,22 @@ async fn devices_on(node: Remote) -> Vec<(DeviceId, Remote)> {
     }
 }
 
-/// The devices that a metadata member knows, whose storage nodes run or which are in `dirs`.
-pub async fn devices_of(
-    meta: &MetaHandle,
-    member: HostIdentity,
-    dirs: &[PathBuf],
-) -> Result<LooseDevices, SystemError> {
-    let topology = meta.glance(&TopologyNow {})?;
-    let pool = topology.pool.clone().ok_or_else(|| SystemError::Cluster("there is no pool".to_owned()))?;
-    let contents = Contents {
-        authority: meta.glance(&AuthorityNow {})?,
+/// The devices and hosts that a member's state knows, or `None` if there is no pool yet.
+pub fn contents_of(state: &Family) -> Result<Option<Contents>, MetaError> {
+    let topology = TopologyNow {}.answer(state)?;
+    let Some(pool) = topology.pool.clone() else { return Ok(None) };
+    Ok(Some(Contents {
+        authority: AuthorityNow {}.answer(state)?,
         pool,
         devices: topology.devices.iter().map(|(id, device)| (*id, device.host)).collect(),
         origin: Origin::of(&topology),
         hosts: topology.hosts,
         archive: Archive::default(),
-    };
-    let cluster = member.cluster.clone();
-    let sources = Sources::open(dirs, &[], Some(member)).await?;
-    sources.those_there(&cluster, &contents).await
+    }))
 }
 
 impl Found {
-    /// The archive of a partition other than the root, or `None` if no device has its root record.
+    /// The archive of a partition, or `None` if no device has its root record.
     pub async fn of_partition(
         id: PartitionId,
         devices: &LooseDevices,

@@ -2,24 +2,23 @@
 
 use super::{
     SKIPPED_EPOCHS,
-    archive::{self, ArchiveKeys, Found},
-    remove, settle,
+    archive::{ArchiveKeys, Found},
+    settle,
+    source::{Source, applied_index},
 };
-use crate::system::{SystemError, io_at, refuse};
+use crate::system::{SystemError, refuse};
 use holdfast_core::ids::{HostId, PartitionId};
-use holdfast_kv::durable;
 use holdfast_meta_raft_archive::RecoveryKey;
 use holdfast_meta_raft_machine::{
     CLUSTER_VERSION,
     ask::{HostOf, MirrorNow, PartitionsNow},
     command::{Command, DirectoryChange, PartitionChange},
     partitions::Partitions,
-    query,
     records::{Archive, Partition, PartitionPhase},
 };
 use holdfast_meta_raft_router::Repair;
 use holdfast_meta_raft_server::{
-    Meta, MetaConfig, MetaError, MetaHandle, MetaNode, NoPeers, PartitionMembers, Restore, partition_dir,
+    Meta, MetaConfig, MetaHandle, MetaNode, NoPeers, PartitionMembers, partition_dir,
 };
 use holdfast_server_admin::submit;
 use holdfast_storage_node_maintenance::LooseDevices;
@@ -72,13 +71,15 @@ impl Recovered {
         Ok(member)
     }
 
-    /// Takes over the partitions that [`restore_all`] has put together, and compares them with the devices.
+    /// Takes over the partitions that [`choose_all`] has found, and compares them with the devices.
     pub async fn take_over_all(
         mut self,
-        restored: Vec<PartitionId>,
+        sources: Vec<Source>,
         devices: &LooseDevices,
     ) -> Result<(), SystemError> {
-        for id in restored {
+        for source in sources {
+            let id = source.partition;
+            source.install()?;
             println!("Checking partition {id}.");
             settle::compare(&self.take_over(id).await?, devices).await?;
         }
@@ -126,77 +127,38 @@ impl Recovered {
     }
 }
 
-/// Puts each partition together from its archive, unless this host has a copy that is at least as new. Returns those that exist.
+/// Chooses a source for each partition that exists. It changes nothing, so that a refusal is harmless.
 ///
 /// # Errors
-/// If a partition that may have buckets has neither.
-pub async fn restore_all(
+/// As [`Source::choose`].
+pub async fn choose_all(
     records: &Partitions,
     root: &MetaConfig,
     devices: &LooseDevices,
     keys: &ArchiveKeys,
-) -> Result<Vec<PartitionId>, SystemError> {
-    let mut restored = Vec::new();
+    accept_missing: bool,
+) -> Result<Vec<Source>, SystemError> {
+    let mut sources = Vec::new();
     for (id, record) in
         records.iter().filter(|(id, record)| !id.is_root() && record.phase != PartitionPhase::Abandoned)
     {
         println!("Recovering partition {id}.");
-        let config = config_of(root, *id);
-        let scratch = MetaConfig { dir: config.dir.with_extension("partial"), ..config.clone() };
-        let header = Restore::peek(&config)?
-            .map(|state| query::header(&state))
-            .transpose()
-            .map_err(MetaError::from)?;
-        let own = header.flatten().map(|header| header.applied_index);
-        let state = match (from_archive(*id, &scratch, devices, keys).await, own) {
-            (Ok(Some(state)), _) if Some(state.applied()) > own => Some(state),
-            (Ok(_), Some(_)) => None,
-            (Err(error), Some(_)) => {
-                println!(
-                    "Using this host's copy, which may lack recent changes, because the archive is unreadable: {error}"
-                );
-                None
-            }
-            (Err(error), None) => return Err(error),
-            (Ok(_), None) if record.is_ready() => {
-                return refuse(format!(
-                    "the metadata archive of partition {id} was not found: make more devices available, and try again"
-                ));
-            }
-            (Ok(_), None) => continue,
-        };
-        restored.push((*id, config, scratch.dir, state));
-    }
-    // Nothing is changed until every partition is known to be recoverable.
-    let mut ids = Vec::new();
-    for (id, config, scratch, state) in restored {
-        match state {
-            Some(state) => {
-                state.finish(config.member)?;
-                remove(&config.dir)?;
-                std::fs::rename(&scratch, &config.dir).map_err(io_at(&config.dir))?;
-                durable::sync_dir(config.dir.parent().unwrap_or(&config.dir)).map_err(io_at(&config.dir))?;
-            }
-            None => {
-                remove(&scratch)?;
-                holdfast_meta_raft_server::survive(&config)?;
-            }
+        let (config, found) = (config_of(root, *id), Found::of_partition(*id, devices, keys).await);
+        // A partition that is still being created has no buckets, and may have no archive yet.
+        let is_new = !record.is_ready() && matches!(found, Ok(None));
+        if is_new && applied_index(&config)?.is_none() {
+            continue;
         }
-        ids.push(id);
+        let found = found.and_then(|found| found.ok_or_else(|| no_archive(*id)));
+        sources.push(Source::choose(*id, config, found.as_ref(), accept_missing || is_new).await?);
     }
-    Ok(ids)
+    Ok(sources)
 }
 
-/// Replays a partition's archive into `config.dir`. Returns `None` if the devices have none.
-pub async fn from_archive(
-    id: PartitionId,
-    config: &MetaConfig,
-    devices: &LooseDevices,
-    keys: &ArchiveKeys,
-) -> Result<Option<Restore>, SystemError> {
-    remove(&config.dir)?;
-    let Some(found) = Found::of_partition(id, devices, keys).await? else { return Ok(None) };
-    archive::restore(&found, config).await.map(Some)
+pub fn no_archive(id: PartitionId) -> SystemError {
+    SystemError::Cluster(format!(
+        "the metadata archive of partition {id} was not found: make more devices available, and try again"
+    ))
 }
 
 /// Recovers the other partitions of a root that was recovered from its archive.
@@ -207,7 +169,7 @@ pub async fn recover(
     other: Option<RecoveryKey>,
 ) -> Result<(), SystemError> {
     let keys = ArchiveKeys { of_root: found.key.clone(), other };
-    let restored =
-        restore_all(&root.handle().glance(&PartitionsNow {})?, config, &found.devices, &keys).await?;
-    Recovered::new(root, config).take_over_all(restored, &found.devices).await
+    let records = root.handle().glance(&PartitionsNow {})?;
+    let sources = choose_all(&records, config, &found.devices, &keys, false).await?;
+    Recovered::new(root, config).take_over_all(sources, &found.devices).await
 }

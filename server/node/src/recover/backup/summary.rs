@@ -1,11 +1,10 @@
 //! The contents of a restored state, and the hardware that it needs.
 
-use crate::recover::encryption_keys;
 use bytesize::ByteSize;
 use holdfast_core::{kv::KvError, topology::FailureDomain};
 use holdfast_gateway_backup::{BackupError, PackCheck, Part, Recovery, Wanted, show_time};
 use holdfast_gateway_common::clock::unix_ms;
-use holdfast_gateway_identity::kms::Wrapper;
+use holdfast_gateway_identity::kms::{KmsKey, Wrapper};
 use holdfast_kv::Family;
 use holdfast_meta_raft_machine::{
     query,
@@ -39,7 +38,10 @@ pub struct Summary {
 impl Summary {
     pub async fn of(recovery: &Recovery) -> Result<Self, BackupError> {
         let identities = query::identities(recovery.root.state.state())?;
-        let needs_vault = encryption_keys::parse(&identities)
+        let needs_vault = identities
+            .iter()
+            .filter(|(name, _)| name.starts_with("kms/"))
+            .filter_map(|(_, text)| serde_json::from_str::<KmsKey>(text).ok())
             .any(|key| key.versions.iter().any(|version| version.wrapper == Wrapper::Vault));
         let users = identities.iter().filter(|(name, _)| name.starts_with("user/")).count();
         let mut summary = Self { time_ms: recovery.time_ms(), needs_vault, users, ..Self::default() };

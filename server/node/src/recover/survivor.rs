@@ -1,0 +1,133 @@
+//! `recover --force-survivor`: one metadata member continues alone.
+
+use super::{
+    SKIPPED_EPOCHS,
+    archive::{ArchiveKeys, Found, Sources, contents_of},
+    partitions::{self, Recovered},
+    settle,
+    source::Source,
+    start, take_over_with,
+};
+use crate::{
+    cluster::disk_map::dirs_of,
+    system::{SystemError, io_at, lock, refuse},
+};
+use holdfast_core::{ids::PartitionId, roles::Role};
+use holdfast_kv::{Family, durable};
+use holdfast_meta_raft_archive::{ArchiveKey, RecoveryKey};
+use holdfast_meta_raft_machine::{
+    ask::{HostOf, PartitionsNow, Question, TopologyNow},
+    command::{Command, Request},
+    partitions::Partitions,
+    query,
+    records::{Archive, Host},
+};
+use holdfast_meta_raft_server::{MemberId, MetaConfig, MetaError, Restore};
+use holdfast_server_config::{host::HostConfig, host_identity::HostIdentity, identity::SURVIVING};
+use holdfast_storage_node_maintenance::LooseDevices;
+use std::collections::BTreeMap;
+
+/// What the recovery will use. Making a plan changes nothing.
+struct Plan {
+    root: Source,
+    others: Vec<Source>,
+    devices: LooseDevices,
+}
+
+pub async fn run(
+    config: &HostConfig,
+    other: Option<RecoveryKey>,
+    accept_missing: bool,
+) -> Result<(), SystemError> {
+    let _lock = lock(&config.data)?;
+    let Some(identity) = HostIdentity::read(&config.data)? else {
+        return refuse("this host belongs to no cluster");
+    };
+    let id = identity.host();
+    let meta = MetaConfig::new(config.data.join("meta"), MemberId(id.0), false, rand::random());
+    let Plan { root, others, devices } = plan(config, &meta, identity, other, accept_missing).await?;
+
+    let marker = config.data.join(SURVIVING);
+    durable::replace(&marker, b"", 0o600).map_err(io_at(&marker))?;
+    root.install()?;
+    let node = start(&meta)?;
+    let Some(host) = node.handle().glance(&HostOf { id })? else {
+        return refuse("the metadata has no record of this host");
+    };
+    let topology = node.handle().glance(&TopologyNow {})?;
+    let removed: Vec<&str> =
+        topology.members().filter(|(other, _)| *other != id).map(|(_, host)| host.name.as_str()).collect();
+    let host = Host { revoked: false, roles: host.roles.with(Role::Meta), ..host };
+    take_over_with(&node, Command::TakeOver { id, host, skip_epochs: SKIPPED_EPOCHS }).await?;
+    Recovered::new(&node, &meta).take_over_all(others, &devices).await?;
+    if let Err(error) = settle::compare(&node.handle(), &devices).await {
+        println!(
+            "Could not compare the devices with the metadata, which may lack recent data moves: {error}"
+        );
+    }
+    // The old archive may continue another history.
+    let restart = Command::NoteArchive { archive: Archive::default() };
+    settle::submit(&node.handle(), vec![Request::idempotent(restart)]).await?;
+    drop(node);
+    std::fs::remove_file(&marker).and_then(|()| durable::sync_dir(&meta.dir)).map_err(io_at(&marker))?;
+
+    let removed = if removed.is_empty() { "none".to_owned() } else { removed.join(", ") };
+    println!("{} is now the only metadata member. Removed members: {removed}.", config.name);
+    println!(
+        "Changes that only they had stored are lost. Never start them with their old metadata. To make one a member \
+         again, stop it, remove only its DATA/meta, and run \"holdfast node rejoin NAME --meta\"."
+    );
+    Ok(())
+}
+
+fn partitions_of(state: &Family) -> Result<Partitions, MetaError> {
+    Ok(PartitionsNow {}.answer(state)?)
+}
+
+async fn plan(
+    config: &HostConfig,
+    meta: &MetaConfig,
+    identity: HostIdentity,
+    other: Option<RecoveryKey>,
+    accept_missing: bool,
+) -> Result<Plan, SystemError> {
+    let Some(state) = Restore::peek(meta)? else {
+        return refuse(format!("{} holds no metadata: use --from-devices", meta.dir.display()));
+    };
+    let (mut records, known) = (partitions_of(&state)?, contents_of(&state)?);
+    // Without a key of its own, only `other` can open an archive.
+    let key = query::keyring(&state).map_err(MetaError::from)?.map(|keyring| keyring.archive);
+    let keys = ArchiveKeys { of_root: ArchiveKey::new(key.unwrap_or_default()), other };
+    drop(state);
+
+    let cluster = identity.cluster.clone();
+    let sources = Sources::open(&dirs_of(config)?, &[], Some(identity)).await?;
+    let mut devices = match &known {
+        Some(known) => sources.those_there(&cluster, known).await?,
+        None => LooseDevices::new(BTreeMap::new()),
+    };
+    let mut found = Found::of_partition(PartitionId::ROOT, &devices, &keys)
+        .await
+        .and_then(|found| found.ok_or_else(|| partitions::no_archive(PartitionId::ROOT)));
+    // The archive can be on devices and at addresses that this host has missed.
+    if let (Ok(found), Some(known)) = (&mut found, &known)
+        && (found.contents.devices != known.devices || found.contents.hosts != known.hosts)
+    {
+        found.devices = sources.those_there(&cluster, &found.contents).await?;
+    }
+    // Only other partitions can depend on what the root has missed, such as encryption keys.
+    let is_optional = accept_missing || records.is_empty();
+    let root = Source::choose(PartitionId::ROOT, meta.clone(), found.as_ref(), is_optional).await?;
+    if let (Some(state), Ok(found)) = (root.archived(), found) {
+        (records, devices) = (partitions_of(state)?, found.devices);
+    }
+    if let Some(next) = PartitionId::new(records.len().max(1) as u64)
+        && devices.roots(next).await.is_ok_and(|roots| !roots.is_empty())
+    {
+        return refuse(format!(
+            "this host's metadata is older than partition {next}: start all other hosts with disks, and try again"
+        ));
+    }
+    let others = partitions::choose_all(&records, meta, &devices, &keys, accept_missing).await?;
+    Ok(Plan { root, others, devices })
+}
