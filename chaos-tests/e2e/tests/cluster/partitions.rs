@@ -297,6 +297,8 @@ fn a_survivor_gets_what_it_has_missed_and_does_not_start_half_recovered() {
     eventually("the server refuses to start", || h3.log().contains("has not finished"));
     h3.kill();
     fs::remove_file(&obstacle).expect("a removal");
+    // This is what a crash leaves in the middle of replacing a database.
+    fs::rename(meta.join("db"), meta.join("db.replaced")).expect("a rename");
     order(&recover);
     h3.start(&[]);
     until_whole(&operator, 1);
@@ -319,7 +321,7 @@ fn a_survivor_can_do_without_the_archive_if_the_operator_accepts_that() {
     hosts.iter_mut().for_each(|host| host.kill());
     let recover = ["recover", "--force-survivor", "--config", &hosts[0].config()];
     let refusal = operator.refused(&recover);
-    assert!(refusal.contains("may be on unreachable devices"), "{refusal}");
+    assert!(refusal.contains("cannot take all changes from the archive"), "{refusal}");
     let said = operator.order(&[&recover[..], &["--accept-missing"]].concat());
     assert!(said.contains("has missed is lost") && said.contains("the only metadata member"), "{said}");
 }

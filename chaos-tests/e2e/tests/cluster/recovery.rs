@@ -310,11 +310,16 @@ fn recover_a_stale_survivor(has_archive: bool) {
     assert_eq!(text.contains("has missed is lost"), !has_archive, "{text}");
     for node in &stopped {
         cluster.script("start", &[node, "--no-wait"]);
+        common::eventually("it listens", || std::net::TcpStream::connect(address(&cluster, node)).is_ok());
     }
     assert!(
         text.contains("meta-2 is now the only metadata member. Removed members: meta-1, meta-3"),
         "{text}"
     );
+    // A second run keeps the recovered copy, and says again whether that lacks changes.
+    let text = recover(&["--force-survivor", "--config", &config]);
+    assert!(text.contains("Using this copy"), "{text}");
+    assert_eq!(text.contains("an earlier recovery of this host has left them out"), !has_archive, "{text}");
     cluster.script("start", &["meta-2"]);
     cluster.until_healthy();
     check_all(&cluster.client(1), 0..9);

@@ -49,6 +49,9 @@ const NO_CERTIFICATE: &str = "--storage needs the operator identity or one disk 
     nodes answer only callers with a certificate. Pass the operator directory with --operator, or stop a storage \
     node and pass one of its disks with --device DIR";
 
+/// Ends the errors about parts of the archive that cannot be read.
+pub const MORE_DEVICES: &str = ": make more devices available, and try again";
+
 /// What can be read: directories of devices that are not in use, and storage nodes that run.
 pub struct Sources {
     local: BTreeMap<DeviceId, Device>,
@@ -357,8 +360,7 @@ impl Found {
         // The end of a stream is where nothing is, and not where too little is.
         match there {
             true => Err(SystemError::Cluster(format!(
-                "piece {number} of the metadata archive exists but cannot be read: make more devices \
-                 available, and try again"
+                "piece {number} of the metadata archive exists but cannot be read{MORE_DEVICES}"
             ))),
             false => Ok(None),
         }
@@ -429,8 +431,7 @@ pub async fn restore(found: &Found, config: &MetaConfig) -> Result<Restore, Syst
     let state = archive
         .state
         .ok_or_else(|| SystemError::Cluster("the metadata archive has no complete snapshot".to_owned()))?;
-    let missing =
-        |text: String| SystemError::Cluster(format!("{text}: make more devices available, and try again"));
+    let missing = |text: String| SystemError::Cluster(format!("{text}{MORE_DEVICES}"));
     let mut restore = Restore::begin(config)?;
     let mut pieces = pin!(found.pieces(state.stream, 0..state.pieces));
     for number in 0..state.pieces {

@@ -2,9 +2,9 @@
 
 use super::{
     SKIPPED_EPOCHS,
-    archive::{ArchiveKeys, Found},
+    archive::{ArchiveKeys, Found, MORE_DEVICES},
     settle,
-    source::{Source, applied_index},
+    source::{Source, own_state},
 };
 use crate::system::{SystemError, refuse};
 use holdfast_core::ids::{HostId, PartitionId};
@@ -146,7 +146,7 @@ pub async fn choose_all(
         let (config, found) = (config_of(root, *id), Found::of_partition(*id, devices, keys).await);
         // A partition that is still being created has no buckets, and may have no archive yet.
         let is_new = !record.is_ready() && matches!(found, Ok(None));
-        if is_new && applied_index(&config)?.is_none() {
+        if is_new && own_state(&config)?.is_none() {
             continue;
         }
         let found = found.and_then(|found| found.ok_or_else(|| no_archive(*id)));
@@ -156,9 +156,7 @@ pub async fn choose_all(
 }
 
 pub fn no_archive(id: PartitionId) -> SystemError {
-    SystemError::Cluster(format!(
-        "the metadata archive of partition {id} was not found: make more devices available, and try again"
-    ))
+    SystemError::Cluster(format!("the metadata archive of partition {id} was not found{MORE_DEVICES}"))
 }
 
 /// Recovers the other partitions of a root that was recovered from its archive.

@@ -1,18 +1,28 @@
 //! Chooses what a partition is recovered from: this host's copy or the archive, whichever is newer.
 
 use super::{
-    archive::{self, Found},
+    SKIPPED_EPOCHS,
+    archive::{self, Found, MORE_DEVICES},
     remove,
 };
 use crate::system::{SystemError, io_at, refuse};
-use holdfast_core::ids::{DeviceId, PartitionId, PoolId};
+use holdfast_core::ids::{DeviceId, PartitionId, PgId, PoolId};
 use holdfast_kv::{Family, durable};
 use holdfast_meta_raft_machine::{
     ask::{Question, TopologyNow},
     query,
+    records::Pg,
 };
 use holdfast_meta_raft_server::{MetaConfig, MetaError, Restore, survive};
-use std::{collections::BTreeSet, fs, path::PathBuf};
+use std::{collections::BTreeSet, fs, io, path::PathBuf};
+
+const DATABASE: &str = "db";
+
+/// The host's database while the archive's takes its place.
+const REPLACED: &str = "db.replaced";
+
+/// Holds the log entry at which the last recovery began. Later entries are not those of the archive of that time.
+const RECOVERED_AT: &str = "recovered-at";
 
 /// A directory that is removed when it is dropped.
 struct Scratch(PathBuf);
@@ -29,6 +39,8 @@ impl Drop for Scratch {
 pub struct Source {
     pub partition: PartitionId,
     config: MetaConfig,
+    /// The last log entry that the chosen state shares with the lost members.
+    index: u64,
     /// `None` if the host's copy was chosen.
     archived: Option<(Restore, Scratch)>,
 }
@@ -37,52 +49,68 @@ impl Source {
     /// Compares the copy in `config.dir` with the archive.
     ///
     /// # Errors
-    /// If the archive is unreadable, unless the host has a copy and `accept_missing` is set. The next start replaces the
-    /// archive, so what only it holds would be lost.
+    /// If changes in the archive may be left out, unless the host has a copy and `accept_missing` is set. The next start
+    /// replaces the archive, so they would be lost.
     pub async fn choose(
         partition: PartitionId,
         config: MetaConfig,
         found: Result<&Found, &SystemError>,
         accept_missing: bool,
     ) -> Result<Self, SystemError> {
-        let own = applied_index(&config)?;
+        let own = own_state(&config)?.map(|state| position(&state)).transpose()?;
         let scratch = Scratch(match partition.is_root() {
             // The root's directory may be a mount point, and a rename cannot leave that.
             true => config.dir.join("archive.partial"),
             false => config.dir.with_extension("partial"),
         });
         remove(&scratch.0)?;
+        let into = MetaConfig { dir: scratch.0.clone(), ..config.clone() };
         let restored = match found {
-            Ok(found) => {
-                let into = MetaConfig { dir: scratch.0.clone(), ..config.clone() };
-                archive::restore(found, &into).await.map_err(|error| error.to_string())
-            }
+            Ok(found) => archive::restore(found, &into).await.map_err(|error| error.to_string()),
             Err(error) => Err(error.to_string()),
         };
-        let Some(own) = own else {
-            return Ok(Self { partition, config, archived: Some((restored.or_else(refuse)?, scratch)) });
+        let Some((mut index, own_groups)) = own else {
+            let restore = restored.or_else(refuse)?;
+            let index = restore.applied();
+            return Ok(Self { partition, config, index, archived: Some((restore, scratch)) });
         };
-        let problem = match (&restored, found) {
-            (Err(cause), _) => Some(cause.as_str()),
-            (Ok(state), Ok(found)) if may_continue_unseen(found, state.state())? => {
-                Some("its newest part may be on unreachable devices")
+
+        let (mut newer, mut problem) = (None, restored.as_ref().err().cloned());
+        if let (Ok(restore), Ok(found)) = (restored, found) {
+            let groups = position(restore.state())?.1;
+            if may_continue_unseen(found, &groups) {
+                problem = Some("its newest part may be on unreachable devices".to_owned());
             }
-            (Ok(_), _) => None,
-        };
+            if was_recovered_since(&own_groups, &groups) {
+                let recorded = fs::read_to_string(config.dir.join(RECOVERED_AT));
+                index = recorded.ok().and_then(|text| text.parse().ok()).unwrap_or(0);
+                if restore.applied() > index {
+                    problem = Some("an earlier recovery of this host has left them out, and only --from-devices takes them".to_owned());
+                }
+            } else if restore.applied() > index {
+                newer = Some(restore);
+            }
+        }
         if let Some(cause) = problem {
-            let text = format!("cannot read the whole archive of partition {partition}: {cause}");
+            let cause = cause.trim_end_matches(MORE_DEVICES);
+            let text = format!("cannot take all changes from the archive of partition {partition}: {cause}");
             if !accept_missing {
                 return refuse(format!(
                     "{text}. Check that all other hosts with disks are running. With --accept-missing the recovery \
                      continues, and loses what this host has missed: objects, encryption keys and revocations"
                 ));
             }
-            println!("Warning: {text}. What this host has missed is lost, revocations too.");
+            println!(
+                "Warning: {text}. What this host has missed is lost, revocations too. To get it back, do not start this \
+                 host: start all others with disks, move DATA/meta away, and use --from-devices."
+            );
         }
-        let archived = restored.ok().filter(|state| state.applied() > own).map(|state| (state, scratch));
-        let chosen = if archived.is_some() { "the archive, which is newer" } else { "this copy" };
-        println!("This host's copy of partition {partition} ends at log entry {own}. Using {chosen}.");
-        Ok(Self { partition, config, archived })
+        let chosen = if newer.is_some() { "the archive, which is newer" } else { "this copy" };
+        println!(
+            "This host's copy of partition {partition} has the log up to entry {index}. Using {chosen}."
+        );
+        let index = newer.as_ref().map_or(index, Restore::applied);
+        Ok(Self { partition, config, index, archived: newer.map(|restore| (restore, scratch)) })
     }
 
     /// The archive's state, if that was chosen.
@@ -92,36 +120,64 @@ impl Source {
 
     /// Makes the chosen state the host's copy, with the host as its only voter.
     pub fn install(self) -> Result<(), SystemError> {
-        let Some((restore, scratch)) = self.archived else { return Ok(survive(&self.config)?) };
-        restore.finish(self.config.member)?;
-        // The root's directory also holds the other partitions, so only its own files are replaced.
         let dir = &self.config.dir;
-        let replace = || {
-            durable::create_dir(dir)?;
-            for name in ["watermark", "db"] {
-                if dir.join(name).exists() {
-                    fs::rename(dir.join(name), scratch.0.join(format!("{name}.replaced")))?;
-                }
-            }
-            fs::rename(scratch.0.join("db"), dir.join("db"))?;
-            durable::sync_dir(dir)
-        };
-        replace().map_err(io_at(dir))
+        if let Some((restore, scratch)) = self.archived {
+            restore.finish(self.config.member)?;
+            // The root's directory also holds the other partitions, so only its own files are replaced.
+            let replace = || {
+                durable::create_dir(dir)?;
+                unless_missing(fs::remove_file(dir.join("watermark")))?;
+                unless_missing(fs::rename(dir.join(DATABASE), dir.join(REPLACED)))?;
+                fs::rename(scratch.0.join(DATABASE), dir.join(DATABASE))?;
+                durable::sync_dir(dir)
+            };
+            replace().map_err(io_at(dir))?;
+        } else {
+            survive(&self.config)?;
+        }
+        remove(&dir.join(REPLACED))?;
+        durable::replace(&dir.join(RECOVERED_AT), self.index.to_string().as_bytes(), 0o600)
+            .map_err(io_at(dir))
     }
 }
 
-/// The last log entry in this host's copy, if it has one.
-pub fn applied_index(config: &MetaConfig) -> Result<Option<u64>, MetaError> {
+fn unless_missing(result: io::Result<()>) -> io::Result<()> {
+    result.or_else(|error| if error.kind() == io::ErrorKind::NotFound { Ok(()) } else { Err(error) })
+}
+
+/// This host's copy of a partition, if it has a state. An interrupted replacement is undone first.
+pub fn own_state(config: &MetaConfig) -> Result<Option<Family>, SystemError> {
+    let (database, replaced) = (config.dir.join(DATABASE), config.dir.join(REPLACED));
+    if replaced.exists() && !database.exists() {
+        fs::rename(&replaced, &database).map_err(io_at(&replaced))?;
+    }
     let Some(state) = Restore::peek(config)? else { return Ok(None) };
-    Ok(query::header(&state)?.map(|header| header.applied_index))
+    Ok(query::header(&state).map_err(MetaError::from)?.map(|_| state))
+}
+
+type Groups = Vec<(PgId, Pg)>;
+
+/// A state's last log entry and its placement groups.
+fn position(state: &Family) -> Result<(u64, Groups), MetaError> {
+    let index = query::header(state)?.map_or(0, |header| header.applied_index);
+    Ok((index, TopologyNow {}.answer(state)?.pgs))
+}
+
+/// Whether a recovery has changed the copy and not the archive. Their log entries are then not comparable. Only a recovery
+/// skips epochs.
+fn was_recovered_since(own: &Groups, archived: &Groups) -> bool {
+    own.iter().any(|(id, own)| {
+        let archived = archived.iter().find(|(other, _)| other == id);
+        archived.is_some_and(|(_, archived)| own.epoch.0 > archived.epoch.0 + SKIPPED_EPOCHS / 2)
+    })
 }
 
 /// Whether a piece of the archive can have been written to unreachable devices only.
-fn may_continue_unseen(found: &Found, state: &Family) -> Result<bool, MetaError> {
+fn may_continue_unseen(found: &Found, groups: &Groups) -> bool {
     let reached: BTreeSet<DeviceId> = found.devices.ids().collect();
     let quorum = found.contents.pool.profile.write_quorum();
-    Ok(TopologyNow {}.answer(state)?.pgs.iter().any(|(id, group)| {
+    groups.iter().any(|(id, group)| {
         id.pool() == PoolId::FIRST
             && group.devices.iter().filter(|id| !reached.contains(id)).count() >= quorum
-    }))
+    })
 }

@@ -5,7 +5,7 @@ use super::{
     archive::{ArchiveKeys, Found, Sources, contents_of},
     partitions::{self, Recovered},
     settle,
-    source::Source,
+    source::{Source, own_state},
     start, take_over_with,
 };
 use crate::{
@@ -22,7 +22,7 @@ use holdfast_meta_raft_machine::{
     query,
     records::{Archive, Host},
 };
-use holdfast_meta_raft_server::{MemberId, MetaConfig, MetaError, Restore};
+use holdfast_meta_raft_server::{MemberId, MetaConfig, MetaError};
 use holdfast_server_config::{host::HostConfig, host_identity::HostIdentity, identity::SURVIVING};
 use holdfast_storage_node_maintenance::LooseDevices;
 use std::collections::BTreeMap;
@@ -91,13 +91,13 @@ async fn plan(
     other: Option<RecoveryKey>,
     accept_missing: bool,
 ) -> Result<Plan, SystemError> {
-    let Some(state) = Restore::peek(meta)? else {
+    let Some(state) = own_state(meta)? else {
         return refuse(format!("{} holds no metadata: use --from-devices", meta.dir.display()));
     };
     let (mut records, known) = (partitions_of(&state)?, contents_of(&state)?);
     // Without a key of its own, only `other` can open an archive.
     let key = query::keyring(&state).map_err(MetaError::from)?.map(|keyring| keyring.archive);
-    let keys = ArchiveKeys { of_root: ArchiveKey::new(key.unwrap_or_default()), other };
+    let keys = ArchiveKeys { of_root: ArchiveKey::new(key.unwrap_or_else(rand::random)), other };
     drop(state);
 
     let cluster = identity.cluster.clone();
@@ -125,7 +125,8 @@ async fn plan(
         && devices.roots(next).await.is_ok_and(|roots| !roots.is_empty())
     {
         return refuse(format!(
-            "this host's metadata is older than partition {next}: start all other hosts with disks, and try again"
+            "this host's metadata is older than partition {next}: start all other hosts with disks, and try again. If \
+             that does not help, move DATA/meta away, and use --from-devices"
         ));
     }
     let others = partitions::choose_all(&records, meta, &devices, &keys, accept_missing).await?;
