@@ -45,7 +45,8 @@ const RETRY_PACE: Duration = Duration::from_millis(500);
 const PACE: Duration = Duration::from_secs(2);
 const PACE_PER_HOST: Duration = Duration::from_millis(100);
 
-/// After a start, hosts and devices look down until their first heartbeats arrive. That is not logged.
+/// After a start, hosts and devices look down until their first heartbeats arrive. That is not logged, and the host is
+/// not ready while it makes the health critical.
 const QUIET_START: Duration = Duration::from_secs(5);
 
 /// Degraded packs that one assessment counts.
@@ -71,6 +72,8 @@ struct Snapshot {
     /// `None` while the metadata cannot be read.
     facts: Option<Facts>,
     agreed_time: Option<clock::AgreedTime>,
+    /// The health is critical, but perhaps only because first heartbeats are missing.
+    is_premature: bool,
 }
 
 /// A host's view of the cluster's health.
@@ -218,7 +221,7 @@ impl Monitor {
         if let Some(reason) = self.rejoining.load_full() {
             return Some(("rejoining", String::clone(&reason)));
         }
-        (phase == Phase::Starting || snapshot.is_none())
+        (phase == Phase::Starting || snapshot.is_none_or(|snapshot| snapshot.is_premature))
             .then(|| ("starting", "this host is starting".to_owned()))
     }
 
@@ -261,13 +264,16 @@ impl Monitor {
                 health: Health::of(vec![outage.reason]),
                 facts: None,
                 agreed_time: None,
+                is_premature: false,
             };
+            let is_early = started.elapsed() < QUIET_START;
             let snapshot = match quorum::unless_lost(&tls, &members, gather).await {
                 Ok(Ok(facts)) => {
                     members = members_of(&facts.topology);
                     let host = self.host;
-                    let assessed =
-                        tokio::task::spawn_blocking(move || assess_after(host, before.as_deref(), facts));
+                    let assessed = tokio::task::spawn_blocking(move || {
+                        assess_after(host, before.as_deref(), facts, is_early)
+                    });
                     assessed.await.map_err(crate::system::panicked)?
                 }
                 Ok(Err(error)) => outage(Outage::other(&error)),
@@ -288,7 +294,8 @@ impl Monitor {
                 logged = Some(snapshot.clone());
             }
             let hosts = snapshot.facts.as_ref().map_or(0, |facts| facts.heartbeats.hosts.len() as u32);
-            let pace = if snapshot.facts.is_some() { PACE.max(PACE_PER_HOST * hosts) } else { RETRY_PACE };
+            let least = if snapshot.is_premature { PACE_PER_HOST } else { PACE };
+            let pace = if snapshot.facts.is_some() { least.max(PACE_PER_HOST * hosts) } else { RETRY_PACE };
             self.snapshot.store(Some(snapshot));
             tokio::select! {
                 () = next_tick(pace) => {}
@@ -335,7 +342,7 @@ impl Monitor {
 }
 
 /// Assesses the facts. The planner runs only if the topology has changed.
-fn assess_after(host: HostId, before: Option<&Snapshot>, mut facts: Facts) -> Snapshot {
+fn assess_after(host: HostId, before: Option<&Snapshot>, mut facts: Facts, is_early: bool) -> Snapshot {
     let same = before.and_then(|before| before.facts.as_ref()).filter(|old| old.topology == facts.topology);
     facts.stuck = match same {
         Some(old) => old.stuck.clone(),
@@ -344,7 +351,8 @@ fn assess_after(host: HostId, before: Option<&Snapshot>, mut facts: Facts) -> Sn
     let health = assess(&facts);
     let agreed_time =
         clock::AgreedTime::of(host, &facts, &health, before.and_then(|before| before.agreed_time));
-    Snapshot { health, agreed_time, facts: Some(facts) }
+    let is_premature = is_early && health.level == Level::Critical;
+    Snapshot { health, agreed_time, facts: Some(facts), is_premature }
 }
 
 fn log_changes(before: Option<&Health>, now: &Health) {

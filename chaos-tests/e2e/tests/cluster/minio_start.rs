@@ -15,6 +15,12 @@ fn minio_server(data: &Path) -> Command {
     server
 }
 
+fn probe(server: &Server, method: &str, name: &str) -> u16 {
+    let head =
+        format!("{method} /minio/health/{name} HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n");
+    exchange(&server.s3, head.as_bytes(), b"", true).expect("an answer").status
+}
+
 #[test]
 fn minios_command_line_starts_a_server_that_answers_its_probes() {
     let dir = tempfile::tempdir().expect("a temporary directory");
@@ -26,19 +32,24 @@ fn minios_command_line_starts_a_server_that_answers_its_probes() {
     client.create_bucket("minio");
     client.put("/minio/health/live", b"an object");
     assert_eq!(client.get("/minio/health/live"), b"an object");
-    let status = |method: &str, probe: &str| {
-        let head = format!(
-            "{method} /minio/health/{probe} HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n"
-        );
-        exchange(&server.s3, head.as_bytes(), b"", true).expect("an answer").status
-    };
-    for probe in ["live", "ready", "cluster", "cluster/read"] {
-        eventually(probe, || status("GET", probe) == 200 && status("HEAD", probe) == 200);
+    for name in ["live", "ready", "cluster", "cluster/read"] {
+        eventually(name, || probe(&server, "GET", name) == 200 && probe(&server, "HEAD", name) == 200);
     }
     let ready = Command::new(holdfast()).args(["ready", "--metrics", &console]).output().expect("it runs");
     assert!(ready.status.success(), "{ready:?}");
     let log = server.log();
     assert!(log.contains("MINIO_BROWSER is ignored") && !log.contains("the-password"), "{log}");
+}
+
+/// The first assessment of the health races with the first heartbeat, so the server starts several times.
+#[test]
+fn a_server_that_has_become_ready_passes_the_cluster_probe() {
+    for _ in 0..8 {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let server = Server::spawn(minio_server(dir.path()), dir.path());
+        eventually("it is ready", || probe(&server, "GET", "ready") == 200);
+        assert_eq!(probe(&server, "GET", "cluster"), 200);
+    }
 }
 
 #[test]
