@@ -314,7 +314,7 @@ fn a_survivor_can_do_without_the_archive_if_the_operator_accepts_that() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     // With replicas, the survivor's own disks hold a readable archive. It cannot tell whether that goes on elsewhere.
     let hosts = ["h1", "h2", "h3"].map(|name| Host::new(dir.path(), name, ""));
-    let (operator, mut hosts) = Operator::with_profile(dir.path(), hosts, "1+2");
+    let (operator, mut hosts) = Operator::with_profile(dir.path(), hosts, "1+5");
     operator.order(&["partition", "add"]);
     until_whole(&operator, 3);
     until_archived(&|args: &[&str]| operator.order(args));

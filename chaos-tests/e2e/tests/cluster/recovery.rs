@@ -274,6 +274,20 @@ fn a_survivor_takes_the_newer_archive() {
     recover_a_stale_survivor(true);
 }
 
+#[test]
+fn a_survivor_with_a_readable_replica_of_the_archive_needs_no_further_flag() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let hosts = ["h1", "h2", "h3"].map(|name| Host::new(dir.path(), name, ""));
+    // Every disk has a replica.
+    let (operator, mut hosts) = Operator::with_profile(dir.path(), hosts, "1+5");
+    let now = now_ms();
+    operator.until("archived metadata", |status| status["archived_until_ms"].as_u64() > Some(now));
+    operator.until_healthy();
+    hosts.iter_mut().for_each(|host| host.kill());
+    let said = operator.order(&["recover", "--force-survivor", "--config", &hosts[0].config()]);
+    assert!(said.contains("on unreachable devices") && said.contains("the only metadata member"), "{said}");
+}
+
 /// The archive is readable if the storage nodes run during the recovery.
 fn recover_a_stale_survivor(has_archive: bool) {
     let dir = tempfile::tempdir().expect("a temporary directory");
@@ -306,7 +320,13 @@ fn recover_a_stale_survivor(has_archive: bool) {
     for node in &stopped {
         cluster.script("kill", &[node]);
     }
-    let text = recover(&["--force-survivor", "--config", &config]);
+    let mut args = vec!["--force-survivor", "--config", &config];
+    if !has_archive {
+        let (good, text) = operate(&cluster.operator(), &[&["recover"], &args[..]].concat());
+        assert!(!good && text.contains("Check that all other hosts with disks are running"), "{text}");
+        args.push("--accept-missing");
+    }
+    let text = recover(&args);
     assert_eq!(text.contains("has missed is lost"), !has_archive, "{text}");
     for node in &stopped {
         cluster.script("start", &[node, "--no-wait"]);
@@ -319,7 +339,7 @@ fn recover_a_stale_survivor(has_archive: bool) {
     // A second run keeps the recovered copy, and says again whether that lacks changes.
     let text = recover(&["--force-survivor", "--config", &config]);
     assert!(text.contains("Using this copy"), "{text}");
-    assert_eq!(text.contains("an earlier recovery of this host has left them out"), !has_archive, "{text}");
+    assert_eq!(text.contains("drops all that was written since that recovery"), !has_archive, "{text}");
     cluster.script("start", &["meta-2"]);
     cluster.until_healthy();
     check_all(&cluster.client(1), 0..9);

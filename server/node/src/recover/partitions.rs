@@ -4,7 +4,7 @@ use super::{
     SKIPPED_EPOCHS,
     archive::{ArchiveKeys, Found, MORE_DEVICES},
     settle,
-    source::{Source, own_state},
+    source::{OnGap, Source, own_state},
 };
 use crate::system::{SystemError, refuse};
 use holdfast_core::ids::{HostId, PartitionId};
@@ -150,7 +150,8 @@ pub async fn choose_all(
             continue;
         }
         let found = found.and_then(|found| found.ok_or_else(|| no_archive(*id)));
-        sources.push(Source::choose(*id, config, found.as_ref(), accept_missing || is_new).await?);
+        let on_gap = if accept_missing || is_new { OnGap::Warn } else { OnGap::Refuse };
+        sources.push(Source::choose(*id, config, found.as_ref(), on_gap).await?);
     }
     Ok(sources)
 }

@@ -24,6 +24,9 @@ const REPLACED: &str = "db.replaced";
 /// Holds the log entry at which the last recovery began. Later entries are not those of the archive of that time.
 const RECOVERED_AT: &str = "recovered-at";
 
+const LEFT_OUT: &str = "an earlier recovery of this host has left them out. Only --from-devices takes them, and it drops \
+                        all that was written since that recovery";
+
 /// A directory that is removed when it is dropped.
 struct Scratch(PathBuf);
 
@@ -33,6 +36,15 @@ impl Drop for Scratch {
             tracing::warn!(%error, "cannot remove a temporary copy of the metadata");
         }
     }
+}
+
+/// What happens if the host has a copy, and changes in the archive may be left out.
+#[derive(Clone, Copy)]
+pub enum OnGap {
+    Refuse,
+    /// Warns if the archive is readable, but may continue on unreachable devices. That is usual for replicas on lost hosts.
+    RefuseIfUnreadable,
+    Warn,
 }
 
 /// The chosen state of a partition. The host's own copy is unchanged until [`Self::install`].
@@ -49,13 +61,13 @@ impl Source {
     /// Compares the copy in `config.dir` with the archive.
     ///
     /// # Errors
-    /// If changes in the archive may be left out, unless the host has a copy and `accept_missing` is set. The next start
+    /// If changes in the archive may be left out, unless the host has a copy and `on_gap` allows it. The next start
     /// replaces the archive, so they would be lost.
     pub async fn choose(
         partition: PartitionId,
         config: MetaConfig,
         found: Result<&Found, &SystemError>,
-        accept_missing: bool,
+        on_gap: OnGap,
     ) -> Result<Self, SystemError> {
         let own = own_state(&config)?.map(|state| position(&state)).transpose()?;
         let scratch = Scratch(match partition.is_root() {
@@ -75,6 +87,11 @@ impl Source {
             return Ok(Self { partition, config, index, archived: Some((restore, scratch)) });
         };
 
+        let refuses = match on_gap {
+            OnGap::Refuse => true,
+            OnGap::RefuseIfUnreadable => restored.is_err(),
+            OnGap::Warn => false,
+        };
         let (mut newer, mut problem) = (None, restored.as_ref().err().cloned());
         if let (Ok(restore), Ok(found)) = (restored, found) {
             let groups = position(restore.state())?.1;
@@ -85,7 +102,7 @@ impl Source {
                 let recorded = fs::read_to_string(config.dir.join(RECOVERED_AT));
                 index = recorded.ok().and_then(|text| text.parse().ok()).unwrap_or(0);
                 if restore.applied() > index {
-                    problem = Some("an earlier recovery of this host has left them out, and only --from-devices takes them".to_owned());
+                    problem = Some(LEFT_OUT.to_owned());
                 }
             } else if restore.applied() > index {
                 newer = Some(restore);
@@ -94,15 +111,17 @@ impl Source {
         if let Some(cause) = problem {
             let cause = cause.trim_end_matches(MORE_DEVICES);
             let text = format!("cannot take all changes from the archive of partition {partition}: {cause}");
-            if !accept_missing {
+            let advice =
+                if cause == LEFT_OUT { "" } else { " Check that all other hosts with disks are running." };
+            if refuses {
                 return refuse(format!(
-                    "{text}. Check that all other hosts with disks are running. With --accept-missing the recovery \
-                     continues, and loses what this host has missed: objects, encryption keys and revocations"
+                    "{text}.{advice} With --accept-missing the recovery continues, and loses what this host has missed: \
+                     objects, encryption keys and revocations"
                 ));
             }
             println!(
-                "Warning: {text}. What this host has missed is lost, revocations too. To get it back, do not start this \
-                 host: start all others with disks, move DATA/meta away, and use --from-devices."
+                "Warning: {text}. What this host has missed is lost, revocations too. If it has not served since its first \
+                 recovery, you can get that back: start all others with disks, move DATA/meta away, and use --from-devices."
             );
         }
         let chosen = if newer.is_some() { "the archive, which is newer" } else { "this copy" };

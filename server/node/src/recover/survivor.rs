@@ -5,7 +5,7 @@ use super::{
     archive::{ArchiveKeys, Found, Sources, contents_of},
     partitions::{self, Recovered},
     settle,
-    source::{Source, own_state},
+    source::{OnGap, Source, own_state},
     start, take_over_with,
 };
 use crate::{
@@ -115,9 +115,14 @@ async fn plan(
     {
         found.devices = sources.those_there(&cluster, &found.contents).await?;
     }
-    // Only other partitions can depend on what the root has missed, such as encryption keys.
-    let is_optional = accept_missing || records.is_empty();
-    let root = Source::choose(PartitionId::ROOT, meta.clone(), found.as_ref(), is_optional).await?;
+    let on_gap = match (accept_missing || key.is_none() || known.is_none(), records.is_empty()) {
+        // A cluster without a key or a pool has no archive.
+        (true, _) => OnGap::Warn,
+        (false, true) => OnGap::RefuseIfUnreadable,
+        // Other partitions can depend on what the root has missed, such as encryption keys.
+        (false, false) => OnGap::Refuse,
+    };
+    let root = Source::choose(PartitionId::ROOT, meta.clone(), found.as_ref(), on_gap).await?;
     if let (Some(state), Ok(found)) = (root.archived(), found) {
         (records, devices) = (partitions_of(state)?, found.devices);
     }
