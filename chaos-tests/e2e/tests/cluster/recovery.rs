@@ -328,6 +328,7 @@ fn recover_a_stale_survivor(has_archive: bool) {
     }
     let text = recover(&args);
     assert_eq!(text.contains("has missed is lost"), !has_archive, "{text}");
+    assert_eq!(text.contains("do not start this host"), !has_archive, "{text}");
     for node in &stopped {
         cluster.script("start", &[node, "--no-wait"]);
         common::eventually("it listens", || std::net::TcpStream::connect(address(&cluster, node)).is_ok());

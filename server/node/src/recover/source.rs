@@ -27,6 +27,12 @@ const RECOVERED_AT: &str = "recovered-at";
 const LEFT_OUT: &str = "an earlier recovery of this host has left them out. Only --from-devices takes them, and it drops \
                         all that was written since that recovery";
 
+const START_OTHERS: &str = " Check that all other hosts with disks are running. One that has lost its DATA directory first \
+                            needs \"holdfast recover --from-devices --identity-only\".";
+
+const GET_IT_BACK: &str = " To get it back, do not start this host: start all others with disks, move DATA/meta away, and \
+                           use --from-devices.";
+
 /// A directory that is removed when it is dropped.
 struct Scratch(PathBuf);
 
@@ -111,17 +117,17 @@ impl Source {
         if let Some(cause) = problem {
             let cause = cause.trim_end_matches(MORE_DEVICES);
             let text = format!("cannot take all changes from the archive of partition {partition}: {cause}");
-            let advice =
-                if cause == LEFT_OUT { "" } else { " Check that all other hosts with disks are running." };
+            let advice = |advice| if cause == LEFT_OUT { "" } else { advice };
             if refuses {
                 return refuse(format!(
-                    "{text}.{advice} With --accept-missing the recovery continues, and loses what this host has missed: \
-                     objects, encryption keys and revocations"
+                    "{text}.{} With --accept-missing the recovery continues, and loses what this host has missed: \
+                     objects, encryption keys and revocations",
+                    advice(START_OTHERS)
                 ));
             }
             println!(
-                "Warning: {text}. What this host has missed is lost, revocations too. If it has not served since its first \
-                 recovery, you can get that back: start all others with disks, move DATA/meta away, and use --from-devices."
+                "Warning: {text}. What this host has missed is lost, revocations too.{}",
+                advice(GET_IT_BACK)
             );
         }
         let chosen = if newer.is_some() { "the archive, which is newer" } else { "this copy" };
