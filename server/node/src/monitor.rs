@@ -253,6 +253,8 @@ impl Monitor {
         members.sort();
         members.dedup();
         let (started, mut logged) = (Instant::now(), None::<Arc<Snapshot>>);
+        // A host that has been ready stays so when the health becomes critical.
+        let mut has_settled = false;
         loop {
             let before = self.snapshot.load_full();
             let gather = async {
@@ -266,7 +268,7 @@ impl Monitor {
                 agreed_time: None,
                 is_premature: false,
             };
-            let is_early = started.elapsed() < QUIET_START;
+            let is_early = !has_settled && started.elapsed() < QUIET_START;
             let snapshot = match quorum::unless_lost(&tls, &members, gather).await {
                 Ok(Ok(facts)) => {
                     members = members_of(&facts.topology);
@@ -280,6 +282,7 @@ impl Monitor {
                 Err(lost) => outage(*lost),
             };
             if let Some(facts) = &snapshot.facts {
+                has_settled |= !snapshot.is_premature;
                 self.jump.follow(facts, &snapshot.health);
             }
             // One host logs for the cluster. Without metadata, each logs for itself.

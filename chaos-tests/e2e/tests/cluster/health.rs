@@ -83,7 +83,9 @@ fn a_dead_disk_a_dead_host_and_a_lost_quorum_are_reported() {
     std::fs::rename(&disk, dir.path().join("unplugged")).expect("a rename");
     let dead = reported(&cluster, "device_down", 1);
     assert_eq!((dead["host"].as_str(), dead["path"].as_str()), (Some("storage-1"), disk.to_str()));
-    assert!(dead["action"].to_string().contains(&format!("holdfast device replace {}", dead["device"])));
+    // At first the device may only fail to report its free space.
+    let replace = format!("holdfast device replace {}", dead["device"]);
+    eventually(&replace, || reported(&cluster, "device_down", 1)["action"].to_string().contains(&replace));
     let (exit, impact) = run(&cluster, &["ok-to-stop", "storage-2"]);
     assert_eq!((exit, impact["reads"].as_bool(), impact["writes"].as_bool()), (1, Some(true), Some(false)));
 
