@@ -324,6 +324,7 @@ fn recover_a_stale_survivor(has_archive: bool) {
     if !has_archive {
         let (good, text) = operate(&cluster.operator(), &[&["recover"], &args[..]].concat());
         assert!(!good && text.contains("Check that all other hosts with disks are running"), "{text}");
+        assert!(text.contains("--identity-only"), "{text}");
         args.push("--accept-missing");
     }
     let text = recover(&args);
@@ -340,6 +341,7 @@ fn recover_a_stale_survivor(has_archive: bool) {
     // A second run keeps the recovered copy, and says again whether that lacks changes.
     let text = recover(&["--force-survivor", "--config", &config]);
     assert!(text.contains("Using this copy"), "{text}");
+    assert_eq!(text.contains("an earlier recovery of this host has left them out"), !has_archive, "{text}");
     assert_eq!(text.contains("drops all that was written since that recovery"), !has_archive, "{text}");
     cluster.script("start", &["meta-2"]);
     cluster.until_healthy();
