@@ -3,6 +3,7 @@
 //! `fixtures/generate.py` makes the archives and describes their layout. Each has a manifest of what must be readable.
 
 mod partitioned;
+mod protected;
 mod teams;
 
 use crate::common::{
@@ -41,6 +42,8 @@ struct Manifest {
     teams: Option<teams::Teams>,
     /// Absent before cluster version 28.
     partitioned: Option<partitioned::Partitioned>,
+    /// Absent before cluster version 29.
+    protected: Option<protected::Protected>,
 }
 
 #[derive(Deserialize)]
@@ -131,6 +134,7 @@ macro_rules! release {
 release!(version_20, 20);
 release!(version_22, 22);
 release!(version_28, 28);
+release!(version_29, 29);
 
 fn check_single(fixture: &Fixture) {
     let sync = common::free_address();
@@ -142,6 +146,8 @@ fn check_single(fixture: &Fixture) {
     fixture.check_teams(&server.s3, || server.web.clone().expect("a web port"));
     fixture
         .check_partitions_and_comments(|args| server.order(args), || server.web.clone().expect("a web port"));
+    let operator = server.data.join("operator");
+    fixture.check_protected(&operator, &server.s3, || server.web.clone().expect("a web port"));
     fixture.check_logins_and_shares(&sync);
     fixture.write_new_objects(&server.s3);
     assert_eq!(server.stop(), Some(0));
@@ -149,6 +155,7 @@ fn check_single(fixture: &Fixture) {
     let server = fixture.start_single(&sync);
     fixture.check_contents(&server.s3);
     fixture.check_new_objects(&server.s3);
+    fixture.check_rewound(&server.s3);
 }
 
 fn check_client(version: u32) {
@@ -158,11 +165,16 @@ fn check_client(version: u32) {
     fixture.check_client_resumes(&server.s3, &sync);
 }
 
-fn check_cluster(version: u32) {
-    // The hosts have fixed addresses in 127.20.0.0/24. Another run of this test on the same machine must wait.
+/// The clusters' hosts have fixed addresses in 127.20.0.0/24, so only one can run on a machine at a time.
+fn lock_addresses() -> fs::File {
     let lock =
         fs::File::create(std::env::temp_dir().join("holdfast-released-data.lock")).expect("a lock file");
     lock.lock().expect("the lock");
+    lock
+}
+
+fn check_cluster(version: u32) {
+    let _lock = lock_addresses();
     let fixture = Fixture::unpack(version, "cluster");
     let mut cluster = fixture.start_cluster();
     assert_eq!(cluster.gateways.len(), 3);
@@ -175,6 +187,7 @@ fn check_cluster(version: u32) {
     fixture.check_client_resumes(&cluster.gateways[0], &cluster.sync("gateway-1"));
     fixture.check_teams(&cluster.gateways[0], || cluster.web("gateway-3"));
     fixture.check_partitions_and_comments(|args| cluster.order(args), || cluster.web("gateway-2"));
+    fixture.check_protected(&cluster.operator(), &cluster.gateways[1], || cluster.web("gateway-1"));
     fixture.check_logins_and_shares(&cluster.sync("gateway-2"));
     fixture.write_new_objects(&cluster.gateways[2]);
 
@@ -186,6 +199,7 @@ fn check_cluster(version: u32) {
     cluster.script("kill", &["gateway-1"]);
     cluster.until("a report of the lost host", |status| status["healthy"] == false);
     fixture.check_contents(&cluster.gateways[1]);
+    fixture.check_rewound(&cluster.gateways[1]);
 }
 
 /// An unpacked archive.
@@ -207,6 +221,7 @@ impl Fixture {
         let manifest: Manifest = serde_json::from_str(&text).expect("a valid manifest");
         assert_eq!(manifest.teams.is_some(), version >= 22);
         assert_eq!(manifest.partitioned.is_some(), version >= 28);
+        assert_eq!(manifest.protected.is_some(), version >= 29);
         Self { dir, manifest }
     }
 
@@ -225,8 +240,8 @@ impl Fixture {
 
     fn start_cluster(&self) -> Cluster {
         let root = self.dir.path().display().to_string();
-        for number in 1..=3 {
-            let config = self.path(&format!("cluster/gateway-{number}/config.toml"));
+        let entries = fs::read_dir(self.path("cluster")).expect("a directory").flatten();
+        for config in entries.map(|entry| entry.path().join("config.toml")).filter(|config| config.exists()) {
             let text = fs::read_to_string(&config).expect("a configuration");
             fs::write(&config, text.replace("@ROOT@", &root)).expect("the configuration is written");
         }
@@ -238,6 +253,12 @@ impl Fixture {
     fn client(&self, s3: &str, user: &str) -> Client {
         let user = &self.manifest.users[user];
         Client::with_keys(s3, &user.access_key, &user.secret_key)
+    }
+
+    /// The header lines of a user's signed-in browser.
+    fn sign_in(&self, web: &str, user: &str) -> String {
+        let password = self.manifest.users[user].password.clone().expect("a password");
+        teams::cookie_of(&teams::sign_in(web, &teams::Login { name: user.into(), password }, None))
     }
 
     fn device(&self, name: &str) -> Device {

@@ -1,9 +1,6 @@
 //! Partitions, comments, the backup and a mount with unsent changes, as `fixtures/partitioned.py` wrote them.
 
-use super::{
-    Fixture, browse, check_single, set_field, sha256,
-    teams::{Login, cookie_of, json_of, sign_in},
-};
+use super::{Fixture, browse, check_single, set_field, sha256, teams::json_of};
 use crate::common::{
     self,
     backup::{self, Offsite},
@@ -41,8 +38,8 @@ impl Fixture {
             let listed: Value = serde_json::from_str(&listed).expect("JSON");
             assert_eq!(listed[0]["partition"], *partition, "{bucket}");
         }
-        let (web, password) = (web(), self.manifest.users["alice"].password.clone().expect("a password"));
-        let cookie = cookie_of(&sign_in(&web, &Login { name: "alice".into(), password }, None));
+        let web = web();
+        let cookie = self.sign_in(&web, "alice");
         for (url, comments) in &expected.comments {
             let listed = json_of(&browse(&web, &format!("GET {url}"), &cookie, ""));
             assert_eq!(common::hosts::length(&listed), comments.len(), "{url}");
@@ -64,16 +61,39 @@ impl Fixture {
     }
 }
 
-#[test]
-fn the_backup_of_a_released_cluster_restores_everything() {
-    let fixture = Fixture::unpack(28, "cluster");
+/// Defines the tests of one released cluster version.
+macro_rules! release {
+    ($module:ident, $version:literal) => {
+        mod $module {
+            #[test]
+            fn the_backup_of_a_released_cluster_restores_everything() {
+                super::check_restored_cluster($version);
+            }
+
+            #[test]
+            fn a_released_backup_continues_and_restores_old_and_new_data() {
+                super::check_continued_backup($version);
+            }
+
+            #[test]
+            fn a_released_mount_uploads_its_unsent_changes() {
+                super::check_mount($version);
+            }
+        }
+    };
+}
+
+release!(version_28, 28);
+release!(version_29, 29);
+
+fn check_restored_cluster(version: u32) {
+    let fixture = Fixture::unpack(version, "cluster");
     fixture.restore("cluster", "operator/recovery.key");
     check_single(&fixture);
 }
 
-#[test]
-fn a_released_backup_continues_and_restores_old_and_new_data() {
-    let fixture = Fixture::unpack(28, "single");
+fn check_continued_backup(version: u32) {
+    let fixture = Fixture::unpack(version, "single");
     let server = fixture.start_single(&common::free_address());
     // The target has another path after unpacking.
     backup::enable(&server, &fixture.path("backup"), &[]);
@@ -88,12 +108,11 @@ fn a_released_backup_continues_and_restores_old_and_new_data() {
     fixture.check_new_objects(&server.s3);
 }
 
-#[test]
-fn a_released_mount_uploads_its_unsent_changes() {
+fn check_mount(version: u32) {
     if !has_fuse() {
         return;
     }
-    let fixture = Fixture::unpack(28, "single");
+    let fixture = Fixture::unpack(version, "single");
     let expected = &fixture.manifest.partitioned.as_ref().expect("a mount").mounted_files;
     let (tablet, sync) = (fixture.device("tablet"), common::free_address());
     set_field(&tablet.home.join("account.json"), "server", &sync);
