@@ -113,7 +113,7 @@ test: ## Run the linters and the regular tests; SUITE=web and FILTER='test(name)
 SUITES = s3 sync web cluster
 DEPLOY_FOLDERS = packages integrations windows
 PARTS = build lint unit $(SUITES) partitions sim sdk browser $(DEPLOY_FOLDERS) fuzz cross lasting upgrade rehearsal install
-LAST_RELEASE = 8042028
+LAST_RELEASE = fb4116e3
 
 test-all: ## Run the linters and all tests against release builds; PARTS='s3 sim' runs only some parts
 	@TIER=all deploy/stages.sh --keep-going $(PARTS:%=part-%)

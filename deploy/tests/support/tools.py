@@ -18,7 +18,7 @@ from support.sandbox import ROOT
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "holdfast"
 PACKAGES = ROOT / "deploy/packages.sh"
 SUDO = [] if os.getuid() == 0 else ["sudo"]
-RELEASES = ["1606d9e", "2dfbba0", "8042028"]
+RELEASES = ["1606d9e", "2dfbba0", "8042028", "fb4116e3"]
 
 # Carries the outcome for each tool into the sandbox, as JSON.
 OUTCOMES_VARIABLE = "HOLDFAST_TEST_TOOLS"

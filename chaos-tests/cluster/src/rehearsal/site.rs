@@ -67,8 +67,6 @@ pub fn upgrade(year: &mut Year) -> Result<(), String> {
         "the hosts go from cluster version {before} to {}",
         version(&year.lab).unwrap_or_default()
     ));
-    year.lab.order(&["protection", "enable"])?;
-    year.lab.order(&["time", "confirm"])?;
     year.office.lock().computers.iter_mut().try_for_each(|computer| computer.upgrade(&year.hf))?;
     year.note("the clients are upgraded");
     Ok(())
