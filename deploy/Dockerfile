@@ -1,6 +1,6 @@
 # The server with the programs for search and previews. Load the image from `make dist` first. See docs/operations/search.md.
-#   docker build -t holdfast-full:0.3.0 - < deploy/Dockerfile
-ARG HOLDFAST_IMAGE=holdfast:0.3.0
+#   docker build -t holdfast-full:0.4.0 - < deploy/Dockerfile
+ARG HOLDFAST_IMAGE=holdfast:0.4.0
 FROM ${HOLDFAST_IMAGE} AS server
 
 FROM docker.io/library/debian:13-slim

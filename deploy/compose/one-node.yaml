@@ -3,7 +3,7 @@
 #   docker compose -f one-node.yaml exec holdfast cat /data/credentials.toml /data/setup-link
 services:
   holdfast:
-    image: holdfast:0.3.0
+    image: holdfast:0.4.0
     restart: unless-stopped
     stop_grace_period: 30s
     read_only: true

@@ -3,7 +3,7 @@
 #   docker compose -f three-nodes.yaml up -d
 #   docker compose -f three-nodes.yaml exec holdfast1 cat /data/credentials.toml /data/setup-link
 x-host: &host
-  image: holdfast:0.3.0
+  image: holdfast:0.4.0
   restart: unless-stopped
   stop_grace_period: 30s
   read_only: true
