@@ -84,6 +84,8 @@ pub struct Report {
     pub wiped: usize,
     pub crashes: usize,
     pub healed: usize,
+    /// Moving groups that went back to their first devices.
+    pub returned: usize,
     pub violation: Option<String>,
 }
 
@@ -165,6 +167,7 @@ impl World {
             wiped: 0,
             crashes: 0,
             healed: 0,
+            returned: 0,
             violation: None,
         };
         let profile = Profile::new(4, 2).expect("a profile");
@@ -198,7 +201,9 @@ impl World {
         let devices = query::devices(&world.state).expect("memory reads").into_iter().collect();
         let table =
             first_table(profile, FailureDomain::Node, &devices, GROUPS).expect("eight nodes carry 4+2");
-        let pgs = table.into_iter().map(|(id, pg)| (id, pg.spec())).collect();
+        let mut pgs: Vec<_> = table.into_iter().map(|(id, pg)| (id, pg.spec())).collect();
+        // An earlier release ignored the racks: this group has four shards in one of the two.
+        pgs[0].1.devices = [0, 2, 4, 6, 1, 3].map(DeviceId).into();
         let pool = PoolSpec { profile, pg_count: GROUPS };
         world.command(Command::FoundPool { pool, domain: FailureDomain::Node, pgs });
         world.refresh(GATEWAY);
@@ -216,7 +221,7 @@ impl World {
         };
         device.open();
         self.devices.insert(id, device);
-        let place = Place { zone: "z".into(), rack: "r".into(), node: format!("n{id}") };
+        let place = Place { zone: "z".into(), rack: format!("r{}", id.0 % 2), node: format!("n{id}") };
         let spec = DeviceSpec { incarnation: Incarnation([1; 16]), place, weight: 10 };
         self.command(Command::AddDevice { id, host: HostId(u64::from(id.0) + 1), device: spec });
     }
@@ -609,6 +614,7 @@ impl World {
         for one in change(self.code.profile(), FailureDomain::Node, &devices, &table).changes {
             let Some((_, pg)) = table.iter().find(|(id, _)| *id == one.pg) else { continue };
             self.note(&format!("group {}: {}", one.pg, one.reason));
+            self.report.returned += usize::from(pg.previous.is_some() && pg.first_devices() == one.devices);
             self.command(Command::ReassignPg { pg: one.pg, epoch: pg.epoch, devices: one.devices });
         }
     }
@@ -658,6 +664,9 @@ impl World {
         );
         if let Some(breach) = lint(self.code.profile(), FailureDomain::Node, &devices, &table).pop() {
             return self.violate(breach);
+        }
+        if let Some(left) = change(self.code.profile(), FailureDomain::Node, &devices, &table).changes.pop() {
+            return self.violate(format!("group {} does not come to rest: {}", left.pg, left.reason));
         }
         let mut expected: BTreeSet<(DeviceId, ShardId)> = BTreeSet::new();
         for (id, _) in query::packs(&self.state, None, None, usize::MAX).expect("memory reads") {

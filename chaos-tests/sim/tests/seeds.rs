@@ -74,7 +74,7 @@ fn object_sessions_return_what_was_acknowledged() {
 
 #[test]
 fn data_stays_readable_while_devices_come_and_go() {
-    let mut sums = [0; 9];
+    let mut sums = [0; 10];
     for seed in seeds(200) {
         let report = placement::run(seed, placement::Planted::Nothing);
         assert_eq!(report.violation, None, "seed {seed}:\n{}", report.trace);
@@ -90,13 +90,14 @@ fn data_stays_readable_while_devices_come_and_go() {
             report.swept,
             report.wiped,
             report.healed,
+            report.returned,
         ];
         sums.iter_mut().zip(counts).for_each(|(sum, count)| *sum += count);
     }
-    let [acknowledged, refused, reads, moved, rebuilt, compacted, swept, wiped, healed] = sums;
+    let [acknowledged, refused, reads, moved, rebuilt, compacted, swept, wiped, healed, returned] = sums;
     println!(
         "{acknowledged} acknowledged, {refused} refused, {reads} reads, {moved} packs moved, {rebuilt} shards rebuilt, {compacted} \
-         packs compacted, {swept} shards swept, {wiped} devices wiped, {healed} runs became whole"
+         packs compacted, {swept} shards swept, {wiped} devices wiped, {healed} runs became whole, {returned} groups went back"
     );
     // What never happened was not tested.
     assert_coverage(sums.iter().all(|sum| *sum > 20));

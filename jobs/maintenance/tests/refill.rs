@@ -18,7 +18,7 @@ use holdfast_meta_raft_machine::{
     command::{Command, PoolChange, Request},
     records::{ChunkRef, DeviceSpec, Duty, Pack, Pg, Pool, PoolSpec},
 };
-use holdfast_meta_raft_planner::{first_table, plan};
+use holdfast_meta_raft_planner::{first_table, plan, room::Conditions};
 use holdfast_meta_raft_server::{MemberId, Meta, MetaConfig, MetaError, MetaMetrics, MetaNode, NoPeers};
 use holdfast_storage_node_maintenance::{Maintenance, MaintenanceConfig};
 use holdfast_storage_node_server::{Device, DeviceSeries};
@@ -234,7 +234,9 @@ async fn groups_are_refilled_and_follow_disks_that_come_later() {
     let cluster = Restored::new().await;
     for (ids, is_enough) in [(3..5, false), (5..6, true), (6..9, true)] {
         add_disks(&cluster.engine, cluster.dir.path(), ids).await;
-        let changes = plan(&cluster.engine.meta().topology().await.expect("the topology")).changes;
+        let changes =
+            plan(&cluster.engine.meta().topology().await.expect("the topology"), &Conditions::default())
+                .changes;
         assert_eq!(changes.is_empty(), !is_enough);
         for change in changes {
             let epoch = cluster.engine.shared.placement.pg(change.pg).expect("the group exists").epoch;

@@ -25,7 +25,7 @@
 //! 5. Add a row to `docs/formats/cluster-versions.md` and an entry to `CHANGELOG.md`.
 
 /// The newest cluster version that this binary can apply.
-pub const CLUSTER_VERSION: u32 = 29;
+pub const CLUSTER_VERSION: u32 = 30;
 
 /// The version of an empty state: buckets, objects, multipart uploads, packs, leases and garbage collection.
 pub const INITIAL: u32 = 1;
@@ -296,3 +296,10 @@ pub const REPLACEMENTS_EXPIRE: u32 = 29;
 
 /// Garbage collection stops at a queued segment that has references.
 pub const QUEUED_SEGMENTS_CHECKED: u32 = 29;
+
+/// Groups are spread evenly over zones, racks and hosts. A moving group can get any other devices, and a pack that is
+/// already on them need not move.
+pub const EVEN_SPREAD: u32 = 30;
+
+/// Members beyond the root partition's limit of voters stay learners. Only the leader checks this constant.
+pub const BOUNDED_VOTERS: u32 = 30;

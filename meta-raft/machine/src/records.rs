@@ -81,8 +81,8 @@ pub use backup::{
 };
 pub use backup_history::{BackupHistory, Drill, OfferedHistory, RetentionHold};
 pub use cluster::{
-    AccessKey, Authority, ClassPool, Device, DeviceSpec, Duty, Host, Pg, PgBefore3, PgSpec, Pool, PoolSpec,
-    Previous, Token, UsedToken,
+    AccessKey, Authority, ClassPool, Device, DeviceSpec, Duty, GENERATIONS_MAX, Host, Pg, PgBefore3, PgSpec,
+    Pool, PoolSpec, Previous, Token, UsedToken,
 };
 
 pub use file_log::{

@@ -1,11 +1,17 @@
-//! Changing a table: who takes over from devices that leave, and what moves to those that came.
+//! Plans the changes of a placement table, in five steps:
 //!
-//! Slots of leaving devices go to whoever is furthest below its share. Then slots move, one by one, from the device
-//! furthest above its share to one below, as long as that brings both nearer. Where the rules let no slot go from one to
-//! the other, others pass one on: the shortest augmenting path, as in the assignment problem. Nothing else moves, so that
-//! adding or losing a device moves its share and hardly more.
+//! 1. A device that has come back takes its slots back from moves that have not ended.
+//! 2. The slots of leaving devices go to those that are furthest below their share.
+//! 3. Moves to a full or absent device go elsewhere.
+//! 4. Each group is spread evenly over zones, racks and hosts.
+//! 5. Slots move from devices above their share to those below.
+//!
+//! Nothing else moves, so adding or losing a device moves its share and hardly more.
 
-use crate::{score, shares::shares};
+mod balance;
+mod table;
+
+use crate::room::Conditions;
 use holdfast_core::{
     ids::{DeviceId, PgId},
     profile::Profile,
@@ -13,9 +19,10 @@ use holdfast_core::{
 };
 use holdfast_meta_raft_machine::{
     ask::{PoolShown, Topology},
-    records::{Device, Duty, Pg},
+    records::{Device, Duty, GENERATIONS_MAX, Pg},
 };
-use std::collections::{BTreeMap, BTreeSet};
+use std::{cmp::Reverse, collections::BTreeMap};
+use table::{SLOT, Step, Table, is_vacant};
 
 /// What is to be done, and what cannot be.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -35,293 +42,160 @@ pub struct Change {
 }
 
 /// Plans the next changes of all pools.
-pub fn plan(topology: &Topology) -> Plan {
-    let of_pool = |of: PoolShown<'_>| change(of.pool.profile, of.pool.domain, &of.devices, of.groups);
+pub fn plan(topology: &Topology, conditions: &Conditions) -> Plan {
+    let mut all = Plan::default();
+    for of in topology.pools() {
+        let plan = Table::new(of.pool.profile, of.pool.domain, &of.devices, of.groups, conditions).plan();
+        all.changes.extend(plan.changes);
+        all.stuck.extend(plan.stuck);
+    }
     // Retired groups are being emptied. They move only to replace devices that are gone, and not if all were removed:
     // their packs then go from the backup straight to the current groups.
-    let of_retired = |of: PoolShown<'_>| {
+    for of in topology.retired_pools() {
         let is_gone = |id: &DeviceId| of.devices.get(id).is_some_and(|device| device.duty.is_gone());
         let damaged = of.groups.iter().filter(|(_, pg)| pg.devices.iter().any(is_gone));
-        let damaged = damaged.filter(|(_, pg)| !is_vacant(pg, &of.devices));
-        let damaged: Vec<(PgId, Pg)> = damaged.cloned().collect();
-        Plan { stuck: Vec::new(), ..change(of.pool.profile, of.pool.domain, &of.devices, &damaged) }
-    };
-    topology.pools().map(of_pool).chain(topology.retired_pools().map(of_retired)).fold(
-        Plan::default(),
-        |mut all, plan| {
-            all.changes.extend(plan.changes);
-            all.stuck.extend(plan.stuck);
-            all
-        },
-    )
+        let damaged: Vec<_> = damaged.filter(|(_, pg)| !is_vacant(pg, &of.devices)).cloned().collect();
+        let mut table = Table::new(of.pool.profile, of.pool.domain, &of.devices, &damaged, conditions);
+        table.replace_all_leaving();
+        all.changes.extend(table.changes());
+    }
+    all
 }
 
-/// Plans the next changes of `table`. Groups that move already are counted where they move to, and left alone unless what
-/// they move to is gone.
+/// Only [`Plan::stuck`]. This is much quicker than a whole plan.
+pub fn stuck(topology: &Topology, conditions: &Conditions) -> Vec<String> {
+    let of_pool = |of: PoolShown<'_>| {
+        Table::new(of.pool.profile, of.pool.domain, &of.devices, of.groups, conditions).replace_all_leaving()
+    };
+    topology.pools().flat_map(of_pool).collect()
+}
+
+/// Plans the next changes of one table, as if every device had room.
 pub fn change(
     profile: Profile,
     domain: FailureDomain,
     devices: &BTreeMap<DeviceId, Device>,
     table: &[(PgId, Pg)],
 ) -> Plan {
-    let mut work = Work::new(profile, domain, devices, table);
-    let stuck = (0..table.len()).flat_map(|at| work.replace_leaving(at)).collect();
-    while let Some(path) = work.best_path() {
-        path.into_iter().for_each(|step| work.take(step));
-    }
-    let mut changes = Vec::new();
-    for (group, (pg, before)) in work.groups.iter().zip(table) {
-        let after: Vec<DeviceId> = group.slots.iter().map(|at| work.devices[*at].id).collect();
-        let moved = before.devices.iter().zip(&after).filter(|(old, new)| old != new);
-        let moves: Vec<String> =
-            moved.map(|(old, new)| format!("{old} -> {new} ({})", why(devices.get(old)))).collect();
-        if !moves.is_empty() {
-            changes.push(Change { pg: *pg, devices: after, reason: moves.join(", ") });
-        }
-    }
-    Plan { changes, stuck }
+    Table::new(profile, domain, devices, table, &Conditions::default()).plan()
 }
 
-fn is_removed(id: &DeviceId, devices: &BTreeMap<DeviceId, Device>) -> bool {
-    devices.get(id).is_some_and(|device| device.duty == Duty::Removed)
-}
-
-/// Whether all of a group's devices were removed, as after a restore from the backup.
-fn is_vacant(pg: &Pg, devices: &BTreeMap<DeviceId, Device>) -> bool {
-    pg.devices.iter().all(|id| is_removed(id, devices))
-}
-
-/// Why a device gives a slot away.
-fn why(device: Option<&Device>) -> &'static str {
+/// Why a device that does not serve gives a slot away.
+fn why_leaving(device: Option<&Device>) -> &'static str {
     match device.map(|device| device.duty) {
-        None => "it is not in the pool",
+        None | Some(Duty::Serving) => "it is not in the pool",
         Some(Duty::Out) => "it is out",
         Some(Duty::Removed) => "it was removed",
         Some(Duty::Draining) => "it is draining",
-        Some(Duty::Serving) => "it holds more than its share",
     }
 }
 
-/// A device as the work sees it. Devices and groups are named by their places in [`Work`].
-struct Candidate<'a> {
-    id: DeviceId,
-    /// `None` where it is not the pool's.
-    record: Option<&'a Device>,
-    domain: usize,
-    /// Slots that it should have; `None` where it gets none.
-    share: Option<f64>,
-    load: usize,
-}
-
-impl Candidate<'_> {
-    /// How many slots it has above its share.
-    fn excess(&self) -> f64 {
-        self.load as f64 - self.share.unwrap_or(0.0)
-    }
-}
-
-struct Group {
-    id: PgId,
-    /// It moves, and keeps its targets until it is settled.
-    is_moving: bool,
-    /// It gets a whole new set of devices, or none.
-    is_vacant: bool,
-    slots: Vec<usize>,
-    before: Vec<usize>,
-}
-
-/// A slot goes to another device.
-#[derive(Clone, Copy)]
-struct Step {
-    group: usize,
-    slot: usize,
-    to: usize,
-}
-
-struct Work<'a> {
-    domain: FailureDomain,
-    parity: usize,
-    devices: Vec<Candidate<'a>>,
-    groups: Vec<Group>,
-}
-
-impl<'a> Work<'a> {
-    fn new(
-        profile: Profile,
-        domain: FailureDomain,
-        records: &'a BTreeMap<DeviceId, Device>,
-        table: &[(PgId, Pg)],
-    ) -> Self {
-        let share = shares(profile, domain, records, table.len());
-        let named = table.iter().flat_map(|(_, pg)| &pg.devices);
-        let ids: BTreeSet<DeviceId> = share.keys().chain(named).copied().collect();
-        let mut domains: BTreeMap<String, usize> = BTreeMap::new();
-        let candidate = |id: &DeviceId| {
-            let record = records.get(id);
-            let name =
-                record.map_or_else(|| format!("of device {id}"), |device| domain.of(&device.place, *id));
-            let next = domains.len();
-            let domain = *domains.entry(name).or_insert(next);
-            Candidate { id: *id, record, domain, share: share.get(id).copied(), load: 0 }
-        };
-        let mut devices: Vec<Candidate<'a>> = ids.iter().map(candidate).collect();
-        let at: BTreeMap<DeviceId, usize> = ids.into_iter().zip(0..).collect();
-        let group = |(id, pg): &(PgId, Pg)| {
-            let slots: Vec<usize> = pg.devices.iter().map(|id| at[id]).collect();
-            slots.iter().for_each(|at| devices[*at].load += 1);
-            let is_moving = pg.previous.is_some() && !pg.may_change_targets(|id| is_removed(id, records));
-            Group { id: *id, is_moving, is_vacant: is_vacant(pg, records), before: slots.clone(), slots }
-        };
-        let groups = table.iter().map(group).collect();
-        Self { domain, parity: profile.parity(), devices, groups }
+impl Table<'_> {
+    fn plan(mut self) -> Plan {
+        let groups = 0..self.groups.len();
+        self.give_back();
+        let stuck = self.replace_all_leaving();
+        groups.clone().for_each(|group| self.redirect(group));
+        groups.for_each(|group| self.even_out(group));
+        self.balance();
+        Plan { changes: self.changes(), stuck }
     }
 
-    /// The devices that get slots.
-    fn serving(&self) -> impl Iterator<Item = usize> {
-        (0..self.devices.len()).filter(|at| self.devices[*at].share.is_some())
+    /// Returns slots to the devices that still have most of their shards, after an absence or a cancelled drain.
+    fn give_back(&mut self) {
+        let before: Vec<i64> = self.devices.iter().map(|device| device.excess()).collect();
+        for (group, slot) in self.slots_on_the_move() {
+            let (pg, now) = (self.groups[group].pg, self.groups[group].slots[slot]);
+            // A host that flaps must leave generations for devices that fail.
+            let Some(to) = self.origin(group, slot).filter(|_| pg.older.len() < GENERATIONS_MAX / 2) else {
+                continue;
+            };
+            // A move for balance leaves its devices closer together than this, so the two do not alternate.
+            let has_returned = before[to] <= -SLOT && before[now] - before[to] >= SLOT;
+            let step = Step { group, slot, to };
+            if has_returned && self.devices[to].excess() < 0 && self.keeps_spread(step) {
+                self.take(step, "the earlier device is back");
+            }
+        }
     }
 
-    /// Whether the rules let the step be taken.
-    fn allows(&self, Step { group, slot, to }: Step) -> bool {
-        let slots = &self.groups[group].slots;
-        let others =
-            || slots.iter().enumerate().filter(|(other, _)| *other != slot).map(|(_, device)| *device);
-        // New hosts may have the places of the removed ones, which are all replaced in this plan.
-        let counts = |other: &usize| !self.groups[group].is_vacant || self.devices[*other].share.is_some();
-        let together = others()
-            .filter(counts)
-            .filter(|other| self.devices[*other].domain == self.devices[to].domain)
-            .count();
-        together < self.parity && others().all(|other| other != to)
-    }
-
-    /// The most shards of one group that the serving devices can hold under the rules.
-    fn room(&self) -> usize {
-        let mut domains: BTreeMap<usize, usize> = BTreeMap::new();
-        self.serving().for_each(|at| *domains.entry(self.devices[at].domain).or_default() += 1);
-        domains.into_values().map(|devices| devices.min(self.parity)).sum()
-    }
-
-    fn take(&mut self, step: Step) {
-        let Step { group, slot, to } = step;
-        assert!(
-            self.devices[to].share.is_some() && self.allows(step),
-            "a shard moves only to a serving device that the placement rules allow"
-        );
-        let from = std::mem::replace(&mut self.groups[group].slots[slot], to);
-        assert!(
-            !self.groups[group].is_moving || self.devices[from].share.is_none(),
-            "a moving group keeps its serving devices"
-        );
-        self.devices[from].load -= 1;
-        self.devices[to].load += 1;
+    fn replace_all_leaving(&mut self) -> Vec<String> {
+        (0..self.groups.len()).flat_map(|group| self.replace_leaving(group)).collect()
     }
 
     /// Gives a group's slots of leaving devices to others; of a group that moves, only those of devices that are gone.
-    /// Answers what no device may take over, in words for the operator.
+    /// Returns what no device can take over, in words for the operator.
     fn replace_leaving(&mut self, group: usize) -> Vec<String> {
-        let (id, shards) = (self.groups[group].id, self.groups[group].slots.len());
-        if self.groups[group].is_vacant && self.room() < shards {
+        let (id, shards, domain) = (self.groups[group].id, self.groups[group].slots.len(), self.domain);
+        if self.groups[group].is_vacant && self.shards_that_fit < shards {
             return vec![format!(
                 "group {id}: all its devices were removed, and the others can hold {} of its {shards} shards with at most \
-                 {} in one {}: add hosts or devices, or choose another layout with \"holdfast pool set\"",
-                self.room(),
-                self.parity,
-                self.domain
+                 {} in one {domain}: add hosts or devices, or choose another layout with \"holdfast pool set\"",
+                self.shards_that_fit, self.parity,
             )];
         }
         let mut stuck = Vec::new();
-        for slot in 0..self.groups[group].slots.len() {
+        for slot in 0..shards {
             let old = &self.devices[self.groups[group].slots[slot]];
-            // Also what is of another pool now still serves what it has.
-            let waits = old.record.is_none_or(|device| device.duty == Duty::Draining);
-            if old.share.is_some() || (self.groups[group].is_moving && waits) {
+            // A draining device, or one of another pool, still serves what it has. So its slot can wait.
+            let (is_gone, old_id, why) = (old.is_gone(), old.id, why_leaving(old.record));
+            if old.share.is_some() || !(is_gone || self.groups[group].is_open) {
                 continue;
             }
-            let step = |to| Step { group, slot, to };
-            // Among equals the one that the group hashes to: spreads who shares groups with whom.
-            let hash = |at: usize| score(self.groups[group].id, self.devices[at].id, 1);
-            let best = self.serving().filter(|to| self.allows(step(*to))).min_by(|a, b| {
-                let excess = |at: usize| self.devices[at].excess();
-                excess(*a).total_cmp(&excess(*b)).then_with(|| hash(*b).total_cmp(&hash(*a)))
-            });
-            match best {
-                Some(to) => self.take(step(to)),
+            let with_room = self.best_step(group, slot, |to| to.free_slots > 0);
+            let any = || self.best_step(group, slot, |to| !to.is_absent);
+            let not_full = || self.best_step(group, slot, |to| !to.is_blocked());
+            match with_room.or_else(|| is_gone.then(|| not_full().or_else(any)).flatten()) {
+                Some(step) => self.take(step, why),
+                None if any().is_some() => stuck.push(format!(
+                    "group {id}: no device has room to replace device {old_id} ({why}): add disks, or delete data"
+                )),
                 None => stuck.push(format!(
-                    "group {}: no device can replace device {} ({}): add one in another {}",
-                    self.groups[group].id,
-                    old.id,
-                    why(old.record),
-                    self.domain
+                    "group {id}: no device can replace device {old_id} ({why}): add one in another {domain}"
                 )),
             }
         }
         stuck
     }
 
-    /// The steps that bring a device above its share and one below nearer to theirs; `None` where nothing does.
-    fn best_path(&self) -> Option<Vec<Step>> {
-        let mut above: Vec<usize> = self.serving().filter(|at| self.devices[*at].excess() > 0.0).collect();
-        above.sort_by(|a, b| self.devices[*b].excess().total_cmp(&self.devices[*a].excess()));
-        above.into_iter().find_map(|from| self.path_from(from))
-    }
-
-    /// The shortest path on which `from` can get rid of a slot to a device that is more than one slot nearer to having too
-    /// few; of those equally near, to the one furthest below its share.
-    fn path_from(&self, from: usize) -> Option<Vec<Step>> {
-        // Both come nearer only where they are more than one slot apart.
-        let most = self.devices[from].excess() - 1.0 - 1e-9;
-        if self.serving().all(|at| self.devices[at].excess() >= most) {
-            return None;
-        }
-        // From whom, and by which step, each device was reached.
-        let mut reached: Vec<Option<(usize, Step)>> = vec![None; self.devices.len()];
-        let mut edge = vec![from];
-        while !edge.is_empty() {
-            let mut next = Vec::new();
-            for at in edge {
-                let path = path_to(at, &reached);
-                for step in self.steps_from(at).filter(|step| step.to != from) {
-                    // One group's steps might forbid each other.
-                    let is_apart = || path.iter().all(|earlier| earlier.group != step.group);
-                    if reached[step.to].is_none() && self.allows(step) && is_apart() {
-                        reached[step.to] = Some((at, step));
-                        next.push(step.to);
-                    }
-                }
+    /// Gives a group's moves that cannot end another target. A move that was only for balance is cancelled.
+    fn redirect(&mut self, group: usize) {
+        for slot in 0..self.groups[group].slots.len() {
+            if !self.may_retarget(group, slot) || !self.devices[self.groups[group].slots[slot]].is_blocked() {
+                continue;
             }
-            let excess = |at: usize| self.devices[at].excess();
-            let best = next.iter().copied().min_by(|a, b| excess(*a).total_cmp(&excess(*b)));
-            if let Some(to) = best.filter(|to| excess(*to) < most) {
-                return Some(path_to(to, &reached));
+            let back = self.origin(group, slot).map(|to| Step { group, slot, to });
+            let back = back.filter(|step| !self.devices[step.to].is_blocked() && self.allows(*step));
+            if let Some(step) = back.or_else(|| self.best_step(group, slot, |to| to.free_slots > 0)) {
+                self.take(step, "it takes no data");
             }
-            edge = next;
         }
-        None
     }
 
-    /// What a device could give to others, the rules aside. Slots that it was given now come first: they move anyway. Each
-    /// device begins at another group, so that what is new does not fill a few groups alone.
-    fn steps_from(&self, device: usize) -> impl Iterator<Item = Step> {
-        let (before, after) = self.groups.split_at(device * self.groups.len() / self.devices.len());
-        let all = (before.len()..).zip(after).chain((0..).zip(before));
-        let resting = all.filter(|(_, group)| !group.is_moving);
-        let slots = resting.flat_map(|(at, group)| {
-            let of_device = group.slots.iter().enumerate().filter(move |(_, holder)| **holder == device);
-            of_device.map(move |(slot, _)| (at, slot, group.before[slot] == device))
-        });
-        let (kept, given): (Vec<_>, Vec<_>) = slots.partition(|(_, _, is_kept)| *is_kept);
-        let all = given.into_iter().chain(kept);
-        all.flat_map(|(group, slot, _)| self.serving().map(move |to| Step { group, slot, to }))
+    /// Moves shards of a group until each domain has its share of them, as far as there is room.
+    fn even_out(&mut self, group: usize) {
+        let of = &self.groups[group];
+        if !of.is_open || of.slots.iter().any(|at| self.devices[*at].share.is_none()) {
+            return;
+        }
+        // Other moves would slow the rebuild, so they wait until it has ended.
+        let is_rebuilding = of.before.iter().any(|at| self.devices[*at].is_gone());
+        while self.is_uneven(group) {
+            let of = &self.groups[group];
+            let is_kept = |slot: &usize| of.slots[*slot] == of.before[*slot];
+            let mut slots: Vec<usize> =
+                (0..of.slots.len()).filter(|at| !is_rebuilding || !is_kept(at)).collect();
+            slots.sort_by_key(|slot| {
+                (
+                    self.cost_of_leaving(group, *slot),
+                    is_kept(slot),
+                    Reverse(self.devices[of.slots[*slot]].excess()),
+                )
+            });
+            let mut steps =
+                slots.into_iter().filter_map(|slot| self.best_step(group, slot, |to| to.free_slots > 0));
+            let Some(step) = steps.find(|step| self.cost(*step) < 0) else { return };
+            self.take(step, "the group is not spread evenly");
+        }
     }
-}
-
-/// The steps by which `device` was reached; none for the first.
-fn path_to(mut device: usize, reached: &[Option<(usize, Step)>]) -> Vec<Step> {
-    let mut path = Vec::new();
-    while let Some((from, step)) = reached[device] {
-        path.push(step);
-        device = from;
-    }
-    path
 }

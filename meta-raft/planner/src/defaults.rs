@@ -1,12 +1,11 @@
-//! The default layout of a pool, and whether a layout takes writes while a failure domain is down.
+//! The default number of placement groups, and whether a table takes writes while a failure domain is down.
 
-use crate::{PlanError, first_table};
 use holdfast_core::{
     ids::{DeviceId, PgId},
     profile::Profile,
     topology::FailureDomain,
 };
-use holdfast_meta_raft_machine::records::{Device, Duty, Pg};
+use holdfast_meta_raft_machine::records::{Device, Pg};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Slots of placement groups that a device should have: enough to share its load evenly, few enough that few sets of
@@ -15,15 +14,6 @@ const SLOTS_PER_DEVICE: usize = 64;
 
 /// The most groups that a pool gets by default or by a change. The table must fit one raft entry.
 pub const GROUPS_MAX: u32 = 4096;
-
-/// The default profiles, in order of preference.
-const PROFILES: [(usize, usize); 8] = [(8, 4), (6, 3), (4, 2), (3, 3), (2, 2), (2, 1), (1, 2), (1, 1)];
-
-/// The size of the table on which a candidate layout is tried.
-const SAMPLE_GROUPS: u32 = 64;
-
-/// A metadata quorum survives the loss of a domain only if there are this many.
-const DOMAINS_MIN: usize = 3;
 
 /// The default number of placement groups for this many devices.
 pub fn default_groups(profile: Profile, devices: usize) -> u32 {
@@ -46,48 +36,6 @@ pub fn domains_that_stop_writes(
     names.values().collect::<BTreeSet<_>>().into_iter().filter(stops_writes).cloned().collect()
 }
 
-/// Fills in the profile and the failure domain that the operator left open.
-///
-/// Without a profile, the result is the widest domain in which writes go on while one domain is down. If there is none, or
-/// the profile is given, it is the first layout that fits the devices.
-///
-/// # Errors
-/// If no candidate fits the devices.
-pub fn default_layout(
-    devices: &BTreeMap<DeviceId, Device>,
-    profile: Option<Profile>,
-    domain: Option<FailureDomain>,
-) -> Result<(Profile, FailureDomain), PlanError> {
-    use FailureDomain::{Device, Node, Rack, Zone};
-    let defaults = || PROFILES.iter().filter_map(|(k, m)| Profile::new(*k, *m).ok()).collect();
-    let profiles: Vec<Profile> = profile.map_or_else(defaults, |profile| vec![profile]);
-    let count = |domain: FailureDomain| {
-        let serving = devices.iter().filter(|(_, device)| device.duty == Duty::Serving);
-        serving.map(|(id, device)| domain.of(&device.place, *id)).collect::<BTreeSet<_>>().len()
-    };
-    let widest_first = domain.map_or(vec![Zone, Rack, Node, Device], |domain| vec![domain]);
-    for domain in widest_first.into_iter().filter(|domain| profile.is_none() && count(*domain) >= DOMAINS_MIN)
-    {
-        let keeps_writing = |profile: &&Profile| {
-            first_table(**profile, domain, devices, SAMPLE_GROUPS)
-                .is_ok_and(|table| domains_that_stop_writes(**profile, domain, devices, &table).is_empty())
-        };
-        if let Some(profile) = profiles.iter().find(keeps_writing) {
-            return Ok((*profile, domain));
-        }
-    }
-    let mut refused = PlanError::TooFewDevices { have: devices.len(), need: 2 };
-    for profile in profiles {
-        for domain in domain.map_or(vec![Rack, Node, Device], |domain| vec![domain]) {
-            match first_table(profile, domain, devices, 1) {
-                Ok(_) => return Ok((profile, domain)),
-                Err(error) => refused = error,
-            }
-        }
-    }
-    Err(refused)
-}
-
 /// The number of groups that a pool should grow to, once it has twice the devices that its `groups` were chosen for.
 pub fn grown_groups(profile: Profile, groups: u32, sized_for: u32, devices: u32) -> Option<u32> {
     let wanted = default_groups(profile, devices as usize);
@@ -97,6 +45,7 @@ pub fn grown_groups(profile: Profile, groups: u32, sized_for: u32, devices: u32)
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::{first_table, layouts::Hardware};
     use holdfast_core::ids::{HostId, Incarnation};
     use holdfast_meta_raft_machine::records::DeviceSpec;
 
@@ -104,7 +53,7 @@ mod tests {
         let device = |id: u32| {
             let host = id / disks;
             let place = format!("z/r{}/h{host}", host % racks).parse().expect("a place");
-            let spec = DeviceSpec { incarnation: Incarnation([0; 16]), place, weight: 1 };
+            let spec = DeviceSpec { incarnation: Incarnation([0; 16]), place, weight: 16_000 };
             (DeviceId(id), spec.on(HostId(host.into())))
         };
         (0..hosts * disks).map(device).collect()
@@ -119,11 +68,14 @@ mod tests {
             (1, 3, 2, "3+3 node"),
             (1, 3, 6, "3+3 node"),
             (1, 4, 3, "8+4 node"),
-            (2, 6, 1, "4+2 node"),
+            (2, 6, 1, "3+3 node"),
+            (1, 8, 12, "8+6 node"),
+            (1, 50, 12, "12+4 node"),
             (3, 6, 2, "3+3 rack"),
         ] {
             let devices = cluster(racks, hosts, disks);
-            let (profile, domain) = default_layout(&devices, None, None).expect("a layout");
+            let layout = Hardware::new(&devices).default_layout(None, None).expect("a layout");
+            let (profile, domain) = (layout.profile, layout.domain);
             assert_eq!(format!("{profile} {domain}"), expected, "{racks} racks, {hosts} x {disks}");
             let groups = default_groups(profile, devices.len());
             let table = first_table(profile, domain, &devices, groups).expect("a table");
@@ -134,7 +86,8 @@ mod tests {
     #[test]
     fn a_chosen_profile_is_kept_and_its_weak_domains_are_named() {
         let (devices, profile) = (cluster(1, 3, 2), Profile::new(4, 2).expect("a profile"));
-        assert_eq!(default_layout(&devices, Some(profile), None), Ok((profile, FailureDomain::Node)));
+        let layout = Hardware::new(&devices).default_layout(Some(profile), None).expect("a layout");
+        assert_eq!((layout.profile, layout.domain), (profile, FailureDomain::Node));
         let table = first_table(profile, FailureDomain::Node, &devices, 8).expect("a table");
         let weak = domains_that_stop_writes(profile, FailureDomain::Node, &devices, &table);
         assert_eq!(weak, ["z/r0/h0", "z/r0/h1", "z/r0/h2"]);

@@ -10,6 +10,31 @@ pub mod stripe;
 /// Hours in a year.
 pub const YEAR_HOURS: f64 = 8760.0;
 
+/// What the estimate assumes, unless it is measured or configured.
+pub mod assumed {
+    /// The annual failure rate of disks in a large fleet in 2025.
+    pub const AFR: f64 = 0.0136;
+
+    /// One host in a thousand is destroyed with its disks each year, by fire, a power surge or a mistake.
+    pub const HOST_AFR: f64 = 0.001;
+
+    /// The share of shards that go bad in a year on a disk that keeps working.
+    pub const LATENT: f64 = 1e-5;
+
+    /// Bytes a second of a rebuild.
+    pub const REBUILD_RATE: f64 = 50e6;
+
+    /// Hours to replace a disk, a host or a metadata member.
+    pub const REPLACE_HOURS: f64 = 24.0;
+
+    /// The defaults of `out_after` and `scrub_period`.
+    pub const DETECT_HOURS: f64 = 1.0 / 6.0;
+    pub const SCRUB_HOURS: f64 = 14.0 * 24.0;
+}
+
+/// The durability that Holdfast aims at.
+pub const TARGET_NINES: f64 = 11.0;
+
 /// How lost shards are made anew.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Repair {

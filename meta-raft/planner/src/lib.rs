@@ -9,20 +9,27 @@ pub mod budget;
 mod change;
 mod defaults;
 pub mod durability;
+pub mod layouts;
+pub mod leadership;
 pub mod partitions;
+pub mod room;
 pub mod schedule;
 mod shares;
+mod spread;
+#[cfg(test)]
+mod spread_tests;
 
-pub use change::{Change, Plan, change, plan};
-pub use defaults::{GROUPS_MAX, default_groups, default_layout, domains_that_stop_writes, grown_groups};
+pub use change::{Change, Plan, change, plan, stuck};
+pub use defaults::{GROUPS_MAX, default_groups, domains_that_stop_writes, grown_groups};
 
 use holdfast_core::{
-    ids::{DeviceId, Epoch, PgId},
+    ids::{DeviceId, Epoch, PartitionId, PgId},
     profile::Profile,
     topology::FailureDomain,
 };
-use holdfast_meta_raft_machine::records::{Device, Duty, Pg};
-use std::collections::BTreeMap;
+use holdfast_meta_raft_machine::records::{Device, Pg};
+use spread::Spread;
+use std::collections::{BTreeMap, BinaryHeap};
 
 /// Why no table can be made, in words for the operator.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -65,54 +72,73 @@ pub fn first_table(
     devices: &BTreeMap<DeviceId, Device>,
     count: u32,
 ) -> Result<Vec<(PgId, Pg)>, PlanError> {
-    let need = profile.total();
-    let serving = devices.iter().filter(|(_, device)| device.duty == Duty::Serving);
-    let serving: BTreeMap<DeviceId, Device> = serving.map(|(id, device)| (*id, device.clone())).collect();
-    if serving.len() < need {
-        return Err(PlanError::TooFewDevices { have: serving.len(), need });
-    }
-    let mut table: Vec<(PgId, Pg)> = (0..count)
-        .map(|number| {
-            let pg = PgId(number);
-            let devices = choose(pg, profile, domain, &serving)?;
-            Ok((pg, Pg { epoch: Epoch(1), devices, previous: None, older: Vec::new() }))
-        })
-        .collect::<Result<_, PlanError>>()?;
+    first_table_in(PartitionId::ROOT, profile, domain, devices, count)
+}
+
+/// [`first_table`] for any partition. Each gets another table, so that together they fill the devices evenly.
+fn first_table_in(
+    partition: PartitionId,
+    profile: Profile,
+    domain: FailureDomain,
+    devices: &BTreeMap<DeviceId, Device>,
+    count: u32,
+) -> Result<Vec<(PgId, Pg)>, PlanError> {
+    let spread = fitting_spread(profile, domain, devices)?;
+    let group = |number| {
+        let devices = choose(PgId(number), profile, &spread, devices);
+        (PgId(number), Pg { epoch: Epoch(1), devices, previous: None, older: Vec::new() })
+    };
+    let mut table: Vec<(PgId, Pg)> = (partition.groups().start..).take(count as usize).map(group).collect();
     // Chance leaves some devices with more than their share of so few groups.
-    for Change { pg, devices, .. } in change(profile, domain, &serving, &table).changes {
+    for Change { pg, devices, .. } in change(profile, domain, devices, &table).changes {
         if let Ok(at) = table.binary_search_by_key(&pg, |(id, _)| *id) {
             table[at].1.devices = devices;
         }
     }
-    let breaches = lint(profile, domain, &serving, &table);
+    let breaches = lint(profile, domain, devices, &table);
     assert!(breaches.is_empty(), "a first table keeps the placement rules: {breaches:?}");
     Ok(table)
 }
 
-/// The devices of one group, the best score first, with at most `m` in a domain.
-fn choose(
-    pg: PgId,
+/// The shares of the serving devices, if they can hold a whole group.
+fn fitting_spread(
     profile: Profile,
     domain: FailureDomain,
     devices: &BTreeMap<DeviceId, Device>,
-) -> Result<Vec<DeviceId>, PlanError> {
-    let mut ranked: Vec<(f64, DeviceId)> =
-        devices.iter().map(|(&id, device)| (score(pg, id, device.weight), id)).collect();
-    ranked.sort_by(|a, b| b.0.total_cmp(&a.0).then(a.1.cmp(&b.1)));
-    let mut taken: BTreeMap<String, usize> = BTreeMap::new();
+) -> Result<Spread, PlanError> {
+    let (spread, need) = (Spread::new(profile, domain, devices), profile.total());
+    if spread.shares.len() < need {
+        return Err(PlanError::TooFewDevices { have: spread.shares.len(), need });
+    }
+    if spread.shards_that_fit() < need {
+        let have = spread.of_level(domain).count();
+        return Err(PlanError::TooFewDomains { domain, have, need: need.div_ceil(profile.parity()) });
+    }
+    Ok(spread)
+}
+
+/// The devices of one group, the best score first, with no more in a domain than its share.
+fn choose(
+    pg: PgId,
+    profile: Profile,
+    spread: &Spread,
+    devices: &BTreeMap<DeviceId, Device>,
+) -> Vec<DeviceId> {
+    // Scores are positive, so their bits sort as they do.
+    let claim = |id: &DeviceId| (score(pg, *id, devices[id].weight).to_bits(), *id);
+    let mut ranked: BinaryHeap<(u64, DeviceId)> = spread.shares.keys().map(claim).collect();
+    let mut room: Vec<usize> = spread.domains.iter().map(|domain| *domain.bounds().end()).collect();
     let mut chosen = Vec::with_capacity(profile.total());
-    for (_, id) in ranked {
-        let in_domain = taken.entry(domain.of(&devices[&id].place, id)).or_default();
-        if *in_domain < profile.parity() && chosen.len() < profile.total() {
-            *in_domain += 1;
+    while chosen.len() < profile.total()
+        && let Some((_, id)) = ranked.pop()
+    {
+        let place = spread.places[&id];
+        if place.iter().all(|domain| room[*domain] > 0) {
+            place.iter().for_each(|domain| room[*domain] -= 1);
             chosen.push(id);
         }
     }
-    if chosen.len() < profile.total() {
-        let need = profile.total().div_ceil(profile.parity());
-        return Err(PlanError::TooFewDomains { domain, have: taken.len(), need });
-    }
-    Ok(chosen)
+    chosen
 }
 
 /// A device's claim on a group: exponential variates whose rates are the weights, so that the highest are a sample by
@@ -171,7 +197,7 @@ mod tests {
         ids::{HostId, Incarnation},
         topology::Place,
     };
-    use holdfast_meta_raft_machine::records::{DeviceSpec, Previous};
+    use holdfast_meta_raft_machine::records::{DeviceSpec, Duty, Previous};
     use proptest::prelude::*;
 
     fn devices(weights: &[u64], racks: usize) -> BTreeMap<DeviceId, Device> {
@@ -215,7 +241,7 @@ mod tests {
         assert!((share - 1.0 / 3.0).abs() < 0.03, "the lighter half has {share}");
     }
 
-    fn apply(table: &mut [(PgId, Pg)], plan: &Plan) -> usize {
+    pub(crate) fn apply(table: &mut [(PgId, Pg)], plan: &Plan) -> usize {
         let mut moved = 0;
         for change in &plan.changes {
             let at = table.iter().position(|(id, _)| *id == change.pg).expect("a known group");
@@ -225,10 +251,21 @@ mod tests {
         moved
     }
 
-    fn load(table: &[(PgId, Pg)]) -> BTreeMap<DeviceId, usize> {
+    pub(crate) fn load(table: &[(PgId, Pg)]) -> BTreeMap<DeviceId, usize> {
         let mut load = BTreeMap::new();
         table.iter().flat_map(|(_, pg)| &pg.devices).for_each(|id| *load.entry(*id).or_default() += 1);
         load
+    }
+
+    /// The slots that each device should have.
+    pub(crate) fn slots(
+        profile: Profile,
+        domain: FailureDomain,
+        devices: &BTreeMap<DeviceId, Device>,
+        groups: usize,
+    ) -> BTreeMap<DeviceId, f64> {
+        let shares = Spread::new(profile, domain, devices).shares.into_iter();
+        shares.map(|(id, share)| (id, share * groups as f64)).collect()
     }
 
     /// A device comes, goes at once or slowly, or gets another weight.
@@ -245,7 +282,7 @@ mod tests {
         match event {
             0 => {
                 weights.push(weight);
-                all.extend(devices(weights, 4).into_iter().skip(weights.len() - 1));
+                all.extend(devices(weights, 1).into_iter().skip(weights.len() - 1));
             }
             1 if serving.len() > 7 => victim.duty = Duty::Out,
             2 if serving.len() > 7 => victim.duty = Duty::Draining,
@@ -264,11 +301,11 @@ mod tests {
         ) {
             let profile = Profile::new(4, 2).expect("a profile");
             let domain = FailureDomain::Node;
-            let mut all = devices(&weights, 4);
+            let mut all = devices(&weights, 1);
             let mut table = first_table(profile, domain, &all, 128).expect("enough devices");
             for (event, which, weight) in events {
                 happen(event, which, weight, &mut weights, &mut all);
-                let after = shares::shares(profile, domain, &all, 128);
+                let after = slots(profile, domain, &all, 128);
                 // What must move at least: what each device should have more than it has.
                 let had = load(&table);
                 let least: f64 = after
@@ -302,7 +339,7 @@ mod tests {
         ) {
             let profile = Profile::new(4, 2).expect("a profile");
             let domain = FailureDomain::Node;
-            let mut all = devices(&weights, 4);
+            let mut all = devices(&weights, 1);
             let mut table = first_table(profile, domain, &all, 128).expect("enough devices");
             for (event, which, weight) in events {
                 happen(event, which, weight, &mut weights, &mut all);
@@ -329,7 +366,7 @@ mod tests {
                 prop_assert!(moved <= at_once * 5 / 4 + all.len(), "{} moved, {} at once", moved, at_once);
             }
             prop_assert_eq!(lint(profile, domain, &all, &table), Vec::<String>::new());
-            for (id, share) in shares::shares(profile, domain, &all, 128) {
+            for (id, share) in slots(profile, domain, &all, 128) {
                 let load = load(&table).get(&id).copied().unwrap_or(0) as f64;
                 prop_assert!((load - share).abs() <= 1.0 + 1e-6, "{}: {} for {}", id, load, share);
             }

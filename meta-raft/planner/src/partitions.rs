@@ -1,6 +1,6 @@
 //! Decisions about partitions: their members, their leaders, their share of new owners, and their pools.
 
-use crate::{default_groups, first_table};
+use crate::{default_groups, first_table_in};
 use holdfast_core::{
     ids::{DeviceId, HostId, PartitionId},
     topology::{FailureDomain, Place},
@@ -66,6 +66,16 @@ impl Candidates<'_> {
         members
     }
 
+    /// At most `size` of `members`, without those that share the most with others.
+    pub fn trimmed(&self, mut members: BTreeSet<HostId>, size: usize) -> BTreeSet<HostId> {
+        while members.len() > size
+            && let Some(host) = members.iter().copied().max_by_key(|host| self.cost(*host, &members))
+        {
+            members.remove(&host);
+        }
+        members
+    }
+
     /// `members` with one of them on a better host, if there is one.
     pub fn improved(&self, members: &BTreeSet<HostId>) -> Option<BTreeSet<HostId>> {
         members.iter().find_map(|leaving| {
@@ -100,8 +110,14 @@ fn follow_pool(id: PartitionId, own: &Topology, wanted: &PoolShown<'_>) -> Optio
     let serving = devices.values().filter(|device| device.duty == Duty::Serving).count();
     let pg_count = default_groups(profile, serving).div_ceil(GROUPS_DIVISOR).min(wanted.pool.pg_count);
     let pool = Pool { profile, domain, pg_count };
-    let table =
-        || Some(first_table(profile, domain, &devices, pg_count).ok()?.into_iter().map(|(_, pg)| pg.spec()));
+    let table = || {
+        Some(
+            first_table_in(id, profile, domain, &devices, pg_count)
+                .ok()?
+                .into_iter()
+                .map(|(_, pg)| pg.spec()),
+        )
+    };
     let Some(current) = own.pools().find(|current| current.id == wanted.id) else {
         let pgs = id.groups().map(|number| wanted.id.group(number)).zip(table()?).collect();
         return Some(match wanted.class {

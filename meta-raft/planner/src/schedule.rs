@@ -3,15 +3,12 @@
 
 use crate::Change;
 use holdfast_core::ids::{DeviceId, PgId};
-use holdfast_meta_raft_machine::{
-    ask::Topology,
-    records::{Duty, Pg},
-};
+use holdfast_meta_raft_machine::{ask::Topology, records::Pg};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Moves for balance or draining that one device sends or receives at a time. Each moves one shard at a time, so four keep
 /// a hard disk about half busy.
-const MOVES_PER_DEVICE: usize = 4;
+pub(crate) const MOVES_PER_DEVICE: usize = 4;
 
 /// Groups that a host works on at a time, however few disks it has.
 const GROUPS_MIN: usize = 4;
@@ -21,12 +18,10 @@ fn involved<'a>(old: &'a [DeviceId], new: &'a [DeviceId]) -> impl Iterator<Item 
     old.iter().zip(new).filter(|(old, new)| old != new).flat_map(|(old, new)| [*old, *new])
 }
 
-/// The planned changes that the leader starts now. A group that lost a device, or is being refilled, never waits.
+/// The planned changes that the leader starts now. A group that lost a device, or already moves, never waits.
 pub fn changes_to_start(topology: &Topology, changes: Vec<Change>) -> Vec<(&Pg, Change)> {
     let present = topology.devices.iter().filter(|(_, device)| !device.duty.is_gone());
     let present: BTreeSet<DeviceId> = present.map(|(id, _)| *id).collect();
-    let removed = topology.devices.iter().filter(|(_, device)| device.duty == Duty::Removed);
-    let removed: BTreeSet<DeviceId> = removed.map(|(id, _)| *id).collect();
     let groups: BTreeMap<PgId, &Pg> = topology.pgs.iter().map(|(id, pg)| (*id, pg)).collect();
     let mut moves: BTreeMap<DeviceId, usize> = BTreeMap::new();
     for pg in groups.values() {
@@ -38,7 +33,7 @@ pub fn changes_to_start(topology: &Topology, changes: Vec<Change>) -> Vec<(&Pg, 
         let Some(&pg) = groups.get(&change.pg) else { continue };
         let has_room = |device| moves.get(&device).is_none_or(|count| *count < MOVES_PER_DEVICE);
         if pg.devices.iter().any(|id| !present.contains(id))
-            || pg.may_change_targets(|id| removed.contains(id))
+            || pg.previous.is_some()
             || involved(&pg.devices, &change.devices).all(has_room)
         {
             involved(&pg.devices, &change.devices).for_each(|device| *moves.entry(device).or_default() += 1);
@@ -73,7 +68,7 @@ mod tests {
         ids::{Epoch, HostId, Incarnation},
         topology::Place,
     };
-    use holdfast_meta_raft_machine::records::{DeviceSpec, Previous};
+    use holdfast_meta_raft_machine::records::{DeviceSpec, Duty, Previous};
 
     #[test]
     fn moves_are_limited_per_device_and_rebuilds_are_not() {

@@ -7,37 +7,35 @@ use holdfast_core::{ids::DeviceId, profile::Profile, topology::FailureDomain};
 use holdfast_meta_raft_machine::records::{Device, Duty};
 use std::collections::BTreeMap;
 
-/// The shares of all devices that serve, for `groups` groups.
+/// The part of all groups that each serving device should be in.
 pub fn shares(
     profile: Profile,
     domain: FailureDomain,
     devices: &BTreeMap<DeviceId, Device>,
-    groups: usize,
 ) -> BTreeMap<DeviceId, f64> {
     let serving = devices.iter().filter(|(_, device)| device.duty == Duty::Serving);
     let mut domains: BTreeMap<String, Vec<(DeviceId, f64)>> = BTreeMap::new();
     for (&id, device) in serving {
         domains.entry(domain.of(&device.place, id)).or_default().push((id, device.weight.max(1) as f64));
     }
-    let groups = groups as f64;
     let weights: Vec<(f64, f64)> = domains
         .values()
         .map(|members| {
-            let most = members.len().min(profile.parity()) as f64 * groups;
+            let most = members.len().min(profile.parity()) as f64;
             (members.iter().map(|(_, weight)| weight).sum(), most)
         })
         .collect();
-    let of_domains = fill(&weights, groups * profile.total() as f64);
+    let of_domains = fill(&weights, profile.total() as f64);
     let mut shares = BTreeMap::new();
     for (members, share) in domains.values().zip(of_domains) {
-        let weights: Vec<(f64, f64)> = members.iter().map(|(_, weight)| (*weight, groups)).collect();
+        let weights: Vec<(f64, f64)> = members.iter().map(|(_, weight)| (*weight, 1.0)).collect();
         shares.extend(members.iter().map(|(id, _)| *id).zip(fill(&weights, share)));
     }
     shares
 }
 
 /// Divides `total` by weight among takers of (weight, the most they take).
-fn fill(takers: &[(f64, f64)], total: f64) -> Vec<f64> {
+pub fn fill(takers: &[(f64, f64)], total: f64) -> Vec<f64> {
     let mut given: Vec<Option<f64>> = vec![None; takers.len()];
     loop {
         let open = || takers.iter().zip(&given).filter(|(_, given)| given.is_none());

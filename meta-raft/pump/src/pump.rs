@@ -19,7 +19,7 @@ pub struct MemberId(pub u64);
 /// A change of who belongs to the group.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum MemberChange {
-    /// Follows the log without a vote.
+    /// Follows the log without a vote. A voter loses its vote.
     AddLearner(MemberId),
     /// Gives a learner its vote.
     Promote(MemberId),

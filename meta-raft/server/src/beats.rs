@@ -218,6 +218,16 @@ impl Beats {
             .cloned()
     }
 
+    /// Each host that is up, with each other one that is up and that it cannot connect to.
+    pub(crate) fn unreachable(&self) -> Vec<(HostId, HostId)> {
+        let table = self.table();
+        let is_up = |id: &HostId| table.hosts.get(id).is_some_and(HostBeat::is_up);
+        let reports =
+            table.hosts.iter().filter_map(|(from, host)| Some((*from, &host.facts.as_ref()?.unreachable)));
+        let pairs = reports.flat_map(|(from, others)| others.iter().map(move |to| (from, HostId(*to))));
+        pairs.filter(|(from, to)| is_up(from) && is_up(to)).collect()
+    }
+
     /// Where a host said that others reach it.
     pub fn address(&self, id: HostId) -> Option<String> {
         self.table().hosts.get(&id)?.address.clone()

@@ -3,28 +3,36 @@
 //! Each round looks at the state and at who was heard of, and takes the next step towards what should be. A round that
 //! is lost with its leader is done again by the next one.
 
+mod leadership;
 mod partition;
 mod pools;
 
 pub use partition::PartitionSteward;
 
-use crate::{Beats, MetaError, MetaHandle, NetPeers};
+use crate::{Beats, MetaError, MetaHandle, NetPeers, disk_spaces};
 use holdfast_boxed::boxed;
 use holdfast_core::ids::{DeviceId, HostId};
 use holdfast_meta_raft_machine::{
     CLUSTER_VERSION,
-    ask::{HeaderNow, MaintenanceNow, Topology},
+    ask::{HeaderNow, MaintenanceNow, PartitionsNow, Topology},
     cluster_version,
     command::{Command, Request},
     records::Duty,
 };
-use holdfast_meta_raft_planner::{Plan, plan, schedule::changes_to_start};
+use holdfast_meta_raft_planner::{
+    Plan,
+    leadership::{VOTERS_MAX, root_voters},
+    plan,
+    room::{Conditions, held_rebuild},
+    schedule::changes_to_start,
+};
 use holdfast_meta_raft_pump::{MemberChange, MemberId};
 use holdfast_net_timers::Ticker;
+use leadership::Leadership;
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     sync::{
-        Arc,
+        Arc, OnceLock,
         atomic::{AtomicBool, Ordering},
     },
     time::{Duration, Instant},
@@ -39,6 +47,9 @@ const CATCH_UP: Duration = Duration::from_secs(120);
 /// Groups that are reassigned with one entry of the log. After a restore all groups are reassigned at once.
 const REASSIGNED_AT_ONCE: usize = 256;
 
+/// How often the devices' space is looked at while the topology stays the same.
+const SPACE_PACE: Duration = Duration::from_secs(2);
+
 /// A host that was heard of within this time is up.
 pub(crate) const UP: Duration = Duration::from_secs(5);
 
@@ -48,19 +59,28 @@ pub struct StewardConfig {
     pub out_after: Duration,
 }
 
+/// What was last planned for. Planning is costly, and its result depends on nothing else.
+struct Planned {
+    topology: Arc<Topology>,
+    conditions: Conditions,
+    checked_at: Instant,
+}
+
 /// Runs on every member, and works on the leader.
 pub struct Steward {
     meta: MetaHandle,
     beats: Beats,
     peers: Arc<NetPeers>,
     config: StewardConfig,
+    leadership: Leadership,
     /// A command of this round was rejected, so the round must be repeated.
     was_rejected: AtomicBool,
 }
 
 impl Steward {
     pub fn new(meta: MetaHandle, beats: Beats, peers: Arc<NetPeers>, config: StewardConfig) -> Self {
-        Self { meta, beats, peers, config, was_rejected: AtomicBool::new(false) }
+        let leadership = Leadership { meta: meta.clone(), beats: beats.clone() };
+        Self { meta, beats, peers, config, leadership, was_rejected: AtomicBool::new(false) }
     }
 
     /// Works until the future is dropped.
@@ -69,6 +89,13 @@ impl Steward {
     /// Where the metadata store is damaged or the member stops.
     #[boxed]
     pub async fn run(self) -> Result<(), MetaError> {
+        tokio::select! {
+            result = self.rounds() => result,
+            never = self.leadership.clone().run() => match never {},
+        }
+    }
+
+    async fn rounds(&self) -> Result<(), MetaError> {
         let mut ticks = Ticker::new(PACE);
         let (mut leading_since, mut planned, mut all_heard_since) = (None, None, Instant::now());
         loop {
@@ -104,70 +131,67 @@ impl Steward {
         }
     }
 
-    /// `planned` is the topology and the cluster version that were last planned for. Planning is costly, and its result
-    /// depends on nothing else.
     async fn round(
         &self,
         topology: &Arc<Topology>,
         leading_since: Instant,
-        planned: &mut Option<(Arc<Topology>, u32)>,
+        planned: &mut Option<Planned>,
     ) -> Result<(), MetaError> {
         // A state without hosts is not this cluster's.
         if topology.hosts.is_empty() {
             return Ok(());
         }
-        self.hand_over_if_unfit()?;
         self.raise_version(topology).await?;
-        self.members(topology.members().map(|(id, _)| id.0).collect()).await?;
+        self.members(&topology.members().map(|(id, _)| id.0).collect(), &self.wanted_voters(topology))
+            .await?;
         self.devices(topology, leading_since).await?;
         self.plan(topology, planned).await
     }
 
-    /// Whether a member is up and keeps up with the log. Older hosts report only the former.
-    fn works(&self, host: HostId) -> bool {
-        let partition = self.meta.partition();
-        match self.beats.member(host, partition) {
-            Some(member) => !member.lost && !member.behind,
-            None => partition.is_root() && self.beats.is_up(host),
+    /// The members that should vote in the root. One that is silent for `out_after` gives its vote to a learner.
+    fn wanted_voters(&self, topology: &Topology) -> BTreeSet<u64> {
+        let places: BTreeMap<_, _> = topology.members().map(|(id, host)| (id, host.place.clone())).collect();
+        // An older leader would promote every learner again.
+        if self.meta.cluster_version() < cluster_version::BOUNDED_VOTERS {
+            return places.keys().map(|id| id.0).collect();
         }
+        let voters: BTreeSet<HostId> = self.meta.status().voters.into_iter().map(HostId).collect();
+        let is_usable = |id: &HostId| match voters.contains(id) {
+            true => self.beats.host(*id) < self.config.out_after,
+            false => self.leadership.works(*id),
+        };
+        let usable = places.keys().copied().filter(is_usable).collect();
+        root_voters(&places, &voters, usable).into_iter().map(|id| id.0).collect()
     }
 
-    fn is_unfit_to_lead(&self, host: HostId) -> bool {
-        self.meta.has_wrong_clock(host)
-            || self.beats.member(host, self.meta.partition()).is_some_and(|member| member.slow_disk)
+    fn conditions(&self, topology: &Topology) -> Result<Conditions, MetaError> {
+        let partitions =
+            self.meta.root().glance(&PartitionsNow {})?.values().filter(|of| of.is_ready()).count();
+        let ids = topology.devices.iter().map(|(id, _)| *id);
+        Ok(Conditions {
+            has_old_hosts: self.meta.cluster_version() < cluster_version::EVEN_SPREAD,
+            absent: ids.filter(|id| self.beats.device(*id).0 > self.config.out_after.max(UP)).collect(),
+            ..Conditions::of(topology, &disk_spaces(topology, &self.beats.report().1), partitions)
+        })
     }
 
-    fn may_lead(&self, host: HostId) -> bool {
-        self.works(host) && !self.is_unfit_to_lead(host)
-    }
-
-    /// A leader with a wrong clock or a slow disk hands over, if another voter would do better.
-    fn hand_over_if_unfit(&self) -> Result<(), MetaError> {
-        let status = self.meta.status();
-        if status.leader.is_some_and(|leader| self.is_unfit_to_lead(HostId(leader.0)))
-            && let Some(successor) = status.voters.iter().find(|id| self.may_lead(HostId(**id)))
-        {
-            tracing::warn!(partition = %self.meta.partition(), successor, "this host has a wrong clock or a slow metadata disk: transferring leadership");
-            self.meta.transfer_leader(MemberId(*successor))?;
-        }
-        Ok(())
-    }
-
-    async fn plan(
-        &self,
-        topology: &Arc<Topology>,
-        planned: &mut Option<(Arc<Topology>, u32)>,
-    ) -> Result<(), MetaError> {
-        let version = self.meta.cluster_version();
-        let is_new =
-            planned.as_ref().is_none_or(|(known, at)| !Arc::ptr_eq(known, topology) || *at != version);
+    async fn plan(&self, topology: &Arc<Topology>, planned: &mut Option<Planned>) -> Result<(), MetaError> {
+        let same = planned.take().filter(|known| Arc::ptr_eq(&known.topology, topology));
+        let (conditions, checked_at) =
+            match same.as_ref().filter(|known| known.checked_at.elapsed() < SPACE_PACE) {
+                Some(known) => (known.conditions.clone(), known.checked_at),
+                None => (self.conditions(topology)?, Instant::now()),
+            };
+        let is_new = same.is_none_or(|known| known.conditions != conditions);
         if is_new {
-            self.placement(topology).await?;
+            self.placement(topology, conditions.clone()).await?;
         }
         if is_new || topology.layouts.iter().any(|(_, layout)| !layout.retired.is_empty()) {
             self.pools(topology).await?;
         }
-        *planned = (!self.was_rejected.swap(false, Ordering::Relaxed)).then(|| (topology.clone(), version));
+        if !self.was_rejected.swap(false, Ordering::Relaxed) {
+            *planned = Some(Planned { topology: topology.clone(), conditions, checked_at });
+        }
         Ok(())
     }
 
@@ -196,8 +220,8 @@ impl Steward {
         Ok(())
     }
 
-    /// Hosts that should vote and do not become learners, then voters; those that were revoked go.
-    async fn members(&self, wanted: BTreeSet<u64>) -> Result<(), MetaError> {
+    /// The `wanted` hosts become learners, and those of them in `voting` then voters. All others leave.
+    async fn members(&self, wanted: &BTreeSet<u64>, voting: &BTreeSet<u64>) -> Result<(), MetaError> {
         let status = self.meta.status();
         let partition = self.meta.partition();
         let up = |id: u64| {
@@ -212,21 +236,24 @@ impl Steward {
         let version = self.meta.cluster_version();
         let able = |id: u64| up(id) && self.beats.version(HostId(id)).is_some_and(|known| known >= version);
         if let Some(ready) =
-            status.caught_up.iter().find(|member| wanted.contains(&member.0) && able(member.0))
+            status.caught_up.iter().find(|member| voting.contains(&member.0) && able(member.0))
         {
             tracing::info!(member = ready.0, "metadata member caught up: promoting it to voter");
             return self.meta.change(MemberChange::Promote(*ready)).await;
         }
-        let heir = status.voters.iter().find(|id| wanted.contains(id) && up(**id));
+        // A voter gives up its vote only after its successor has one.
+        let is_surplus = |id: &u64| status.voters.len() > VOTERS_MAX && !voting.contains(id);
+        let heir = status.voters.iter().find(|id| wanted.contains(id) && !is_surplus(id) && up(**id));
         // Whoever is no member any more hears less and less: it leads no longer than it must.
-        if let Some(heir) = heir.filter(|_| status.leader.is_some_and(|leader| !wanted.contains(&leader.0))) {
+        let must_leave = |leader: MemberId| !wanted.contains(&leader.0) || is_surplus(&leader.0);
+        if let Some(heir) = heir.filter(|_| status.leader.is_some_and(must_leave)) {
             return self.meta.transfer_leader(MemberId(*heir));
         }
         // Without most of those who would be left, nothing could be agreed on any more.
         let is_spare = |id: &&u64| {
             let left = || status.voters.iter().filter(|other| other != id);
             !status.voters.contains(id)
-                || 2 * left().filter(|other| self.works(HostId(**other))).count() > left().count()
+                || 2 * left().filter(|other| self.leadership.works(HostId(**other))).count() > left().count()
         };
         let unwanted = status.voters.iter().chain(&status.learners).filter(|id| !wanted.contains(id));
         match (unwanted.clone().filter(is_spare).min_by_key(|id| up(**id)), heir) {
@@ -238,6 +265,10 @@ impl Steward {
             // The group needs somebody who votes, and somebody else who leads.
             _ => tracing::warn!("cannot remove a metadata member until enough other members are up"),
         }
+        if let Some(surplus) = heir.and(status.voters.iter().filter(|id| is_surplus(id)).find(is_spare)) {
+            tracing::info!(member = surplus, "enough other members vote: making this one a learner");
+            return self.meta.change(MemberChange::AddLearner(MemberId(*surplus))).await;
+        }
         if let Some(fresh) = wanted.iter().find(|id| !known(id) && able(**id)) {
             tracing::info!(member = fresh, "adding metadata member as a learner");
             return self.meta.change(MemberChange::AddLearner(MemberId(*fresh))).await;
@@ -245,11 +276,17 @@ impl Steward {
         Ok(())
     }
 
-    /// Devices that are silent for long are out; those that are heard of again serve.
+    /// Devices that are silent for long are out, unless their rebuild is held. Those that are heard of again serve.
     async fn devices(&self, topology: &Topology, leading_since: Instant) -> Result<(), MetaError> {
         let now_ms = self.meta.time()?.latest_ms;
         let windows = self.meta.glance(&MaintenanceNow {})?;
         let in_maintenance = |host| windows.iter().any(|(id, window)| *id == host && window.is_open(now_ms));
+        let is_up = |id| self.beats.device(id).0 < UP.min(self.config.out_after);
+        let held = OnceLock::new();
+        let is_held = |id| {
+            let find = || held_rebuild(topology, &disk_spaces(topology, &self.beats.report().1), is_up);
+            held.get_or_init(find).as_ref().is_some_and(|(devices, _)| devices.contains(id))
+        };
         for (id, device) in &topology.devices {
             let (silent, beat) = self.beats.device(*id);
             // What was said to members before this one led, it may not have heard.
@@ -257,7 +294,7 @@ impl Steward {
             let alive = beat.is_some_and(|beat| beat.incarnation == device.incarnation.as_bytes());
             match device.duty {
                 Duty::Serving | Duty::Draining
-                    if silent > self.config.out_after && !in_maintenance(device.host) =>
+                    if silent > self.config.out_after && !in_maintenance(device.host) && !is_held(id) =>
                 {
                     tracing::warn!(device = %id, ?silent, "marking device out: its shards will be rebuilt on other devices");
                     self.set_duty(*id, device.duty, Duty::Out).await?;
@@ -286,9 +323,9 @@ impl Steward {
         .await
     }
 
-    async fn placement(&self, topology: &Arc<Topology>) -> Result<(), MetaError> {
+    async fn placement(&self, topology: &Arc<Topology>, conditions: Conditions) -> Result<(), MetaError> {
         let planned = topology.clone();
-        let planning = tokio::task::spawn_blocking(move || plan(&planned));
+        let planning = tokio::task::spawn_blocking(move || plan(&planned, &conditions));
         let Plan { changes, stuck } = planning.await.map_err(|_| MetaError::Stopped)?;
         if let Some(text) = stuck.first() {
             tracing::debug!(%text, "cannot find enough devices for a placement group");

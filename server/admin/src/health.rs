@@ -101,11 +101,12 @@ impl Cluster {
         .await?)
     }
 
-    async fn impact(&self, mut facts: Facts, loss: &Loss) -> Result<Impact, AdminError> {
-        loss.apply(&mut facts);
+    /// Applies the loss to `facts`, and judges them.
+    pub(crate) async fn impact(&self, facts: &mut Facts, loss: &Loss) -> Result<Impact, AdminError> {
+        loss.apply(facts);
         let unreachable = facts.liveness().unreachable();
         facts.packs = Facts::count_packs(&self.metadata(), unreachable, COUNTED).await?;
-        Ok(Impact::of(&facts, loss))
+        Ok(Impact::of(facts, loss))
     }
 
     /// The effect of losing hosts, devices, racks or zones.
@@ -114,17 +115,17 @@ impl Cluster {
         for name in names {
             loss.add_named(&self.topology, name).map_err(AdminError::invalid)?;
         }
-        self.impact(self.facts().await?, &loss).await
+        self.impact(&mut self.facts().await?, &loss).await
     }
 
     /// The effect of stopping a host. Hosts in maintenance count as stopped, because they may stop at any moment.
     pub async fn ok_to_stop(&self, name: &str) -> Result<Impact, AdminError> {
         let mut loss = Loss::default();
         loss.add_host(&self.topology, self.host_named(name)?.0);
-        let facts = self.facts().await?;
+        let mut facts = self.facts().await?;
         facts.maintenance.iter().for_each(|(id, _)| loss.add_host(&self.topology, *id));
         loss.add_slow_devices(&facts);
-        self.impact(facts, &loss).await
+        self.impact(&mut facts, &loss).await
     }
 
     pub(crate) async fn require_version(&self, version: u32, what: &str) -> Result<(), AdminError> {

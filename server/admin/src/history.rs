@@ -108,7 +108,7 @@ impl Admin {
     /// Usable capacity, savings, and when the disks will be full.
     pub async fn capacity(&self) -> Result<CapacityOutlook, AdminError> {
         let (meta, facts) = (self.metadata(), self.look().await?.facts().await?);
-        let capacity = Capacity::of(&facts, &facts.liveness());
+        let capacity = Capacity::of(&facts);
         let Some((pool, room)) = facts.topology.pool.as_ref().zip(capacity.pools.first()) else {
             return Ok(CapacityOutlook::default());
         };

@@ -27,6 +27,7 @@ pub mod import;
 pub mod inspect;
 mod key_use;
 pub mod kms;
+mod leaving;
 pub mod limits;
 pub mod links;
 pub mod mail;

@@ -4,7 +4,8 @@ use super::{Cluster, pools::write_warning};
 use crate::{
     Admin, AdminError, Code,
     error::fail,
-    pools::{NewPool, groups_of},
+    leaving::Leaving,
+    pools::{NewPool, describe_choices, groups_of},
 };
 use bytes::Bytes;
 use holdfast_core::{
@@ -19,7 +20,7 @@ use holdfast_meta_raft_machine::{
     command::{Command, Outcome, Rejection, Request},
     records::{ClassPool, Device, Duty, Host, Job, Pool, PoolSpec, Settings},
 };
-use holdfast_meta_raft_planner::{default_groups, default_layout};
+use holdfast_meta_raft_planner::{default_groups, layouts::Hardware};
 use holdfast_net::{Remote, Target};
 use holdfast_proto as proto;
 use holdfast_proto::call::Method;
@@ -91,6 +92,15 @@ impl Cluster {
     /// Changes what becomes of a device.
     pub async fn order_device(&self, id: u32, order: &DeviceOrder) -> Said {
         let (id, _) = self.device(id)?;
+        let leaving = match order.duty {
+            Some(DutyOrder::Removed) if order.force => Some(Leaving::Removal),
+            _ if order.replaceable => Some(Leaving::Replacement),
+            Some(DutyOrder::Draining) => Some(Leaving::Drain),
+            Some(DutyOrder::Serving | DutyOrder::Removed) | None => None,
+        };
+        if let Some(how) = leaving.filter(|_| !order.skip_checks) {
+            self.check_leaving(&format!("device {id}"), &[id], how).await?;
+        }
         let mut said = Vec::new();
         if let Some(weight) = order.weight {
             self.order(Command::Reweigh { id, weight }).await?;
@@ -181,9 +191,12 @@ impl Cluster {
     }
 
     /// Drains all devices of a host.
-    pub async fn drain_node(&self, node: &str) -> Said {
+    pub async fn drain_node(&self, node: &str, skip_checks: bool) -> Said {
         let (host, _) = self.host_named(node)?;
         let devices = self.devices_of(host);
+        if !skip_checks {
+            self.check_leaving(&format!("host {node}"), &devices, Leaving::Drain).await?;
+        }
         for id in &devices {
             self.set_duty(*id, Duty::Draining, false).await?;
         }
@@ -194,13 +207,16 @@ impl Cluster {
     }
 
     /// Takes a host out of the cluster for good.
-    pub async fn remove_node(&self, node: &str, force: bool) -> Said {
+    pub async fn remove_node(&self, node: &str, force: bool, skip_checks: bool) -> Said {
         let (host, _) = self.host_named(node)?;
         let devices = self.devices_of(host);
         if !force {
             self.check_empty(&format!("host {node}"), &devices)?;
         }
         self.check_members_left(host, node).await?;
+        if !skip_checks {
+            self.check_leaving(&format!("host {node}"), &devices, Leaving::Removal).await?;
+        }
         for id in devices {
             self.set_duty(id, Duty::Removed, force).await?;
         }
@@ -274,8 +290,15 @@ impl Cluster {
             );
         }
         let devices = self.topology.devices_of(on.as_deref());
-        let (profile, domain) = default_layout(&devices, *profile, *domain)
+        let health = self.health().await?;
+        let beats = health.devices.iter().filter_map(|device| device.beat.as_ref());
+        let disks =
+            beats.filter(|beat| beat.file_system != 0).map(|beat| (DeviceId(beat.device), beat.file_system));
+        let hardware = Hardware { devices: &devices, disks: disks.collect() };
+        let layout = hardware
+            .default_layout(*profile, *domain)
             .map_err(|error| AdminError::new(Code::LayoutImpossible, error.to_string()))?;
+        let (profile, domain, choices) = (layout.profile, layout.domain, describe_choices(&hardware, layout));
         let count = groups.unwrap_or(default_groups(profile, devices.len()));
         if count == 0 {
             return fail(Code::InvalidRequest, "a pool must have at least one placement group");
@@ -288,7 +311,7 @@ impl Cluster {
             let warning = write_warning(&pool, &devices, &pgs);
             let pool = PoolSpec { profile, pg_count: count };
             self.order(Command::FoundPool { pool, domain, pgs }).await?;
-            return Ok(made + &warning);
+            return Ok(made + &choices + &warning);
         };
         let Some(id) = self.topology.next_pool() else {
             return fail(Code::LimitReached, "the cluster already has the maximum number of pools");
@@ -297,7 +320,7 @@ impl Cluster {
         let warning = write_warning(&pool, &devices, &pgs);
         let pool = ClassPool { class: class.clone(), pool, devices: on.clone() };
         self.order(Command::FoundClassPool { id, pool, pgs }).await?;
-        Ok(format!("{made}, for the storage class {class}{warning}"))
+        Ok(format!("{made}, for the storage class {class}{choices}{warning}"))
     }
 
     /// Hands leadership of the metadata to a member.
@@ -383,7 +406,7 @@ impl Cluster {
         self.awaits_partitions(id) || self.holds_shards(id)
     }
 
-    fn holds_shards(&self, id: DeviceId) -> bool {
+    pub(crate) fn holds_shards(&self, id: DeviceId) -> bool {
         self.topology.pgs.iter().any(|(_, pg)| pg.uses(id))
     }
 

@@ -15,7 +15,13 @@ use holdfast_meta_raft_machine::{
     layout::Rewrite,
     records::{Device, Duty, Job, Layout, PgSpec, Pool},
 };
-use holdfast_meta_raft_planner::{GROUPS_MAX, default_groups, domains_that_stop_writes, first_table, lint};
+use holdfast_meta_raft_planner::{
+    GROUPS_MAX, default_groups, domains_that_stop_writes,
+    durability::TARGET_NINES,
+    first_table,
+    layouts::{self, Hardware},
+    lint,
+};
 use holdfast_server_health::model;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -66,6 +72,28 @@ pub(super) fn write_warning(
             profile.total()
         ),
     }
+}
+
+/// Lines that compare a new pool's layout with others, and say what it lacks for eleven nines.
+pub(super) fn describe_choices(hardware: &Hardware<'_>, chosen: layouts::Layout) -> String {
+    // Rounded down, so that 10.96 does not read as eleven.
+    let nines = |layout: &layouts::Layout| (layout.nines * 10.0).floor() / 10.0;
+    let mut text = "\n\n  PROFILE  DOMAIN  SPACE  HOSTS THAT MAY BE DOWN  NINES WITH FULL DISKS".to_owned();
+    for layout in &hardware.alternatives(chosen) {
+        let (mark, space) = (if *layout == chosen { '*' } else { ' ' }, layout.space());
+        let (profile, domain, hosts) =
+            (layout.profile.to_string(), layout.domain.to_string(), layout.hosts_may_be_down);
+        let nines = nines(layout);
+        text += &format!("\n{mark} {profile:<9}{domain:<8}{space:<7.2}{hosts:<24}{nines:.1}");
+    }
+    text += "\n\nSPACE is the bytes on the disks for each byte of data. To change the layout, run \"holdfast pool set\".";
+    if chosen.nines < TARGET_NINES {
+        let lack = TARGET_NINES - nines(&chosen);
+        text += &format!(
+            "\nThis layout lacks {lack:.1} of eleven nines. \"holdfast durability\" shows the steps that help, such as a backup."
+        );
+    }
+    text
 }
 
 /// The placement groups of a new pool, held against the rules.

@@ -7,7 +7,7 @@ use holdfast_meta_raft_machine::{
     ask::{BacklogNow, Packs, PoolShown, SettingsNow},
     records::{self, Duty, Job, Pg},
 };
-use holdfast_meta_raft_planner::plan;
+use holdfast_meta_raft_planner::{plan, stuck};
 use holdfast_meta_raft_server::{Meta, MetaError};
 use holdfast_proto::{DeviceBeat, HealthNow};
 use holdfast_server_health::{
@@ -18,6 +18,7 @@ use holdfast_server_health::{
     model::{
         Device, Group, GroupDetail, GroupShard, JobStatus, Member, Node, Plan, PlannedChange, Pool, Status,
     },
+    tolerance,
 };
 
 /// Packs that are counted; more are "at least".
@@ -50,7 +51,7 @@ impl Cluster {
 
     pub async fn status(&self) -> Result<Status, AdminError> {
         let mut facts = self.facts().await?;
-        facts.stuck = self.plan().ok().and_then(|plan| plan.stuck.into_iter().next());
+        facts.stuck = merged(&stuck(&self.topology, &facts.conditions())).into_iter().next();
         let (topology, health, live) = (&self.topology, &facts.heartbeats, facts.liveness());
         let mut assessed = assess(&facts);
         if facts.partitions.silent.is_empty() {
@@ -69,12 +70,13 @@ impl Cluster {
             voters: health.voters.clone(),
             learners: health.learners.clone(),
             members_down,
+            hosts_may_be_down: Some(tolerance::of_cluster(&facts, &live)),
             profile: topology.pool.as_ref().map(|pool| pool.profile.to_string()),
             domain: topology.pool.as_ref().map(|pool| pool.domain.to_string()),
             groups: live.groups(),
             degraded_packs: facts.packs.degraded as usize,
             unreadable_packs: facts.packs.lost + facts.packs.blocked,
-            capacity: Capacity::of(&facts, &live),
+            capacity: Capacity::of(&facts),
             worst_spare: facts.packs.worst_spare,
             durability: self.durability_line(&facts).await?,
             jobs: self.job_rows(health).await?,
@@ -162,16 +164,20 @@ impl Cluster {
     }
 
     pub fn pools(&self) -> Vec<Pool> {
-        let pool = |shown: PoolShown<'_>| Pool {
-            pool: shown.id.0,
-            class: shown.class.unwrap_or("all others").to_owned(),
-            on: shown.on.map(str::to_owned),
-            devices: shown.devices.len(),
-            profile: shown.pool.profile.to_string(),
-            domain: shown.pool.domain.to_string(),
-            groups: shown.pool.pg_count,
-            change: None,
-            survives: format!("any {} devices, any one {}", shown.pool.profile.parity(), shown.pool.domain),
+        let pool = |shown: PoolShown<'_>| {
+            let (parity, hosts) = (shown.pool.profile.parity(), tolerance::of_pool(&self.topology, &shown));
+            Pool {
+                pool: shown.id.0,
+                class: shown.class.unwrap_or("all others").to_owned(),
+                on: shown.on.map(str::to_owned),
+                devices: shown.devices.len(),
+                profile: shown.pool.profile.to_string(),
+                domain: shown.pool.domain.to_string(),
+                groups: shown.pool.pg_count,
+                change: None,
+                survives: format!("any {parity} devices, any one {}", shown.pool.domain),
+                hosts_may_be_down: Some(hosts),
+            }
         };
         self.topology.pools().map(pool).collect()
     }
@@ -255,11 +261,11 @@ impl Cluster {
         Ok(Job::ALL.into_iter().map(row).collect())
     }
 
-    pub fn plan(&self) -> Result<Plan, AdminError> {
+    pub async fn plan(&self) -> Result<Plan, AdminError> {
         if self.topology.pool.is_none() {
             return fail(Code::NoPool, "there is no pool yet: create one with \"holdfast pool create\"");
         }
-        let plan = plan(&self.topology);
+        let plan = plan(&self.topology, &self.facts().await?.conditions());
         let change = |change: holdfast_meta_raft_planner::Change| PlannedChange {
             group: change.pg.0,
             devices: numbers(&change.devices),

@@ -411,6 +411,9 @@ pub enum DeviceCommand {
     Drain {
         /// Device ID, from "holdfast device list"
         device: u32,
+        /// Drain even if the other devices lack the room; the drain then stops when they are nearly full
+        #[arg(long)]
+        skip_checks: bool,
     },
     /// Cancel a drain and put a device back in service
     Serve {
@@ -424,11 +427,17 @@ pub enum DeviceCommand {
         /// Remove the device even if it holds shards; they are rebuilt on other devices
         #[arg(long)]
         force: bool,
+        /// Remove it even if it has the last copies of some data, or the other devices lack the room for its shards
+        #[arg(long, requires = "force")]
+        skip_checks: bool,
     },
     /// Accept an empty disk as the replacement for a device, and rebuild its shards
     Replace {
         /// Device ID, from "holdfast device list"
         device: u32,
+        /// Replace the disk even if it has the last copies of some data
+        #[arg(long)]
+        skip_checks: bool,
     },
     /// Clear the warning about a device's read errors, until the next error
     Acknowledge {
@@ -463,6 +472,9 @@ pub enum NodeCommand {
     Drain {
         /// Host name, from "holdfast node list"
         node: String,
+        /// Drain even if the other devices lack the room; the drain then stops when they are nearly full
+        #[arg(long)]
+        skip_checks: bool,
     },
     /// Let a stopped host that lost its data directory join again with its disks
     ///
@@ -481,6 +493,9 @@ pub enum NodeCommand {
         /// Remove the host even if it holds shards; they are rebuilt on other devices
         #[arg(long)]
         force: bool,
+        /// Remove it even if it has the last copies of some data, or the other devices lack the room for its shards
+        #[arg(long, requires = "force")]
+        skip_checks: bool,
     },
 }
 

@@ -112,7 +112,14 @@ impl Connection {
     }
 
     async fn device(&self, command: DeviceCommand) -> Result<(), SystemError> {
-        let nothing = DeviceOrder { duty: None, weight: None, class: None, replaceable: false, force: false };
+        let nothing = DeviceOrder {
+            duty: None,
+            weight: None,
+            class: None,
+            replaceable: false,
+            force: false,
+            skip_checks: false,
+        };
         let duty = |duty| DeviceOrder { duty: Some(duty), ..nothing.clone() };
         let (device, order) = match command {
             DeviceCommand::List => return self.list("/v1/devices", &DEVICES).await,
@@ -122,12 +129,16 @@ impl Connection {
             DeviceCommand::Acknowledge { device } => {
                 return self.change(Method::POST, &format!("/v1/devices/{device}/acknowledge"), &()).await;
             }
-            DeviceCommand::Drain { device } => (device, duty(DutyOrder::Draining)),
-            DeviceCommand::Serve { device } => (device, duty(DutyOrder::Serving)),
-            DeviceCommand::Remove { device, force } => {
-                (device, DeviceOrder { force, ..duty(DutyOrder::Removed) })
+            DeviceCommand::Drain { device, skip_checks } => {
+                (device, DeviceOrder { skip_checks, ..duty(DutyOrder::Draining) })
             }
-            DeviceCommand::Replace { device } => (device, DeviceOrder { replaceable: true, ..nothing }),
+            DeviceCommand::Serve { device } => (device, duty(DutyOrder::Serving)),
+            DeviceCommand::Remove { device, force, skip_checks } => {
+                (device, DeviceOrder { force, skip_checks, ..duty(DutyOrder::Removed) })
+            }
+            DeviceCommand::Replace { device, skip_checks } => {
+                (device, DeviceOrder { replaceable: true, skip_checks, ..nothing })
+            }
             DeviceCommand::Class { device, class } => {
                 let class = class.filter(|class| class != "none").unwrap_or_default();
                 (device, DeviceOrder { class: Some(class), ..nothing })
@@ -146,9 +157,17 @@ impl Connection {
                 let columns = ["host", "name", "roles", "address", "place", "devices", "state", "version"];
                 self.list("/v1/nodes", &columns).await
             }
-            NodeCommand::Drain { node } => self.change(Method::POST, &path(&node, "/drain"), &()).await,
-            NodeCommand::Remove { node, force } => {
-                self.change(Method::DELETE, &path(&node, &format!("?force={force}")), &()).await
+            NodeCommand::Drain { node, skip_checks } => {
+                self.change(Method::POST, &path(&node, &format!("/drain?skip_checks={skip_checks}")), &())
+                    .await
+            }
+            NodeCommand::Remove { node, force, skip_checks } => {
+                self.change(
+                    Method::DELETE,
+                    &path(&node, &format!("?force={force}&skip_checks={skip_checks}")),
+                    &(),
+                )
+                .await
             }
             NodeCommand::Rejoin { node, meta } => {
                 let JoinToken { address, token, .. } =

@@ -30,6 +30,7 @@ use holdfast_gateway_bucket::minio_defaults::MinioDefaults;
 use holdfast_gateway_pipeline::engine::CLIENT_TIMEOUT;
 use holdfast_gateway_s3::Domains;
 use holdfast_gateway_server::{BasePath, DoorTls, Doorway, IDLE_TIMEOUT, Proxies, TlsError, TlsFiles};
+use holdfast_meta_raft_planner::layouts::default_profile_of_one_host;
 use std::{
     fmt,
     net::SocketAddr,
@@ -57,6 +58,8 @@ pub struct Config {
     pub web: Option<WebPort>,
     pub devices: Vec<DeviceConfig>,
     pub profile: Profile,
+    /// The operator has set no profile, so `profile` is the default for the devices.
+    pub has_default_profile: bool,
     /// Pools for storage classes, on the same devices.
     pub pools: Vec<(String, Profile)>,
     pub gc_grace: Duration,
@@ -348,6 +351,7 @@ impl Config {
                     .map_or(WebPort { address: beside(dev.s3, WEB_OFFSET), is_default: true }, WebPort::at),
             ),
             profile: dev.ec,
+            has_default_profile: false,
             pools: dev.pools,
             gc_grace: dev.gc_grace,
             scrub_period: dev.scrub_period,
@@ -415,12 +419,14 @@ impl Config {
             devices.push(DeviceConfig { dir, place: device.parsed("place", from_str).unwrap_or_else(local) });
         });
         let data = file.path("data").unwrap_or_default();
-        let profile = file.parsed("ec", from_str).unwrap_or(Profile::new(4, 2).expect("a profile"));
+        let (ec, narrow): (Option<Profile>, _) =
+            (file.parsed("ec", from_str), Profile::new(4, 2).expect("a profile"));
         if let Some(dirs) = file.devices_variable() {
             devices = dirs.into_iter().map(|dir| DeviceConfig { dir, place: local() }).collect();
         } else if devices.is_empty() && file.reads_environment() {
-            devices = devices_in(&data, profile.total());
+            devices = devices_in(&data, ec.unwrap_or(narrow).total());
         }
+        let profile = ec.or_else(|| default_profile_of_one_host(devices.len())).unwrap_or(narrow);
         let listen = file.parsed("listen", address);
         if file.has("advertise") && !file.has("listen") {
             file.error(
@@ -440,6 +446,7 @@ impl Config {
             web: file.parsed("web", address).map(WebPort::at),
             devices,
             profile,
+            has_default_profile: ec.is_none(),
             pools: file.list("pools", class_pool).unwrap_or_default(),
             gc_grace: file.gc_grace(),
             scrub_period: file.scrub_period(),
@@ -508,10 +515,24 @@ mod tests {
             "f.toml:5: access_key needs",
             "f.toml:8: a place",
             "f.toml:10: device a is listed twice",
-            "needs 6 devices, and there are 2",
         ] {
             assert!(error.contains(expected), "{expected:?} is missing in {error}");
         }
+    }
+
+    #[test]
+    fn the_profile_follows_the_devices_unless_it_is_set() {
+        let check = |ec: &str, count| {
+            let devices: String = (0..count).map(|n| format!("[[device]]\ndir = \"/d/{n}\"\n")).collect();
+            let checked = Config::check("f", &format!("data = \"/d\"\n{ec}\n{devices}"));
+            checked.map_or_else(|error| error.to_string(), |checked| checked.config.profile.to_string())
+        };
+        assert_eq!(
+            [2, 3, 4, 8, 9, 12].map(|count| check("", count)),
+            ["1+1", "1+2", "2+2", "4+2", "6+3", "8+4"]
+        );
+        assert_eq!(check("ec = \"4+2\"", 12), "4+2");
+        assert!(check("ec = \"4+2\"", 2).contains("needs 6 devices, and there are 2"));
     }
 
     #[test]

@@ -1,12 +1,15 @@
 //! Raw and usable capacity. Devices that are out or removed do not count, and a file system counts once.
 
-use super::{Code, Facts, Liveness, Reason, layout::pool_name};
+use super::{Code, Facts, Liveness, Reason, layout::pool_name, some_of};
 use bytesize::ByteSize;
-use holdfast_core::ids::DeviceId;
+use holdfast_core::{
+    ids::{DeviceId, HostId},
+    topology::FailureDomain,
+};
 use holdfast_meta_raft_machine::ask::PoolShown;
-use holdfast_proto::DeviceBeat;
+use holdfast_meta_raft_planner::room::{Space, Spaces, held_rebuild, missing_room, most_that_fits, usable};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use utoipa::ToSchema;
 
 /// Capacity in bytes.
@@ -29,103 +32,99 @@ pub struct PoolCapacity {
     pub usable_free: u64,
 }
 
-/// A device's part of its file system.
-struct Share {
-    total: u64,
-    free: u64,
-    reserve: u64,
-    stored: u64,
-}
-
 impl Capacity {
-    pub fn of(facts: &Facts, live: &Liveness<'_>) -> Self {
-        Self::with_shares(facts, live).0
-    }
-
-    fn with_shares(facts: &Facts, live: &Liveness<'_>) -> (Self, BTreeMap<DeviceId, Share>) {
-        let mut file_systems: BTreeMap<(u64, u64), Vec<&DeviceBeat>> = BTreeMap::new();
-        for (id, _) in facts.topology.devices.iter().filter(|(_, device)| !device.duty.is_gone()) {
-            let Some(beat) = live.beat(*id) else { continue };
-            // Older hosts do not name their file systems.
-            let key =
-                if beat.file_system == 0 { (0, u64::from(id.0)) } else { (beat.file_system, beat.total) };
-            file_systems.entry(key).or_default().push(beat);
-        }
-        let (mut capacity, mut shares) = (Self::default(), BTreeMap::new());
-        for beats in file_systems.values() {
-            // The device that reported last has the best figure, but any of them is close.
-            let Some(first) = beats.iter().max_by_key(|beat| live.is_up(DeviceId(beat.device))) else {
-                continue;
-            };
-            capacity.raw_total += first.total;
-            capacity.raw_free += first.free;
-            let n = beats.len() as u64;
-            for beat in beats {
-                capacity.raw_stored += beat.live;
-                let share = Share {
-                    total: first.total / n,
-                    free: first.free / n,
-                    reserve: first.reserve / n,
-                    stored: beat.live,
-                };
-                shares.insert(DeviceId(beat.device), share);
-            }
-        }
-        for pool in facts.topology.pools() {
-            let room = |bytes: fn(&Share) -> u64| {
+    pub fn of(facts: &Facts) -> Self {
+        let spaces = facts.spaces();
+        let sum = |bytes: fn(&Space) -> u64| spaces.values().map(bytes).sum();
+        let of_pool = |pool: PoolShown<'_>| {
+            let room = |bytes: fn(&Space) -> u64| {
                 usable(&pool, |id| {
-                    shares.get(&id).map_or(0, |share| bytes(share).saturating_sub(share.reserve))
+                    spaces.get(&id).map_or(0, |space| bytes(space).saturating_sub(space.reserve))
                 })
             };
-            let (usable_total, usable_free) = (room(|share| share.total), room(|share| share.free));
-            capacity.pools.push(PoolCapacity { pool: pool.id.0, usable_total, usable_free });
+            PoolCapacity {
+                pool: pool.id.0,
+                usable_total: room(|of| of.total),
+                usable_free: room(|of| of.free),
+            }
+        };
+        Self {
+            raw_total: sum(|of| of.total),
+            raw_free: sum(|of| of.free),
+            raw_stored: sum(|of| of.stored),
+            pools: facts.topology.pools().map(of_pool).collect(),
         }
-        (capacity, shares)
     }
 }
 
-/// Warns of each pool that would be full after rebuilding its largest disk on the others.
+const GROW: &str = "delete data, or add a disk with `holdfast device add HOST DIR`";
+
+/// Warns of a rebuild that does not fit: now, or after the loss of a pool's largest disk or failure domain.
 pub(super) fn check(facts: &Facts, live: &Liveness<'_>) -> Vec<Reason> {
-    let (_, shares) = Capacity::with_shares(facts, live);
-    let size =
-        |id| shares.get(&id).map_or(0, |share| (share.stored + share.free).saturating_sub(share.reserve));
-    let reason = |pool: PoolShown<'_>| {
-        let largest = pool.devices.keys().copied().max_by_key(|id| size(*id))?;
-        let room = usable(&pool, |id| if id == largest { 0 } else { size(id) });
-        let raw: u64 = pool.devices.keys().filter_map(|id| Some(shares.get(id)?.stored)).sum();
-        let data = raw / pool.pool.profile.total() as u64 * pool.pool.profile.data() as u64;
-        // A layout without a spare disk has no room at any fill. It rebuilds only onto a replacement.
-        (room > 0 && data > room).then(|| {
-            let (name, data, room) = (pool_name(&pool), ByteSize(data), ByteSize(room));
-            let message = format!(
-                "{name} could not absorb the loss of its largest disk: it holds {data}, and {room} fit without device {largest}"
-            );
-            Reason::new(Code::NoRebuildRoom, message, "delete data, or add a disk with `holdfast device add HOST DIR`")
-        })
-    };
-    facts.topology.pools().filter_map(reason).collect()
+    let spaces = facts.spaces();
+    let of_pool = |pool| largest_disk(&pool, &spaces).or_else(|| largest_domain(facts, &pool, &spaces));
+    let reasons =
+        facts.topology.pools().filter_map(of_pool).map(|text| Reason::new(Code::NoRebuildRoom, text, GROW));
+    reasons.chain(held(facts, live, &spaces)).collect()
 }
 
-/// The most data that fits if a device takes one shard of a pack, and a failure domain at most m.
-fn usable(pool: &PoolShown<'_>, room: impl Fn(DeviceId) -> u64) -> u64 {
-    let profile = pool.pool.profile;
-    let mut domains: BTreeMap<String, Vec<u64>> = BTreeMap::new();
-    for (id, device) in &pool.devices {
-        domains.entry(pool.pool.domain.of(&device.place, *id)).or_default().push(room(*id));
+fn largest_disk(pool: &PoolShown<'_>, spaces: &Spaces) -> Option<String> {
+    let size = |id| spaces.get(&id).map_or(0, Space::size);
+    let largest = pool.devices.keys().copied().max_by_key(|id| size(*id))?;
+    let room = most_that_fits(pool, |id| if id == largest { 0 } else { size(id) });
+    let raw: u64 = pool.devices.keys().filter_map(|id| Some(spaces.get(id)?.stored)).sum();
+    let data = raw / pool.pool.profile.total() as u64 * pool.pool.profile.data() as u64;
+    // A layout without a spare disk has no room at any fill. It rebuilds only onto a replacement.
+    (room > 0 && data > room).then(|| {
+        let (name, data, room) = (pool_name(pool), ByteSize(data), ByteSize(room));
+        format!(
+            "{name} could not absorb the loss of its largest disk: it holds {data}, and {room} fit without device {largest}"
+        )
+    })
+}
+
+fn largest_domain(facts: &Facts, pool: &PoolShown<'_>, spaces: &Spaces) -> Option<String> {
+    let domain = Some(pool.pool.domain).filter(|domain| *domain != FailureDomain::Device)?;
+    let mut units: BTreeMap<String, BTreeSet<DeviceId>> = BTreeMap::new();
+    for (id, device) in pool.devices.iter().filter(|(id, _)| spaces.contains_key(id)) {
+        units.entry(domain.of(&device.place, *id)).or_default().insert(*id);
     }
-    let (parity, total) = (profile.parity() as u64, profile.total() as u64);
-    // `stripe` is the number of bytes at each of the k+m shard positions.
-    let fits = |stripe: u64| {
-        let held =
-            |rooms: &Vec<u64>| rooms.iter().map(|room| stripe.min(*room)).sum::<u64>().min(parity * stripe);
-        domains.values().map(held).sum::<u64>() >= total * stripe
-    };
-    let (mut low, mut high) = (0, domains.values().flatten().sum::<u64>() / total);
-    while low < high {
-        let middle = low + (high - low).div_ceil(2);
-        if fits(middle) { low = middle } else { high = middle - 1 }
-    }
-    low * profile.data() as u64
+    let size = |devices: &BTreeSet<DeviceId>| devices.iter().map(|id| spaces[id].size()).sum::<u64>();
+    let (unit, devices) = units.into_iter().max_by_key(|(_, devices)| size(devices))?;
+    // Without a spare domain, more space would not help.
+    let has_spare =
+        most_that_fits(pool, |id| u64::from(spaces.contains_key(&id) && !devices.contains(&id)) << 20) > 0;
+    let missing = ByteSize(if has_spare { missing_room(&facts.topology, spaces, &devices) } else { 0 });
+    (missing.0 > 0).then(|| {
+        format!(
+            "{} could not absorb the loss of the {domain} {unit}: the other devices lack {missing}",
+            pool_name(pool)
+        )
+    })
+}
+
+/// Names the hosts that the leader would have marked out if their data fitted on the others.
+fn held(facts: &Facts, live: &Liveness<'_>, spaces: &Spaces) -> Option<Reason> {
+    let (devices, missing) = held_rebuild(&facts.topology, spaces, |id| live.is_up(id))?;
+    let out_after_ms =
+        live.host_facts(HostId(facts.heartbeats.leader)).map_or(0, |leader| leader.out_after_ms);
+    let heard = facts.heartbeats.devices.iter().filter(|health| health.silent_ms <= out_after_ms);
+    let recent: BTreeSet<u32> = heard.filter_map(|health| Some(health.beat.as_ref()?.device)).collect();
+    let overdue =
+        facts.topology.devices.iter().filter(|(id, _)| devices.contains(id) && !recent.contains(&id.0));
+    let mut hosts: BTreeSet<HostId> = overdue.map(|(_, device)| device.host).collect();
+    hosts.retain(|host| facts.maintenance.iter().all(|(other, _)| other != host));
+    let first = live.host_name(*hosts.first()?);
+    let message = format!(
+        "the data of {} is not being rebuilt elsewhere, because the other devices lack {}",
+        some_of(hosts.iter().map(|id| live.host_name(*id))),
+        ByteSize(missing)
+    );
+    let action = format!(
+        "bring the host and its disks back, or {GROW}. `holdfast node remove {first} --force --skip-checks` rebuilds \
+         regardless, until the disks are full"
+    );
+    Some(Reason::new(Code::RebuildHeld, message, action).on_host(&first))
 }
 
 #[cfg(test)]
@@ -133,16 +132,37 @@ mod tests {
     use crate::{Code, Facts, assess, tests::cluster};
     use holdfast_core::topology::FailureDomain;
 
-    /// Whether the health warns when each disk is filled to this percentage.
-    fn warns(facts: &Facts, percent: u64) -> bool {
+    /// Each disk is filled to this percentage.
+    fn filled(facts: &Facts, percent: u64) -> Facts {
         let mut facts = facts.clone();
         for beat in facts.heartbeats.devices.iter_mut().filter_map(|device| device.beat.as_mut()) {
             beat.live = beat.total * percent / 100;
             beat.free = beat.total - beat.live;
         }
-        let health = assess(&facts);
+        facts
+    }
+
+    fn warns(facts: &Facts, percent: u64) -> bool {
+        let health = assess(&filled(facts, percent));
         assert_eq!(health.problems().len(), 0, "the warning must not hold up a rolling restart");
         health.find(Code::NoRebuildRoom).is_some()
+    }
+
+    #[test]
+    fn a_pool_warns_before_and_while_a_hosts_rebuild_is_held() {
+        let mut facts = cluster(4, 4, "4+2", FailureDomain::Node);
+        assert!(!warns(&facts, 70) && warns(&facts, 73));
+        facts.heartbeats.leader = 2;
+        facts.heartbeats.hosts[1].facts.as_mut().unwrap().out_after_ms = 600_000;
+        for (percent, silent_ms, is_held) in [(73, 700_000, true), (73, 60_000, false), (70, 700_000, false)]
+        {
+            facts.heartbeats.devices[..4].iter_mut().for_each(|device| device.silent_ms = silent_ms);
+            let health = assess(&filled(&facts, percent));
+            assert_eq!(
+                health.find(Code::RebuildHeld).and_then(|held| held.host.as_deref()),
+                is_held.then_some("h1")
+            );
+        }
     }
 
     #[test]

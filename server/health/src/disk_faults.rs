@@ -3,7 +3,7 @@
 use super::{Code, Facts, Liveness, Reason};
 use holdfast_core::ids::DeviceId;
 use holdfast_meta_raft_machine::records::{Device, Duty};
-use holdfast_meta_raft_planner::first_table;
+use holdfast_meta_raft_planner::{first_table, room::missing_room};
 
 pub(super) fn is_hung(live: &Liveness<'_>, id: DeviceId, device: &Device) -> bool {
     live.host_facts(device.host)
@@ -64,14 +64,14 @@ pub(super) fn check(facts: &Facts, live: &Liveness<'_>) -> Vec<Reason> {
 
 /// Whether the other devices of its pools have the failure domains and the space for a device's shards.
 fn can_drain(facts: &Facts, live: &Liveness<'_>, id: DeviceId) -> bool {
-    facts.topology.pools().filter(|pool| pool.devices.contains_key(&id)).all(|mut pool| {
-        pool.devices
-            .retain(|other, device| *other != id && device.duty == Duty::Serving && live.is_usable(*other));
-        let beats = pool.devices.keys().filter_map(|other| live.beat(*other));
-        let free: u64 = beats.map(|beat| beat.free.saturating_sub(beat.reserve)).sum();
-        free >= live.beat(id).map_or(0, |beat| beat.live)
-            && first_table(pool.pool.profile, pool.pool.domain, &pool.devices, 1).is_ok()
-    })
+    let leaving = live.unreachable().into_iter().chain([id]).collect();
+    missing_room(&facts.topology, &facts.spaces(), &leaving) == 0
+        && facts.topology.pools().filter(|pool| pool.devices.contains_key(&id)).all(|mut pool| {
+            pool.devices.retain(|other, device| {
+                *other != id && device.duty == Duty::Serving && live.is_usable(*other)
+            });
+            first_table(pool.pool.profile, pool.pool.domain, &pool.devices, 1).is_ok()
+        })
 }
 
 #[cfg(test)]

@@ -16,11 +16,13 @@ use holdfast_meta_raft_machine::{
         SettingsNow, TimeNow, Topology,
     },
     backup_report::BackupReport,
+    cluster_version,
     health::PackDamage,
     records::{ARCHIVE_DOMAIN, Duty, Header, Host, Maintenance, Pack, Pg, Settings},
     time::TrustedTime,
 };
-use holdfast_meta_raft_server::{Meta, MetaError, Survey, delivery::DeliveryReport};
+use holdfast_meta_raft_planner::room::{Conditions, Spaces};
+use holdfast_meta_raft_server::{Meta, MetaError, Survey, delivery::DeliveryReport, disk_spaces};
 use holdfast_proto::{DeviceBeat, HealthNow, HostFacts, HostHealth, PartitionMember};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -214,6 +216,16 @@ impl Facts {
             worst_spare: degraded.first().map(|(spare, _)| *spare),
         };
         Ok((damage, 0))
+    }
+
+    pub fn spaces(&self) -> Spaces {
+        disk_spaces(&self.topology, &self.heartbeats.devices)
+    }
+
+    /// What the leader's plan depends on besides the topology. A device that is only down does not count as absent here.
+    pub fn conditions(&self) -> Conditions {
+        let has_old_hosts = self.header.cluster_version < cluster_version::EVEN_SPREAD;
+        Conditions { has_old_hosts, ..Conditions::of(&self.topology, &self.spaces(), 1) }
     }
 
     pub fn liveness(&self) -> Liveness<'_> {

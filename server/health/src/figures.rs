@@ -1,6 +1,8 @@
 //! The durability estimate of a running cluster: its inputs, where each came from, and `--what-if`.
 
 mod backup;
+#[cfg(test)]
+mod layout_tests;
 mod observe;
 mod report;
 mod steps;
@@ -166,7 +168,7 @@ impl Figures {
 
     /// Replaces the first pool's layout with an even one that has no damage and room to rebuild.
     ///
-    /// With a supposed number of disks, it is the worst layout that the planner may choose, with the room that is left.
+    /// With a supposed number of disks, it has only the room that these leave.
     fn spread(&mut self) {
         let pool = &mut self.first;
         pool.whole = [Stripe::spread(pool.profile.total(), pool.profile.data(), pool.hosts)].into();
@@ -179,8 +181,7 @@ impl Figures {
             // A pool that does not fit over nodes is placed over devices.
             let over_nodes = pool.hosts * disks.min(pool.profile.parity()) >= total;
             let limit = if over_nodes { pool.profile.parity() } else { total };
-            let on_host = disks.min(limit).max(total.div_ceil(others + 1));
-            let shards = (0..total).map(|shard| (shard / on_host, shard % on_host % disks.max(1)));
+            let shards = (0..total).map(|shard| (shard % (others + 1), shard / (others + 1) % disks.max(1)));
             pool.whole = [Stripe::new(shards, pool.profile.data())].into();
             let elsewhere = others * disks.min(limit);
             pool.spare_host = elsewhere >= total;

@@ -1,9 +1,10 @@
 //! What would happen if hosts or devices were lost now.
 
-use super::{Code, Facts, Level, Reason, assess, some_of};
+use super::{Code, Facts, GroupState, Level, Reason, assess, some_of};
 use crate::model::Groups;
 use holdfast_core::ids::{DeviceId, HostId};
 use holdfast_meta_raft_machine::{ask::Topology, records::Duty};
+use holdfast_meta_raft_planner::room::missing_room;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use utoipa::ToSchema;
@@ -78,6 +79,14 @@ impl Loss {
         }
     }
 
+    /// Whether a group that cannot be read has shards on the lost devices. The loss has been applied to `facts`.
+    pub fn is_in_unreadable_groups(&self, facts: &Facts) -> bool {
+        let live = facts.liveness();
+        let mut unreadable =
+            facts.topology.pgs.iter().filter(|(id, pg)| live.group_state(*id, pg) == GroupState::Unreadable);
+        unreadable.any(|(_, pg)| self.devices.iter().any(|id| pg.uses(*id)))
+    }
+
     /// Marks the hosts and devices as stopped. The caller must count the damaged packs again.
     pub fn apply(&self, facts: &mut Facts) {
         for host in &mut facts.heartbeats.hosts {
@@ -107,6 +116,9 @@ pub struct Impact {
     pub hosts: Vec<String>,
     pub devices: Vec<u32>,
     pub groups: Groups,
+    /// The bytes that the other devices lack for a rebuild; 0 if it fits.
+    #[serde(default)]
+    pub missing_room: u64,
     /// What would fail.
     pub reasons: Vec<Reason>,
 }
@@ -151,6 +163,11 @@ impl Impact {
             hosts: loss.hosts.iter().map(|id| live.host_name(*id)).collect(),
             devices: loss.devices.iter().map(|id| id.0).collect(),
             groups: live.groups(),
+            missing_room: missing_room(
+                &facts.topology,
+                &facts.spaces(),
+                &live.unreachable().into_iter().collect(),
+            ),
             reasons,
         }
     }

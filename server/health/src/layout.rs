@@ -1,11 +1,11 @@
 //! Checks of the layout: what the loss of one node, rack or zone would do, and whether the hardware allows better.
 
-use super::{Code, Reason};
-use holdfast_core::{ids::DeviceId, topology::FailureDomain};
-use holdfast_meta_raft_machine::{
-    ask::{PoolShown, Topology},
-    records::Duty,
+use super::{Code, Facts, Reason};
+use holdfast_core::{
+    ids::{DeviceId, HostId},
+    topology::FailureDomain,
 };
+use holdfast_meta_raft_machine::{ask::PoolShown, records::Duty};
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) fn pool_name(pool: &PoolShown<'_>) -> String {
@@ -55,9 +55,30 @@ impl Spread {
     }
 }
 
-pub(super) fn check(topology: &Topology) -> Vec<Reason> {
+pub(super) fn check(facts: &Facts) -> Vec<Reason> {
+    let topology = &facts.topology;
     let current = topology.pools().flat_map(|pool| [wider_domain(&pool), blocked_writes(&pool)]).flatten();
-    current.chain(topology.retired_pools().map(|old| changing(&old))).collect()
+    current
+        .chain(topology.retired_pools().map(|old| changing(&old)))
+        .chain(quorum_in_one_zone(facts))
+        .collect()
+}
+
+/// A pool over zones serves after the loss of one only if most voters are elsewhere.
+fn quorum_in_one_zone(facts: &Facts) -> Option<Reason> {
+    facts.topology.pools().find(|pool| pool.pool.domain == FailureDomain::Zone)?;
+    let voters = &facts.heartbeats.voters;
+    let mut zones: BTreeMap<&str, usize> = BTreeMap::new();
+    for host in voters.iter().filter_map(|id| facts.topology.host(HostId(*id))) {
+        *zones.entry(&host.place.zone).or_default() += 1;
+    }
+    let (zone, count) = zones.into_iter().find(|(_, count)| 2 * count >= voters.len())?;
+    let message = format!(
+        "the zone {zone} has {count} of {} metadata voters: nothing is served while it is down",
+        voters.len()
+    );
+    let action = "give each site as many members, and add one in a third zone with `holdfast meta add`; it needs no disks";
+    Some(Reason::new(Code::QuorumInOneZone, message, action))
 }
 
 /// Until a change is complete, old data is only as safe as its old layout.

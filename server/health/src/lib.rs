@@ -26,6 +26,7 @@ pub mod quorum;
 mod search;
 #[cfg(test)]
 pub(crate) mod tests;
+pub mod tolerance;
 
 pub use facts::{Facts, GroupState, Liveness};
 
@@ -109,6 +110,7 @@ codes! {
     DeviceOut "device_out" Warning,
     DeviceFull "device_full" Warning,
     DeviceNearlyFull "device_nearly_full" Warning,
+    RebuildHeld "rebuild_held" Warning,
     NoRebuildRoom "no_rebuild_room" Warning,
     MetadataDiskFull "metadata_disk_full" Warning,
     MetadataDiskNearlyFull "metadata_disk_nearly_full" Warning,
@@ -150,6 +152,7 @@ codes! {
     LayoutUnsafe "layout_unsafe" Warning,
     LayoutImprovable "layout_improvable" Warning,
     LayoutBlocksWrites "layout_blocks_writes" Warning,
+    QuorumInOneZone "quorum_in_one_zone" Warning,
     HostsNearLimit "hosts_near_limit" Warning,
     DevicesNearLimit "devices_near_limit" Warning,
     MetadataNearLimit "metadata_near_limit" Warning,
@@ -199,6 +202,7 @@ impl Reason {
             code,
             Code::LayoutImprovable
                 | Code::LayoutBlocksWrites
+                | Code::QuorumInOneZone
                 | Code::HostsNearLimit
                 | Code::DevicesNearLimit
                 | Code::MetadataNearLimit
@@ -293,7 +297,7 @@ pub fn assess(facts: &Facts) -> Health {
     let live = facts.liveness();
     let mut reasons = checks::all(facts, &live);
     reasons.extend(disk_faults::check(facts, &live));
-    reasons.extend(layout::check(&facts.topology));
+    reasons.extend(layout::check(facts));
     reasons.extend(capacity::check(facts, &live));
     reasons.extend(clocks::check(&live));
     reasons.extend(clocks::check_jump(facts, &live));

@@ -3,11 +3,15 @@
 
 use crate::{Code, Facts, Liveness, Reason, some_of};
 use holdfast_core::ids::{HostId, PartitionId};
+use holdfast_meta_raft_planner::leadership::VOTERS_MAX;
+use holdfast_proto::HealthNow;
 
 pub(super) fn check(facts: &Facts, live: &Liveness<'_>) -> Vec<Reason> {
     let hosts = facts.topology.hosts.iter().filter(|(_, host)| !host.revoked);
     let mut reasons: Vec<Reason> = hosts.filter_map(|(id, _)| check_host(*id, live)).collect();
-    let is_joining = |id: &HostId| live.is_host_up(*id) && !facts.heartbeats.voters.contains(&id.0);
+    let HealthNow { voters, learners, .. } = &facts.heartbeats;
+    let is_standby = |id: &HostId| voters.len() >= VOTERS_MAX && learners.contains(&id.0);
+    let is_joining = |id: &HostId| live.is_host_up(*id) && !voters.contains(&id.0) && !is_standby(id);
     for id in facts.topology.members().map(|(id, _)| id).filter(is_joining) {
         let name = live.host_name(id);
         let message = format!("host {name} is a metadata member, but does not vote yet");

@@ -21,6 +21,8 @@ pub struct Status {
     pub voters: Vec<u64>,
     pub learners: Vec<u64>,
     pub members_down: usize,
+    /// Any so many more hosts may go down now, and reads, writes and the quorum go on. Null from older servers.
+    pub hosts_may_be_down: Option<usize>,
     /// The pool's erasure profile, K+M.
     pub profile: Option<String>,
     /// The failure domain that it survives the loss of one of.
@@ -142,6 +144,8 @@ pub struct Pool {
     pub domain: String,
     pub groups: u32,
     pub survives: String,
+    /// With all shards in place, its data can be read and written while any so many hosts are down. Null from older servers.
+    pub hosts_may_be_down: Option<usize>,
     /// Present until all data has the pool's profile and failure domain.
     pub change: Option<PoolProgress>,
 }
@@ -328,12 +332,15 @@ pub struct DeviceOrder {
     /// Removes it though shards are on it.
     #[serde(default)]
     pub force: bool,
+    /// Goes on although the device has the last copies of some data, or the others have no room for its shards.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub skip_checks: bool,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PoolOrder {
-    /// K+M; by default the best that the devices carry.
+    /// K+M; by default the cheapest that reaches eleven nines with full disks.
     pub profile: Option<String>,
     /// device, node, rack or zone
     pub domain: Option<String>,

@@ -134,7 +134,7 @@ fn upgrades_pauses_and_expiring_certificates_warn_but_stay_healthy() {
 #[test]
 fn capacity_counts_a_file_system_once_and_respects_the_failure_domain() {
     let sizes = |facts: &Facts| {
-        let capacity = Capacity::of(facts, &facts.liveness());
+        let capacity = Capacity::of(facts);
         (capacity.raw_total, capacity.pools[0].usable_total)
     };
     let mut facts = cluster(3, 3, "4+2", FailureDomain::Node);

@@ -15,7 +15,8 @@ use holdfast_gateway_acme::{Acme, Validity};
 use holdfast_gateway_server::{Probe, Probes};
 use holdfast_gateway_sync::ConnectionLimit;
 use holdfast_kv::durable;
-use holdfast_meta_raft_planner::plan;
+use holdfast_meta_raft_machine::records::Duty;
+use holdfast_meta_raft_planner::stuck;
 use holdfast_meta_raft_server::{Meta, MetaError, MetaHandle};
 use holdfast_net::{Tls, authority};
 use holdfast_net_timers::next_tick;
@@ -189,7 +190,7 @@ impl Monitor {
         let facts = snapshot.facts.as_ref().filter(|_| {
             snapshot.health.find(Code::DeviceDown).or(snapshot.health.find(Code::HostDown)).is_none()
         })?;
-        Some(holdfast_server_health::capacity::Capacity::of(facts, &facts.liveness()).raw_stored)
+        Some(holdfast_server_health::capacity::Capacity::of(facts).raw_stored)
     }
 
     /// Why this host cannot serve: a code and a message. Damaged data and lost disks are no such reason,
@@ -344,12 +345,13 @@ impl Monitor {
     }
 }
 
-/// Assesses the facts. The planner runs only if the topology has changed.
+/// Assesses the facts. The planner runs only if the topology has changed, or the room for the shards of leaving devices.
 fn assess_after(host: HostId, before: Option<&Snapshot>, mut facts: Facts, is_early: bool) -> Snapshot {
-    let same = before.and_then(|before| before.facts.as_ref()).filter(|old| old.topology == facts.topology);
-    facts.stuck = match same {
+    let is_leaving = facts.topology.devices.iter().any(|(_, device)| device.duty != Duty::Serving);
+    let old = before.and_then(|before| before.facts.as_ref()).filter(|old| old.topology == facts.topology);
+    facts.stuck = match old.filter(|old| !is_leaving || old.conditions() == facts.conditions()) {
         Some(old) => old.stuck.clone(),
-        None => plan(&facts.topology).stuck.into_iter().next(),
+        None => stuck(&facts.topology, &facts.conditions()).into_iter().next(),
     };
     let health = assess(&facts);
     let agreed_time =

@@ -176,6 +176,7 @@ impl SingleHost {
         let wanted = self.config.profile;
         if let Some(have) = topology.pools().next().map(|shown| shown.pool.profile)
             && have != wanted
+            && !self.config.has_default_profile
             && self.first_profile != wanted.to_string()
         {
             tracing::warn!(

@@ -44,7 +44,7 @@ fn recovers_after(remedy: impl FnOnce(&Server, &[u64], [&Path; 2])) {
     });
     let status = || common::hosts::operate(&data, &["status", "--json"]).1;
     eventually("the health warns", || status().contains("\"no_rebuild_room\""));
-    server.order(&["device", "remove", "3", "--force"]);
+    server.order(&["device", "remove", "3", "--force", "--skip-checks"]);
     eventually("the rebuild fills a disk", || disks.iter().any(|disk| free_mib(disk) < 36));
     eventually("the rebuild stops", || !status().contains("\"groups_moving\""));
     assert!(disks.iter().all(|disk| free_mib(disk) >= 24), "compaction's reserve was used");

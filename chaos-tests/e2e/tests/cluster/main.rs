@@ -22,6 +22,7 @@ mod growth;
 mod health;
 mod hosts;
 mod index_dir;
+mod layout;
 mod minio_start;
 mod partitions;
 mod pool_set;

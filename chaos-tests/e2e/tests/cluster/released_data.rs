@@ -194,12 +194,26 @@ fn check_cluster(version: u32) {
     cluster.script("down", &[]);
     cluster.restart(&[]);
     cluster.until_healthy();
+    if version >= 29 {
+        common::eventually("every group is on all four hosts", || is_spread(|args| cluster.order(args)));
+    }
     fixture.check_new_objects(&cluster.gateways[0]);
     // Without one host, reads need the parity shards that the release wrote.
     cluster.script("kill", &["gateway-1"]);
     cluster.until("a report of the lost host", |status| status["healthy"] == false);
     fixture.check_contents(&cluster.gateways[1]);
     fixture.check_rewound(&cluster.gateways[1]);
+}
+
+/// Whether every placement group rests, and has shards on every host.
+fn is_spread(order: impl Fn(&[&str]) -> String) -> bool {
+    let [devices, groups] = ["device", "pg"]
+        .map(|what| serde_json::from_str::<Vec<serde_json::Value>>(&order(&[what, "list", "--json"])).expect("a list"));
+    groups.iter().all(|group| {
+        let shards = group["devices"].as_array().expect("a list");
+        let is_used = |host: &serde_json::Value| devices.iter().any(|of| of["host"] == *host && shards.contains(&of["device"]));
+        group["state"] == "clean" && devices.iter().all(|device| is_used(&device["host"]))
+    })
 }
 
 /// An unpacked archive.

@@ -18,6 +18,7 @@ use holdfast_meta_raft_planner::{
     Change,
     budget::{Budget, Host, Work},
     default_groups, first_table, plan,
+    room::Conditions,
     schedule::{Moving, changes_to_start, groups_to_run},
 };
 use std::{
@@ -143,7 +144,7 @@ impl Simulation {
             packs,
             lost,
             seeks_per_read: if build == Build::After && indexes == Indexes::OnSsd { 1 } else { 2 },
-            waiting: plan(&topology).changes,
+            waiting: plan(&topology, &Conditions::default()).changes,
             topology,
             moves: BTreeMap::new(),
             hosts: (0..disks / DISKS_PER_HOST).map(|_| HostState::default()).collect(),

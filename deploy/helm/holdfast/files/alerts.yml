@@ -107,7 +107,7 @@ groups:
           runbook_url: docs/operations/runbook.md#holdfastdevicesick
 
       - alert: HoldfastRedundancyLow
-        expr: max by (job) (holdfast_health_reasons{job=~"holdfast.*", code=~"groups_at_risk|groups_degraded|packs_degraded|placement_stuck"}) > 0
+        expr: max by (job) (holdfast_health_reasons{job=~"holdfast.*", code=~"groups_at_risk|groups_degraded|packs_degraded|placement_stuck|rebuild_held"}) > 0
         for: 30m
         labels: {severity: warning}
         annotations:

@@ -36,6 +36,9 @@ pub const PLACEMENT_RETRIES: usize = 3;
 /// The pause before devices that were busy are looked at again.
 const BUSY_PAUSE: Duration = Duration::from_millis(50);
 
+/// The pause before a zone that took no shard is looked at again.
+const ZONE_PAUSE: Duration = Duration::from_millis(250);
+
 /// A read that takes this long is hedged whatever the budget says.
 const HUNG_AFTER: Duration = Duration::from_secs(2);
 
@@ -195,7 +198,7 @@ impl Shared {
         for _ in 0..PLACEMENT_RETRIES {
             let (profile, quorum) = (group.pool.profile(), group.pool.profile().write_quorum());
             let since = SystemTime::now();
-            let attempt = self.write_shards(&sealed, &group, unavailable, class, flush).await;
+            let attempt = self.write_to_live_zones(&sealed, &group, unavailable, class, flush).await;
             match attempt.outcome {
                 WriteOutcome::Durable { missing } => {
                     return Ok(Written { sealed, profile, epoch: group.epoch, missing, since });
@@ -280,14 +283,42 @@ impl Shared {
         builder.seal(new_pack_id(group.id), sealed.domain, &group.pool.code)
     }
 
-    async fn write_shards(
+    /// Writes the shards, and waits for a zone that took none until it is back, or the leader has it as down.
+    ///
+    /// After the write timeout the pack counts without that zone, so a fault that only this host sees stops no write.
+    async fn write_to_live_zones(
         self: &Arc<Self>,
         sealed: &SealedPack,
-        &Group { ref devices, epoch, ref pool, .. }: &Group,
+        group: &Group,
         unavailable: u32,
         class: WriteClass,
         flush: Flush,
     ) -> Attempt {
+        let deadline = tokio::time::Instant::now() + self.config.write_timeout;
+        let mut attempt = self.write_shards(sealed, group, unavailable, class, flush).await;
+        while let WriteOutcome::Durable { missing } = attempt.outcome
+            && self.placement.skips_live_zone(group, missing)
+            && !(attempt.stale || attempt.full)
+            && tokio::time::Instant::now() < deadline
+        {
+            tokio::time::sleep(ZONE_PAUSE).await;
+            let unavailable = self.placement.unavailable(&group.devices, class == WriteClass::User);
+            if missing & !unavailable != 0 && self.placement.skips_live_zone(group, missing) {
+                attempt = self.write_shards(sealed, group, unavailable, class, flush).await;
+            }
+        }
+        attempt
+    }
+
+    async fn write_shards(
+        self: &Arc<Self>,
+        sealed: &SealedPack,
+        group: &Group,
+        unavailable: u32,
+        class: WriteClass,
+        flush: Flush,
+    ) -> Attempt {
+        let &Group { ref devices, epoch, ref pool, .. } = group;
         let watch = Stopwatch::start();
         let config = &self.config;
         let mut session = WriteSession::new(
@@ -310,7 +341,11 @@ impl Shared {
         let (mut stale, mut full) = (false, false);
         loop {
             let now = watch.now();
-            if let Some(outcome) = session.poll_outcome(now) {
+            let outcome = session.poll_outcome(now);
+            let awaits_zone = !puts.is_empty()
+                && now < config.write_timeout
+                && matches!(outcome, Some(WriteOutcome::Durable { missing }) if self.placement.skips_live_zone(group, missing));
+            if let Some(outcome) = outcome.filter(|_| !awaits_zone) {
                 // Late shards go on in the background: what the devices have is reconciled with the metadata later. Of a pack that
                 // is none, no more is written.
                 if !puts.is_empty() && matches!(outcome, WriteOutcome::Durable { .. }) {
@@ -334,6 +369,7 @@ impl Shared {
                     }
                     session.handle_result(index, result.is_ok());
                 }
+                () = tokio::time::sleep(ZONE_PAUSE), if awaits_zone => {}
                 // The quorum waits for a disk. If that is sick, the caller tries another group.
                 () = tokio::time::sleep(config.write_patience), if class == WriteClass::User && !full => {
                     if self.placement.has_healthier_group(sealed.domain.pool(), devices) {

@@ -4,6 +4,7 @@ use arc_swap::{ArcSwap, ArcSwapOption};
 use holdfast_core::{
     ids::{DeviceId, Epoch, PackId, PgId, PoolId},
     profile::Profile,
+    topology::FailureDomain,
 };
 use holdfast_erasure::ErasureCode;
 use holdfast_meta_raft_machine::{
@@ -133,6 +134,8 @@ struct Table {
     /// By the first group that each applies to.
     pools: BTreeMap<PgId, Arc<PoolInUse>>,
     layouts: BTreeMap<PoolId, Layout>,
+    /// For each pool over zones, the zone of each device.
+    zones: BTreeMap<PoolId, BTreeMap<DeviceId, String>>,
 }
 
 impl Table {
@@ -237,7 +240,11 @@ impl Placement {
             pools.insert(*first, pool);
         }
         let (groups, layouts) = (Arc::new(topology.pgs.clone()), topology.layouts.iter().cloned().collect());
-        self.table.store(Arc::new(Table { groups, pools, layouts }));
+        let over_zones = topology.pools().filter(|shown| shown.pool.domain == FailureDomain::Zone);
+        let zones = over_zones.map(|shown| {
+            (shown.id, shown.devices.into_iter().map(|(id, device)| (id, device.place.zone)).collect())
+        });
+        self.table.store(Arc::new(Table { groups, pools, layouts, zones: zones.collect() }));
     }
 
     /// The erasure code of a group in the table.
@@ -400,6 +407,30 @@ impl Placement {
             && self
                 .choose(pool, true)
                 .is_some_and(|(group, unavailable)| unavailable == 0 && !has_sick(&group.devices))
+    }
+
+    /// Whether a pack without the shards in `missing` leaves out a whole zone that the leader has in service, and would
+    /// be unreadable without one other zone.
+    ///
+    /// Such a pack is not acknowledged yet. The zone may only be cut off from this host, and could then not read it.
+    pub(crate) fn skips_live_zone(&self, group: &Group, missing: u32) -> bool {
+        let table = self.table.load();
+        let Some(zones) = table.zones.get(&group.id.pool()).filter(|_| missing != 0) else { return false };
+        let (avoided, remote) = (self.devices.avoided.load(), self.devices.remote.load());
+        let is_full = |id: &DeviceId| match self.devices.local(*id) {
+            Some(device) => device.nearly_full(),
+            None => remote.get(id).is_some_and(RemoteDevice::nearly_full),
+        };
+        // The written shards of each zone, and whether the leader expects any.
+        let mut shards: BTreeMap<Option<&String>, (usize, bool)> = BTreeMap::new();
+        for (index, id) in group.devices.iter().enumerate() {
+            let (written, is_live) = shards.entry(zones.get(id)).or_default();
+            *written += usize::from(missing >> index & 1 == 0);
+            *is_live |= !avoided.contains(id) && !self.is_given_up(*id) && !is_full(id);
+        }
+        let written = || shards.values().map(|(written, _)| *written);
+        shards.values().any(|zone| *zone == (0, true))
+            && written().sum::<usize>() - written().max().unwrap_or(0) < group.pool.profile().data()
     }
 
     /// Whether a pool has devices that take no new data.

@@ -7,7 +7,8 @@ use crate::{
     keys::{self, Table},
     query,
     records::{
-        ClassPool, Device, DeviceSpec, Duty, Host, Layout, Pack, Pg, PgSpec, Pool, PoolSpec, Previous, Record,
+        ClassPool, Device, DeviceSpec, Duty, GENERATIONS_MAX, Host, Layout, Pack, Pg, PgSpec, Pool, PoolSpec,
+        Previous, Record,
     },
 };
 use holdfast_core::{
@@ -16,9 +17,6 @@ use holdfast_core::{
     topology::FailureDomain,
 };
 use std::{collections::BTreeSet, ops::ControlFlow};
-
-/// Times that a group's targets are replaced while it moves: a bound on its record.
-const GENERATIONS_MAX: usize = 8;
 
 impl Pg {
     /// Whether any of the group's devices may be replaced although it moves. After a restore the first hosts that join
@@ -273,8 +271,11 @@ impl<V: View + ?Sized> Tx<'_, V> {
         }
         let since = Epoch(epoch.0 + 1);
         if let Some(previous) = pg.previous.clone() {
-            // While a group moves, only targets that were given up are replaced, unless it is refilled.
-            let is_open = self.may_change_targets(&pg)?;
+            // A record that cannot remember another generation may lose only the devices that were given up.
+            let is_open = match self.header.cluster_version {
+                0..cluster_version::EVEN_SPREAD => self.may_change_targets(&pg)?,
+                _ => pg.older.len() < GENERATIONS_MAX,
+            };
             for (old, _) in pg.devices.iter().zip(&devices).filter(|(old, new)| old != new && !is_open) {
                 let duty = self.read::<Device>(&keys::device(*old))?.map(|device| device.duty);
                 if !matches!(duty, None | Some(Duty::Out | Duty::Removed)) {
@@ -347,10 +348,15 @@ impl<V: View + ?Sized> Tx<'_, V> {
         let start = after.map_or(table.clone(), |pack| [keys::pack(pack), vec![0]].concat());
         let (mut seen, mut last, mut error) = (0, None, None);
         let mut left_behind = false;
+        let compares_devices = self.header.cluster_version >= cluster_version::EVEN_SPREAD;
         self.kv.scan(&start, &prefix_end(&table), &mut |key, value| {
             match (keys::tail(key).map(PackId), Pack::from_bytes(value)) {
                 (Some(pack), Ok(record)) => {
-                    left_behind |= record.epoch < previous.since;
+                    left_behind |= if compares_devices {
+                        pg.is_behind(record.epoch)
+                    } else {
+                        record.epoch < previous.since
+                    };
                     last = Some(pack);
                 }
                 (_, Err(damage)) => error = Some(damage),

@@ -50,6 +50,7 @@ mod pools;
 mod protection;
 mod quotas;
 mod replacement;
+mod retargeting;
 mod sealed;
 mod staged;
 mod uploads;

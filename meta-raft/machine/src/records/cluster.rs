@@ -112,6 +112,9 @@ pub struct Device {
     pub replaceable: bool,
 }
 
+/// Times that a group's targets are replaced while it moves: a bound on its record.
+pub const GENERATIONS_MAX: usize = 8;
+
 /// A placement group: shard `i` of its packs belongs on `devices[i]`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Pg {
@@ -119,8 +122,7 @@ pub struct Pg {
     pub devices: Vec<DeviceId>,
     /// Where its older packs still are, while they move.
     pub previous: Option<Previous>,
-    /// Where packs that are older still are, oldest first: a group that moved was given other devices, because some that
-    /// it was moving to are gone.
+    /// Where packs that are older still are, oldest first: a group was given other devices while it moved.
     pub older: Vec<Previous>,
 }
 
@@ -167,7 +169,19 @@ impl Pg {
 
     /// Whether a pack of `epoch` is not yet where it belongs.
     pub fn is_behind(&self, epoch: Epoch) -> bool {
-        self.previous.as_ref().is_some_and(|previous| epoch < previous.since)
+        self.devices_at(epoch) != self.devices
+    }
+
+    /// The devices that the group had when it began to move, or its present ones.
+    pub fn first_devices(&self) -> &[DeviceId] {
+        self.devices_at(Epoch(0))
+    }
+
+    /// Whether the group moves, and none of its disks was replaced meanwhile. A replacement raises the epoch without
+    /// adding a generation.
+    pub fn has_same_disks(&self) -> bool {
+        let oldest = self.older.first().or(self.previous.as_ref());
+        oldest.is_some_and(|oldest| self.epoch.0.checked_sub(oldest.since.0) == Some(self.older.len() as u64))
     }
 
     /// Whether shards are on a device, or are meant to be.

@@ -1,6 +1,6 @@
 //! The housekeeping of a partition's leader: it follows the root's records, and plans its own placement groups.
 
-use super::{CATCH_UP, PACE, Steward};
+use super::{CATCH_UP, PACE, Planned, Steward};
 use crate::{MemberId, MetaError, RemoteMeta};
 use holdfast_boxed::boxed;
 use holdfast_core::ids::HostId;
@@ -24,7 +24,7 @@ const BALANCE_AFTER: Duration = Duration::from_secs(20);
 pub struct PartitionSteward {
     steward: Steward,
     remote: RemoteMeta,
-    planned: Option<(Arc<Topology>, u32)>,
+    planned: Option<Planned>,
     /// The partition's and the root's topology when the pools last needed no change.
     followed: Option<[Arc<Topology>; 2]>,
     all_up_since: Instant,
@@ -41,6 +41,14 @@ impl PartitionSteward {
     /// Works until the future is dropped.
     #[boxed]
     pub async fn run(mut self) {
+        let leadership = self.steward.leadership.clone();
+        tokio::select! {
+            () = self.rounds() => {}
+            never = leadership.run() => match never {},
+        }
+    }
+
+    async fn rounds(&mut self) {
         let (meta, partition) = (self.steward.meta.clone(), self.steward.meta.partition());
         loop {
             next_tick(PACE).await;
@@ -66,7 +74,6 @@ impl PartitionSteward {
         let meta = self.steward.meta.clone();
         let (id, all) = (meta.partition(), meta.ask(PartitionsNow {}).await?);
         let Some(record) = all.get(&id).filter(|record| record.is_running()) else { return Ok(()) };
-        self.steward.hand_over_if_unfit()?;
         // This begins with a linearizable read, so the raft configuration is at least as new as the record.
         self.follow_root(record).await?;
         self.steward.plan(&meta.local_topology()?, &mut self.planned).await?;
@@ -74,9 +81,8 @@ impl PartitionSteward {
         let status = meta.status();
         if let Some(preferred) = preferred_leaders(&all).get(&id).map(|host| MemberId(host.0))
             && status.leader != Some(preferred)
-            && status.voters.contains(&preferred.0)
-            && self.steward.may_lead(HostId(preferred.0))
             && self.all_up_since.max(self.balanced_at).elapsed() > BALANCE_AFTER
+            && self.steward.leadership.may_lead(HostId(preferred.0))
         {
             self.balanced_at = Instant::now();
             meta.transfer_leader(preferred)?;
@@ -141,6 +147,6 @@ impl PartitionSteward {
                     .map(|host| host.0),
             );
         }
-        self.steward.members(wanted).await
+        self.steward.members(&wanted, &wanted).await
     }
 }

@@ -78,11 +78,23 @@ async fn nodes(State(admin): State<Admin>) -> Answer<Vec<Node>> {
     Ok(Json(admin.look().await?.nodes().await?))
 }
 
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct Checks {
+    /// Goes on although the host has the last copies of some data, or the others have no room for its shards.
+    #[serde(default)]
+    skip_checks: bool,
+}
+
 /// Drains all devices of a host.
-#[utoipa::path(post, path = "/v1/nodes/{node}/drain", params(("node" = String, Path)),
+#[utoipa::path(post, path = "/v1/nodes/{node}/drain", params(("node" = String, Path), Checks),
     responses((status = 200, body = Said), (status = 404, body = Problem), (status = 409, body = Problem)))]
-async fn drain_node(State(admin): State<Admin>, Path(node): Path<String>) -> Answer<Said> {
-    let message = admin.look().await?.drain_node(&node).await?;
+async fn drain_node(
+    State(admin): State<Admin>,
+    Path(node): Path<String>,
+    Query(checks): Query<Checks>,
+) -> Answer<Said> {
+    let message = admin.look().await?.drain_node(&node, checks.skip_checks).await?;
     Ok(Json(Said { message }))
 }
 
@@ -95,14 +107,15 @@ struct Force {
 }
 
 /// Takes a host out of the cluster for good.
-#[utoipa::path(delete, path = "/v1/nodes/{node}", params(("node" = String, Path), Force),
+#[utoipa::path(delete, path = "/v1/nodes/{node}", params(("node" = String, Path), Force, Checks),
     responses((status = 200, body = Said), (status = 404, body = Problem), (status = 409, body = Problem)))]
 async fn remove_node(
     State(admin): State<Admin>,
     Path(node): Path<String>,
     Query(how): Query<Force>,
+    Query(checks): Query<Checks>,
 ) -> Answer<Said> {
-    let message = admin.look().await?.remove_node(&node, how.force).await?;
+    let message = admin.look().await?.remove_node(&node, how.force, checks.skip_checks).await?;
     Ok(Json(Said { message }))
 }
 
@@ -210,5 +223,5 @@ async fn transfer_leader(State(admin): State<Admin>, Path(host): Path<String>) -
 /// What the placement planner would change now.
 #[utoipa::path(get, path = "/v1/plan", responses((status = 200, body = Plan), (status = 409, body = Problem)))]
 async fn plan(State(admin): State<Admin>) -> Answer<Plan> {
-    Ok(Json(admin.look().await?.plan()?))
+    Ok(Json(admin.look().await?.plan().await?))
 }

@@ -5,6 +5,7 @@ use super::{
     show::{rows_of, say, say_json},
 };
 use crate::args::{HealthCommand, MaintenanceCommand, ObjectCommand, PageArgs, TimeCommand};
+use bytesize::ByteSize;
 use holdfast_core::text::in_one_line;
 use holdfast_server_admin::{
     client::{TargetOptions, encoded, with_query},
@@ -177,6 +178,9 @@ impl Connection {
         say(format!("reads     {}", if impact.reads { "continue" } else { "fail" }));
         say(format!("writes    {}", if impact.writes { "continue" } else { "fail" }));
         say(format!("groups    {}", impact.groups));
+        if impact.missing_room > 0 {
+            say(format!("rebuild   does not fit: the other devices lack {}", ByteSize(impact.missing_room)));
+        }
         for reason in &impact.reasons {
             say(format!("because   [{}] {}", reason.code.name(), in_one_line(&reason.message)));
         }

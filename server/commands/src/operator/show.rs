@@ -89,7 +89,17 @@ impl Connection {
     }
 
     pub async fn pools(&self) -> Result<(), SystemError> {
-        let columns = ["pool", "class", "on", "devices", "profile", "domain", "groups", "survives"];
+        let columns = [
+            "pool",
+            "class",
+            "on",
+            "devices",
+            "profile",
+            "domain",
+            "groups",
+            "survives",
+            "hosts_may_be_down",
+        ];
         let pools: Vec<Pool> = self.client.get("/v1/pools").await?;
         self.print(&columns, rows_of(&pools));
         for pool in pools.iter().filter(|_| !self.json) {
@@ -179,7 +189,7 @@ impl Connection {
             overview.leader.clone().unwrap_or_else(|| status.leader.to_string()),
             match status.learners.len() {
                 0 => String::new(),
-                learners => format!(", {learners} catching up"),
+                learners => format!(", {learners} more without a vote"),
             }
         ));
         match &overview.pool {
@@ -187,6 +197,13 @@ impl Connection {
                 say(format!("pool      {} over {}s: survives {}", pool.profile, pool.domain, pool.survives))
             }
             None => say("pool      none yet: create one with \"holdfast pool create\""),
+        }
+        match status.hosts_may_be_down {
+            None => {}
+            Some(0) => say(
+                "hosts     requests could fail if a further host went down: see \"holdfast ok-to-stop HOST\"",
+            ),
+            Some(hosts) => say(format!("hosts     any {hosts} of those that are up may go down")),
         }
         say(format!("groups    {}", status.groups));
         match (status.worst_spare, status.unreadable_packs) {

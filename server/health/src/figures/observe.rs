@@ -10,31 +10,18 @@ use holdfast_meta_raft_machine::{
     ask::PoolShown,
     records::{Duty, Job, Pack},
 };
-use holdfast_meta_raft_planner::durability::stripe::Stripe;
+use holdfast_meta_raft_planner::{
+    durability::{
+        assumed::{AFR, DETECT_HOURS, HOST_AFR, LATENT, REBUILD_RATE, REPLACE_HOURS, SCRUB_HOURS},
+        stripe::Stripe,
+    },
+    room::{held_rebuild, missing_room},
+};
 use holdfast_proto::{DeviceBeat, HostFacts};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The annual failure rate of disks in a large fleet in 2025.
-const AFR: f64 = 0.0136;
-
-/// One host in a thousand is destroyed with its disks each year, by fire, a power surge or a mistake.
-const HOST_AFR: f64 = 0.001;
-
-/// The share of shards that go bad in a year on a disk that keeps working.
-const LATENT: f64 = 1e-5;
-
-/// Bytes a second of a rebuild, until one has been measured.
-pub(super) const REBUILD_RATE: f64 = 50e6;
-
 /// A smaller rebuild says too little about the rate.
 const REBUILD_SAMPLE: u64 = 4 << 20;
-
-/// Hours to replace a disk, a host or a metadata member.
-const REPLACE_HOURS: f64 = 24.0;
-
-/// The defaults of `out_after` and `scrub_period`, for hosts that are too old to report theirs.
-pub(super) const DETECT_HOURS: f64 = 1.0 / 6.0;
-const SCRUB_HOURS: f64 = 14.0 * 24.0;
 
 const HOUR_MS: u64 = 3_600_000;
 
@@ -222,6 +209,12 @@ fn pool_figures(
         }
     }
     let stored: f64 = disks.values().map(|(stored, _)| *stored as f64).sum();
+    // A host's rebuild that does not fit waits for new hardware.
+    let spaces = facts.spaces();
+    let largest = hosts.iter().max_by_key(|(_, disks)| **disks).map(|(host, _)| *host);
+    let largest = pool.devices.iter().filter(|(_, device)| Some(device.host) == largest).map(|(id, _)| *id);
+    let host_fits = missing_room(topology, &spaces, &largest.collect()) == 0;
+    let is_held = held_rebuild(topology, &spaces, |id| live.is_up(id)).is_some();
     PoolFigures {
         class: pool.class.map(str::to_owned),
         profile,
@@ -238,11 +231,11 @@ fn pool_figures(
         live: disks.values().map(|(stored, _)| *stored).max().unwrap_or(0),
         disk_size: disks.values().map(|(_, size)| *size).max().unwrap_or(0),
         spare_disk: disks.keys().all(|lost| has_room(pool, |id, _| places.get(&id) != Some(lost))),
-        spare_host: hosts.keys().all(|lost| has_room(pool, |_, host| host != *lost)),
+        spare_host: host_fits && hosts.keys().all(|lost| has_room(pool, |_, host| host != *lost)),
         whole,
         damaged,
         held_hours: down.iter().filter_map(held).fold(0.0, f64::max),
-        needs_hardware: !down.is_empty() && !has_room(pool, |id, _| live.is_usable(id)),
+        needs_hardware: !down.is_empty() && (is_held || !has_room(pool, |id, _| live.is_usable(id))),
         devices_down: down.len(),
     }
 }

@@ -1,8 +1,8 @@
 //! The durability estimate as JSON, as text, and as the line of `status`.
 
-use super::{BackupEstimate, ElevenNines, Figures, PoolFigures, SiteLoss, Source, steps::TARGET_NINES};
+use super::{BackupEstimate, ElevenNines, Figures, PoolFigures, SiteLoss, Source};
 use bytesize::ByteSize;
-use holdfast_meta_raft_planner::durability::{YEAR_HOURS, nines, stripe::Stripe};
+use holdfast_meta_raft_planner::durability::{TARGET_NINES, YEAR_HOURS, nines, stripe::Stripe};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use utoipa::ToSchema;
@@ -69,7 +69,7 @@ impl Figures {
     pub fn report(&self) -> DurabilityReport {
         let (pool, (repaired, now)) = (&self.first, self.losses(YEAR_HOURS));
         let mut full = self.clone();
-        full.first.live = pool.live.max(pool.disk_size);
+        (full.first.live, full.first.spare_host) = (pool.live.max(pool.disk_size), false);
         let other = |pool: &PoolFigures| {
             (pool.class.clone().unwrap_or_default(), nines(self.object_loss(pool, YEAR_HOURS).1))
         };

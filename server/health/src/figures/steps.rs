@@ -3,18 +3,30 @@
 //! A step is a list of `--what-if` inputs, so an operator can reproduce its figure. Steps are ordered by new hosts, then by
 //! new disks in existing hosts, then by added raw capacity at today's usage.
 
-use super::{BackupKind, Figures, Source, observe};
+use super::{BackupKind, Figures, Source};
 use bytesize::ByteSize;
 use holdfast_core::{profile::Profile, topology::FailureDomain};
-use holdfast_meta_raft_planner::durability::{YEAR_HOURS, nines};
+use holdfast_meta_raft_planner::durability::{TARGET_NINES, YEAR_HOURS, assumed, nines};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-pub(super) const TARGET_NINES: f64 = 11.0;
-
 /// The profiles that are tried, by rising overhead and then by width.
-pub(super) const PROFILES: [(usize, usize); 11] =
-    [(4, 2), (6, 3), (8, 4), (10, 5), (12, 6), (2, 2), (3, 3), (4, 4), (6, 6), (1, 2), (2, 4)];
+pub(super) const PROFILES: [(usize, usize); 14] = [
+    (12, 4),
+    (4, 2),
+    (6, 3),
+    (8, 4),
+    (10, 5),
+    (12, 6),
+    (8, 6),
+    (9, 7),
+    (2, 2),
+    (3, 3),
+    (4, 4),
+    (6, 6),
+    (1, 2),
+    (2, 4),
+];
 
 /// The most new hosts, and the most new disks in each host, that a step may need.
 const NEW_HOSTS_MAX: usize = 12;
@@ -122,7 +134,7 @@ impl ElevenNines {
             (true, _) if is_damaged => "The cluster reaches eleven nines once its damage is repaired.".to_owned(),
             (true, _) => "The cluster reaches eleven nines at today's usage.".to_owned(),
             (false, None) => {
-                "The search found no step to eleven nines. Try hosts with fewer disks: --what-if hosts=12,disks=2,voters=5.".to_owned()
+                "The search found no step to eleven nines. Try more hosts: --what-if profile=8+4,hosts=12,voters=5.".to_owned()
             },
             (false, Some((first, others))) => {
                 let mut lines = first.lines("The cheapest step to eleven nines");
@@ -135,8 +147,8 @@ impl ElevenNines {
 
 /// Whether a profile fits hosts with `disks` disks each, over nodes, and takes writes while one host is down.
 pub(super) fn fits(profile: Profile, hosts: usize, disks: usize) -> bool {
-    let needed = if disks < profile.parity() { hosts } else { hosts.saturating_sub(1) };
-    needed.saturating_mul(disks.min(profile.parity())) >= profile.total()
+    let on_each = profile.total() / hosts.max(1);
+    hosts.saturating_mul(disks.min(profile.parity())) >= profile.total() && on_each < profile.parity()
 }
 
 fn overhead(profile: Profile) -> f64 {
@@ -199,7 +211,7 @@ impl Figures {
     fn faster_repair(&self, spares: bool) -> Option<DurabilityStep> {
         let mut step = DurabilityStep::new(DurabilityStepKind::FasterRepair);
         let is_limited =
-            self.sources.get("rate") == Some(&Source::Configured) && self.rate < observe::REBUILD_RATE;
+            self.sources.get("rate") == Some(&Source::Configured) && self.rate < assumed::REBUILD_RATE;
         if self.rebuild_paused {
             step.act("Resume the rebuild.", Some("holdfast job resume rebuild"));
         }
@@ -209,14 +221,14 @@ impl Figures {
         if self.rebuild_paused || is_limited {
             step.suppose(&format!(
                 "rate={}",
-                if is_limited { observe::REBUILD_RATE } else { self.rate } / 1e6
+                if is_limited { assumed::REBUILD_RATE } else { self.rate } / 1e6
             ));
         }
         if self.scrub_paused {
             step.act("Resume the scrub.", Some("holdfast job resume scrub"));
             step.suppose(&format!("scrub={:.0}h", self.scrub_hours.ceil()));
         }
-        if self.detect_hours > observe::DETECT_HOURS * 1.1 {
+        if self.detect_hours > assumed::DETECT_HOURS * 1.1 {
             step.act("Set `out_after = \"10m\"` on the metadata hosts.", None);
             step.suppose("detect=10m");
         }

@@ -2,7 +2,7 @@
 
 use super::{
     DurabilityStepKind as Kind, Figures, LostWithSite,
-    steps::{PROFILES, TARGET_NINES, fits},
+    steps::{PROFILES, fits},
     tests::filled,
 };
 use holdfast_core::{profile::Profile, topology::FailureDomain};
@@ -13,6 +13,7 @@ use holdfast_meta_raft_machine::{
         BackupTarget, BackupTotals, Checkpoint, Generation, Header, LogMark, Verification,
     },
 };
+use holdfast_meta_raft_planner::durability::TARGET_NINES;
 
 const NOW_MS: u64 = 1_000_000_000;
 
@@ -163,11 +164,10 @@ fn a_supposed_number_of_disks_gives_the_figure_of_such_a_cluster() {
     }
 }
 
-/// The table row of the set-up with the fewest hosts, and then disks, that takes at most `space` bytes for each byte.
+/// The table row of the set-up with the fewest hosts of twelve full 16 TB disks that takes at most `space` bytes for each byte.
 fn smallest(backup: &str, label: &str, space: f64) -> Option<String> {
-    let base = figures(3, 2, &format!("live=4,backup={backup}"));
-    let sizes = (1..=20).flat_map(|hosts| (1..=4).map(move |disks| (hosts, disks)));
-    for (hosts, disks) in sizes {
+    let base = figures(3, 2, &format!("live=16,backup={backup}"));
+    for (hosts, disks) in (1..=20).map(|hosts| (hosts, 12)) {
         for (k, m) in PROFILES {
             let (profile, overhead) = (Profile::new(k, m).unwrap(), (k + m) as f64 / k as f64);
             for voters in [3, 5] {
@@ -182,7 +182,7 @@ fn smallest(backup: &str, label: &str, space: f64) -> Option<String> {
                 let nines = figures.steady_nines();
                 if nines >= TARGET_NINES {
                     return Some(format!(
-                        "| {label} | {hosts} | {disks} | {profile} | {overhead} | {voters} | {nines:.1} |\n"
+                        "| {label} | {hosts} | {profile} | {overhead:.2} | {voters} | {nines:.1} |\n"
                     ));
                 }
             }
@@ -194,11 +194,11 @@ fn smallest(backup: &str, label: &str, space: f64) -> Option<String> {
 /// With `UPDATE_REFERENCE=1`, it writes the table first.
 #[test]
 fn the_sizing_guide_lists_the_smallest_set_ups() {
-    const HEAD: &str = "| Backup | Hosts | Disks in each | Profile | Disk space for each byte | Metadata members | Nines |\n\
-                        |---|---|---|---|---|---|---|\n";
+    const HEAD: &str = "| Backup | Hosts | Profile | Disk space for each byte | Metadata members | Nines |\n\
+                        |---|---|---|---|---|---|\n";
     let mut rows = Vec::new();
     for (backup, label) in [("none", "None"), ("directory", "Directory"), ("s3", "S3 store")] {
-        rows.extend([3.0, 2.0, 1.5].into_iter().filter_map(|space| smallest(backup, label, space)));
+        rows.extend([2.0, 1.75, 1.5].into_iter().filter_map(|space| smallest(backup, label, space)));
     }
     rows.dedup();
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/operations/sizing.md");

@@ -6,6 +6,7 @@ use holdfast_core::{ids::HostId, topology::FailureDomain};
 use holdfast_meta_raft_machine::records::{Job, Maintenance};
 use holdfast_proto::{DeviceBeat, HostFacts};
 
+const TB: u64 = 1_000_000_000_000;
 const DAY_MS: u64 = 86_400_000;
 
 fn what_if(facts: &Facts, inputs: &[&str]) -> DurabilityReport {
@@ -25,7 +26,7 @@ fn first_host(facts: &mut Facts) -> &mut HostFacts {
 /// 4+2 on hosts whose disks hold 1 of 8 TB.
 pub(super) fn filled(hosts: u32, disks: u32, domain: FailureDomain) -> Facts {
     let mut facts = cluster(hosts, disks, "4+2", domain);
-    beats(&mut facts).for_each(|beat| (beat.live, beat.total) = (1_000_000_000_000, 8_000_000_000_000));
+    beats(&mut facts).for_each(|beat| (beat.live, beat.free, beat.total) = (TB, 7 * TB, 8 * TB));
     facts
 }
 

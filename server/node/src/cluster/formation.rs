@@ -27,6 +27,7 @@ use holdfast_gateway_identity::revocation::compromise::register_cluster_secret;
 use holdfast_gateway_server::{listen, serve_metrics};
 use holdfast_kv::durable;
 use holdfast_meta_raft_machine::ask::AuthorityNow;
+use holdfast_meta_raft_planner::leadership::VOTERS_MAX;
 use holdfast_meta_raft_server::{Meta, MetaHandle, RemoteMeta};
 use holdfast_net::{Listener, NetError, Remote, Target, Tls, authority, transport, unauthenticated_client};
 use holdfast_proto::{Join, Joined, call::Method, failure::Code, reply};
@@ -331,7 +332,8 @@ async fn create_pool(
         return refuse(format!("{} of {} hosts have joined", hosts.len(), formation.initial_hosts));
     }
     // Without a pool nothing is stored, so no write is acknowledged while the metadata has too few copies.
-    if let Some((_, host)) = cluster.topology.members().find(|(id, _)| !heartbeats.voters.contains(&id.0)) {
+    let learner = cluster.topology.members().find(|(id, _)| !heartbeats.voters.contains(&id.0));
+    if let Some((_, host)) = learner.filter(|_| heartbeats.voters.len() < VOTERS_MAX) {
         return refuse(format!("{} is not a metadata voter yet", host.name));
     }
     let is_reported = |id: u32| {
@@ -352,6 +354,6 @@ async fn create_pool(
     }
     let wanted = NewPool { profile: formation.profile, domain: None, groups: None, class: None, on: None };
     let message = cluster.create_pool(&wanted).await?;
-    tracing::info!("{}", in_one_line(&message));
+    message.lines().filter(|line| !line.is_empty()).for_each(|line| tracing::info!("{}", in_one_line(line)));
     Ok(())
 }

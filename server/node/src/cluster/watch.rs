@@ -90,6 +90,7 @@ impl Watch {
                     Err(error) => tracing::warn!(%error, "cannot read the cluster topology"),
                 }
                 self.look_after_devices(&median_slowness).await;
+                self.probe_another_zone();
             }
         };
         // Whoever waits for an answer still is alive.
@@ -220,6 +221,17 @@ impl Watch {
         remote.clone()
     }
 
+    /// Calls one host of another zone, so that both ends notice a broken link also while they are idle.
+    fn probe_another_zone(&self) {
+        let topology = self.seen.load();
+        let zone = |id: HostId| topology.host(id).map(|host| &host.place.zone);
+        let (hosts, own) = (self.hosts(), zone(self.host));
+        let others: Vec<&Remote> = hosts.iter().filter(|(id, _)| zone(**id) != own).map(|(_, remote)| remote).collect();
+        if let Some(remote) = others.get(rand::random::<u32>() as usize % others.len().max(1)) {
+            probe(Remote::clone(remote));
+        }
+    }
+
     /// Learns how the other devices are, and finds out whether hosts that could not be reached are back.
     async fn look_after_devices(&self, median_slowness: &AtomicU32) {
         let Some(engine) = self.engine.get() else { return };
@@ -256,7 +268,7 @@ impl Watch {
 fn probe(remote: Remote) {
     tokio::spawn(async move {
         // Any answer is a sign of life, a refusal too.
-        let _alive = remote.call(Method::Health(proto::Health::default()), Bytes::new(), PROBE).await;
+        let _alive = remote.call(Method::ListDevices(proto::ListDevices::default()), Bytes::new(), PROBE).await;
     });
 }
 

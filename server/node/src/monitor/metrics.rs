@@ -195,7 +195,7 @@ fn cluster(page: &mut Page, facts: &Facts) {
         [("lost", packs.lost), ("devices_down", packs.blocked)],
     );
 
-    let capacity = Capacity::of(facts, &live);
+    let capacity = Capacity::of(facts);
     let raw = [("total", capacity.raw_total), ("free", capacity.raw_free), ("stored", capacity.raw_stored)];
     page.by(("holdfast_cluster_raw_bytes", "kind"), "Space on the devices' file systems", raw);
     let pools = || capacity.pools.iter();

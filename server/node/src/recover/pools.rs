@@ -7,7 +7,10 @@ use holdfast_meta_raft_machine::{
     command::{Command, PoolChange},
     records::{Duty, Pool},
 };
-use holdfast_meta_raft_planner::{default_groups, default_layout, first_table};
+use holdfast_meta_raft_planner::{
+    default_groups, first_table,
+    layouts::{Hardware, Layout},
+};
 use holdfast_meta_raft_server::Meta;
 use holdfast_server_admin::{pools::groups_of, submit};
 
@@ -30,8 +33,10 @@ fn change(
     shown: &PoolShown<'_>,
     configured: Option<Profile>,
 ) -> Result<(Pool, PoolChange), SystemError> {
-    let (profile, domain) = default_layout(&shown.devices, configured, None)
-        .or_else(|_| default_layout(&shown.devices, None, None))
+    let hardware = Hardware::new(&shown.devices);
+    let Layout { profile, domain, .. } = hardware
+        .default_layout(configured, None)
+        .or_else(|_| hardware.default_layout(None, None))
         .map_err(|error| SystemError::Plan(error.to_string()))?;
     let serving = shown.devices.values().filter(|device| device.duty == Duty::Serving).count();
     let pool = Pool { profile, domain, pg_count: default_groups(profile, serving) };
