@@ -78,6 +78,13 @@ fn chunk(number: u8) -> Vec<u8> {
     vec![number; 20_000]
 }
 
+async fn read(engine: &Engine, number: u8) -> Result<(), EngineError> {
+    let data = chunk(number);
+    let wanted = [ChunkRef { id: ChunkId::of(&data), plain: data.len() as u32 }];
+    assert_eq!(engine.shared.read_wherever(PoolId::FIRST.domain(), &wanted).await?.concat(), data);
+    Ok(())
+}
+
 async fn new_engine(meta: Meta) -> Engine {
     let metrics = GatewayMetrics::new(&Registry::new()).expect("metrics");
     let config = EngineConfig::new(Duration::from_secs(3600));
@@ -157,10 +164,7 @@ impl Restored {
     }
 
     async fn read(&self, number: u8) -> Result<(), EngineError> {
-        let data = chunk(number);
-        let wanted = [ChunkRef { id: ChunkId::of(&data), plain: data.len() as u32 }];
-        assert_eq!(self.engine.shared.read_wherever(PoolId::FIRST.domain(), &wanted).await?.concat(), data);
-        Ok(())
+        read(&self.engine, number).await
     }
 
     fn maintain(&self) -> JoinHandle<Result<(), EngineError>> {
@@ -287,6 +291,69 @@ async fn a_read_survives_a_damaged_block_and_reports_only_its_shard() {
         sleep(Duration::from_millis(5)).await;
     }
     assert_eq!(packs(&engine).await[0].1.missing, 0b010);
+}
+
+/// A cluster with one pack, whose disks are then taken out of their slots.
+async fn with_disks_away(dir: &Path) -> (MetaNode, Engine, Vec<Arc<Device>>) {
+    let (member, engine) = new_cluster(dir).await;
+    let mut builder = PackBuilder::new(engine.shared.buffers.take());
+    builder.add(ChunkId::of(&chunk(0)), &chunk(0));
+    let written = engine.shared.write_pack(builder, PoolId::FIRST.domain(), WriteClass::User).await;
+    run(&engine, Command::RegisterPack(written.expect("a pack").registration())).await;
+    let disks = engine.devices().in_service();
+    disks.iter().for_each(|disk| engine.devices().set(disk.slot(), None));
+    (member, engine, disks)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_read_waits_for_disks_that_have_just_gone_away() {
+    let dir = TempDir::new().expect("a directory");
+    let (_member, engine, disks) = with_disks_away(dir.path()).await;
+    let bring_back = async {
+        for disk in disks {
+            sleep(Duration::from_millis(300)).await;
+            engine.devices().set(disk.slot(), Some(Device::clone(&disk)));
+        }
+    };
+    tokio::join!(read(&engine, 0), bring_back).0.expect("the read outlasts the absence");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn unreachable_shards_are_not_lost_until_their_disks_are_removed() {
+    let dir = TempDir::new().expect("a directory");
+    let (_member, engine, disks) = with_disks_away(dir.path()).await;
+    engine.devices().set(DeviceId(0), Some(Device::clone(&disks[0])));
+    // A backup that lacks the pack says nothing about the disks.
+    engine.set_backup_source(Box::new(Source(Arc::default())));
+    assert!(matches!(read(&engine, 0).await, Err(EngineError::DisksUnreachable { is_recent: true, .. })));
+
+    engine.devices().note_absences((0..3).map(DeviceId), Instant::now() - Duration::from_secs(30));
+    assert!(matches!(read(&engine, 0).await, Err(EngineError::DisksUnreachable { is_recent: false, .. })));
+    let (id, pack) = packs(&engine).await.remove(0);
+    assert!(matches!(engine.shared.read_pack(id, &pack).await, Err(EngineError::DisksUnreachable { .. })));
+    assert_eq!((pack.missing, engine.metrics().bad_shards.get()), (0, 0));
+
+    for id in (1..3).map(DeviceId) {
+        run(&engine, Command::SetDuty { id, duty: Duty::Removed }).await;
+    }
+    assert!(matches!(read(&engine, 0).await, Err(EngineError::Unreadable(_))));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_upload_of_the_same_bytes_does_not_record_an_unreachable_pack_as_lost() {
+    let dir = TempDir::new().expect("a directory");
+    let (_member, engine, _disks) = with_disks_away(dir.path()).await;
+    // Another group takes writes, so this gateway is not the one that is cut off.
+    add_disks(&engine, dir.path(), 3..6).await;
+    let (unreachable, table) = (packs(&engine).await[0].0.pg(), engine.shared.placement.table());
+    let (pg, other) = table.iter().find(|(id, _)| *id != unreachable).expect("another group");
+    let devices = (3..6).map(DeviceId).collect();
+    run(&engine, Command::ReassignPg { pg: *pg, epoch: other.epoch, devices }).await;
+
+    let known = engine.shared.know(PoolId::FIRST.domain(), vec![ChunkId::of(&chunk(0))]).await;
+    assert_eq!(known.expect("an answer"), [false]);
+    let (_, pack) = packs(&engine).await.remove(0);
+    assert!(pack.is_weak() && !pack.is_lost(), "{pack:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

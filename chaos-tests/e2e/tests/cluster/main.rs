@@ -24,6 +24,7 @@ mod hosts;
 mod index_dir;
 mod layout;
 mod minio_start;
+mod outages;
 mod partitions;
 mod pool_set;
 mod pools;

@@ -264,13 +264,23 @@ pub fn engine(error: EngineError) -> S3Error {
             ServiceUnavailable,
             "The object must be read from the backup, which is unavailable. Please try again."
         ),
+        EngineError::DisksUnreachable { pack, .. } => {
+            tracing::warn!(%pack, "read refused: too many devices cannot be reached");
+            s3_error!(
+                ServiceUnavailable,
+                "The object is on devices that cannot be reached now. Please try again."
+            )
+        }
         EngineError::OtherKey => {
             tracing::error!("cannot decrypt an object with its recorded key");
             s3_error!(InternalError, "The object cannot be decrypted")
         }
         EngineError::Unreadable(pack) => {
             tracing::error!(%pack, "an object cannot be read: more shards are lost than parity can replace");
-            s3_error!(InternalError, "The object cannot be read because too many devices are unavailable")
+            s3_error!(
+                InternalError,
+                "The object cannot be read because too many of its shards are missing or damaged"
+            )
         }
         EngineError::Meta(error) => {
             tracing::error!(%error, "the metadata service failed");

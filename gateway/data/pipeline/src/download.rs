@@ -30,8 +30,11 @@ use holdfast_meta_raft_machine::{
     records::{ChunkRef, Content, Segment, SegmentRef, Version},
 };
 use relay::Relay;
-use std::{ops::Range, pin::Pin, sync::Arc};
-use tokio::sync::{Mutex, OwnedSemaphorePermit};
+use std::{ops::Range, pin::Pin, sync::Arc, time::Duration};
+use tokio::{
+    sync::{Mutex, OwnedSemaphorePermit},
+    time::{Instant, sleep},
+};
 
 /// Runs that are read at once for one client.
 const READ_AHEAD: usize = 4;
@@ -54,6 +57,13 @@ const ROOM_MIB: usize = 16;
 
 /// Times that a chunk is looked for again which was moved while it was read.
 const MOVED_RETRIES: usize = 4;
+
+/// How long a read waits for disks that have just gone away. A gateway learns of their return from a heartbeat and a new
+/// connection, which together take up to three seconds.
+const DISK_WAIT: Duration = Duration::from_secs(4);
+
+/// The pause between its attempts, each of which reads the metadata.
+const DISK_RETRY_PAUSE: Duration = Duration::from_millis(200);
 
 /// A segment of a version, by where it stands in it: the version may be moved to another pool, and has other segments then.
 #[derive(Clone, Copy)]
@@ -372,7 +382,7 @@ impl Shared {
             };
             if let Some(located) = chunks.iter().map(known).collect::<Option<Vec<_>>>() {
                 match self.read_located(&located, run.is_sequential).await {
-                    Err(EngineError::Gone | EngineError::Unreadable(_)) => {}
+                    Err(error) if error.is_failed_read() => {}
                     other => return other,
                 }
             }
@@ -410,11 +420,16 @@ impl Shared {
         prefetch: bool,
     ) -> ReadFuture<'a, Result<Vec<Bytes>, EngineError>> {
         Box::pin(async move {
-            let mut attempt = 0;
+            let (mut attempt, deadline) = (0, Instant::now() + DISK_WAIT);
             loop {
                 match self.read_where_it_is(domain, chunks, prefetch).await {
                     Err(EngineError::Gone | EngineError::Unreadable(_)) if attempt < MOVED_RETRIES => {
                         attempt += 1
+                    }
+                    Err(EngineError::DisksUnreachable { is_recent: true, .. })
+                        if Instant::now() < deadline =>
+                    {
+                        sleep(DISK_RETRY_PAUSE).await;
                     }
                     other => return other,
                 }

@@ -119,6 +119,9 @@ pub enum EngineError {
     Full,
     #[error("pack {0} cannot be read: too many of its shards are missing or damaged")]
     Unreadable(PackId),
+    /// Enough shards may be intact. `is_recent`: enough of their disks went away only a moment ago.
+    #[error("the data is on disks that cannot be reached now: try again later")]
+    DisksUnreachable { pack: PackId, is_recent: bool },
     #[error("the data was deleted or replaced while it was being read")]
     Gone,
     #[error("the object cannot be decrypted: the key is wrong or the data is damaged")]
@@ -144,6 +147,11 @@ pub enum EngineError {
 }
 
 impl EngineError {
+    /// Whether the disks did not supply a pack. It may have moved, or be in the backup.
+    pub fn is_failed_read(&self) -> bool {
+        matches!(self, Self::Unreadable(_) | Self::DisksUnreachable { .. })
+    }
+
     /// The error itself, where it is one of a body that comes from here.
     pub fn of_body(self) -> Self {
         let Self::Body(source) = self else { return self };

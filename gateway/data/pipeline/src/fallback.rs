@@ -229,8 +229,8 @@ impl Shared {
         failed_at.is_some_and(|at| at.elapsed() < FAILING_FOR)
     }
 
-    /// The backup's copy of a pack that could not be read at `epoch`. It is `None` if there is no backup, if the pack
-    /// does not belong in one, or if the pack was moved or deleted meanwhile.
+    /// The backup's copy of a pack that could not be read at `epoch`. It is `None` if there is no backup, if that has
+    /// no intact copy, or if the pack was moved or deleted meanwhile.
     pub(crate) fn fetch_from_backup(
         &self,
         id: PackId,
@@ -255,7 +255,7 @@ impl Shared {
             let fetched = result.borrow().clone();
             match fetched {
                 Fetched::Whole(pack) => Ok(Some(pack)),
-                Fetched::Lost => Err(EngineError::Unreadable(id)),
+                Fetched::Lost => Ok(None),
                 Fetched::Unavailable => Err(EngineError::BackupUnavailable),
             }
         })

@@ -1,9 +1,6 @@
 //! Which chunks need not be written once more.
 
-use crate::{
-    BackupMode,
-    engine::{EngineError, Shared},
-};
+use crate::engine::{EngineError, Shared};
 use holdfast_boxed::boxed;
 use holdfast_core::ids::{ChunkId, DomainId, PackId};
 use holdfast_meta_raft_machine::{
@@ -36,9 +33,7 @@ impl Shared {
             let away = self.away(id, &pack).await?;
             if (Pack { missing: pack.missing | away, ..pack }).is_weak() {
                 *known = false;
-                let is_refilling = self.backup_mode().await? == BackupMode::Refilling;
-                let mask = if is_refilling { weakening(&pack, away) } else { away };
-                weak.insert(id, (id, pack.epoch, mask));
+                weak.insert(id, (id, pack.epoch, weakening(&pack, away)));
             }
         }
         // Who reaches too few devices to write is cut off, and knows nothing of them.
@@ -64,7 +59,7 @@ impl Shared {
     }
 }
 
-/// The shards to report so that a pack counts as weak, but not as lost: the backup has it.
+/// The shards to report so that a pack counts as weak, but not as lost: its devices may return, or the backup has it.
 fn weakening(pack: &Pack, away: u32) -> u32 {
     let spare = pack.present().saturating_sub(pack.profile.data());
     let shards = (0..pack.profile.total()).map(|index| 1u32 << index);
@@ -77,7 +72,7 @@ mod tests {
     use holdfast_core::{ids::Epoch, profile::Profile};
 
     #[test]
-    fn a_pack_that_waits_for_the_refill_becomes_weak_and_not_lost() {
+    fn a_pack_on_unreachable_devices_becomes_weak_and_not_lost() {
         let profile = Profile::new(4, 2).expect("a profile");
         for missing in [0, 0b1, 0b10_0000] {
             let (domain, epoch) = (DomainId(1), Epoch(1));

@@ -431,7 +431,6 @@ impl Shared {
         let mut session = ReadSession::new(code, shard_len, offset, len, avoid);
         let mut fetches = FuturesUnordered::new();
         let mut damaged = 0u32;
-        let mut gone = true;
         let mut late_at: Option<tokio::time::Instant> = None;
         let began = self.started.now();
         self.hedges.count_read();
@@ -460,11 +459,20 @@ impl Shared {
                 if damaged != 0 {
                     self.report(pack, epoch, damaged);
                 }
-                return match result {
-                    Ok(pieces) => Ok((pieces, session.used())),
-                    Err(_) if gone => Err(EngineError::Gone),
-                    Err(_) => Err(EngineError::Unreadable(pack)),
-                };
+                if let Ok(pieces) = result {
+                    return Ok((pieces, session.used()));
+                }
+                // The other shards that failed were never looked at, so they may be intact.
+                let lost = avoid | damaged | (session.failed() & self.placement.removed(devices));
+                let exceeds_parity = |mask: u32| mask.count_ones() as usize > code.profile().parity();
+                if exceeds_parity(lost) {
+                    return Err(EngineError::Unreadable(pack));
+                }
+                let long_away = session.failed() & self.placement.long_away(devices);
+                return Err(EngineError::DisksUnreachable {
+                    pack,
+                    is_recent: !exceeds_parity(lost | long_away),
+                });
             }
             tokio::select! {
                 Some((fetch, read)) = fetches.next() => {
@@ -476,7 +484,6 @@ impl Shared {
                         }
                         Some(Err(_)) | None => None,
                     };
-                    gone &= bytes.is_none();
                     session.handle_fetched(fetch, bytes);
                 }
                 () = tokio::time::sleep_until(late_at.unwrap_or_else(tokio::time::Instant::now)) => {
@@ -510,16 +517,16 @@ impl Shared {
     /// Reads chunks that follow one another in one pack; each is verified to be itself.
     ///
     /// # Errors
-    /// [`EngineError::Gone`] where the pack is no longer there, [`EngineError::Unreadable`] where too much of it is bad
-    /// and the backup has no intact copy, [`EngineError::BackupUnavailable`] if the backup is needed and does not answer.
-    pub async fn read_chunks(
+    /// [`EngineError::Unreadable`] or [`EngineError::DisksUnreachable`] if neither the disks nor the backup supply the
+    /// chunks, [`EngineError::BackupUnavailable`] if the backup is needed and does not answer.
+    pub(crate) async fn read_chunks(
         self: &Arc<Self>,
         run: &[Located],
         prefetch: bool,
     ) -> Result<Vec<Bytes>, EngineError> {
         let (Some(first), Some(last)) = (run.first(), run.last()) else { return Ok(Vec::new()) };
         let error = match self.read_chunks_from_devices(run, prefetch).await {
-            Err(error @ (EngineError::Unreadable(_) | EngineError::Gone)) => error,
+            Err(error) if error.is_failed_read() => error,
             other => return other,
         };
         let pack = self.fetch_from_backup(first.pack, first.epoch, Reader::Client).await?.ok_or(error)?;
@@ -546,9 +553,7 @@ impl Shared {
         // The chunks' hashes verify every byte. The blocks' checksums are needed only to find the damaged shard.
         for checksums in [Checksums::Skip, Checksums::Verify] {
             let (pieces, shards) = match read(first.missing, checksums).await {
-                Err(EngineError::Unreadable(_) | EngineError::Gone) if first.missing != 0 => {
-                    read(0, checksums).await?
-                }
+                Err(error) if error.is_failed_read() && first.missing != 0 => read(0, checksums).await?,
                 other => other?,
             };
             if let Some(chunks) = open_run(run, &pieces) {
@@ -559,15 +564,23 @@ impl Shared {
         // Every block has its checksum, and still a chunk is not itself: a device lies.
         let pool = self.placement.pool_of(first.pack.pg());
         let parity = pool.map_or(0, |pool| pool.profile().parity());
+        let mut failure = EngineError::Unreadable(first.pack);
         for avoid in suspects(used, parity) {
-            let Ok((pieces, _)) = read(avoid, Checksums::Verify).await else { continue };
+            let pieces = match read(avoid, Checksums::Verify).await {
+                Ok((pieces, _)) => pieces,
+                Err(error @ EngineError::DisksUnreachable { .. }) => {
+                    failure = error;
+                    continue;
+                }
+                Err(_) => continue,
+            };
             if let Some(chunks) = open_run(run, &pieces) {
                 tracing::error!(pack = %first.pack, mask = avoid, "disk returned wrong data with valid checksums");
                 self.report(first.pack, first.epoch, avoid);
                 return Ok(chunks);
             }
         }
-        Err(EngineError::Unreadable(first.pack))
+        Err(failure)
     }
 
     /// All data shards of a pack, as one range, and what its table says of it. Table and chunks are verified, so that a
@@ -583,34 +596,28 @@ impl Shared {
             if pack.missing != 0 {
                 avoid_sets.push(0);
             }
-            let mut lied = false;
+            let read = |avoid| {
+                self.read_range((id, pack.epoch), pack.shard_len, 0, len, avoid, ReadOptions::VERIFIED)
+            };
+            // The first error counts: for a job, a shard that is recorded as missing is lost.
+            let (mut lied, mut failure) = (false, None);
             for avoid in avoid_sets {
-                let Ok((pieces, _)) = self
-                    .read_range((id, pack.epoch), pack.shard_len, 0, len, avoid, ReadOptions::VERIFIED)
-                    .await
-                else {
-                    continue;
-                };
-                match whole_pack(id, pieces) {
-                    Some(found) => return Ok(found),
-                    None => lied = true,
+                match read(avoid).await.map(|(pieces, _)| whole_pack(id, pieces)) {
+                    Ok(Some(found)) => return Ok(found),
+                    Ok(None) => lied = true,
+                    Err(error) => failure = failure.or(Some(error)),
                 }
             }
             // Only where enough could be read, and was wrong, does a device lie: it is found by leaving some out.
             let all = ((1u64 << pack.profile.total()) - 1) as u32;
             for avoid in suspects(all, pack.profile.parity()).into_iter().filter(|_| lied) {
-                let Ok((pieces, _)) = self
-                    .read_range((id, pack.epoch), pack.shard_len, 0, len, avoid, ReadOptions::VERIFIED)
-                    .await
-                else {
-                    continue;
-                };
+                let Ok((pieces, _)) = read(avoid).await else { continue };
                 if let Some(found) = whole_pack(id, pieces) {
                     return Ok(found);
                 }
             }
             let fetched = self.fetch_from_backup(id, pack.epoch, Reader::Job).await?;
-            fetched.map(Arc::unwrap_or_clone).ok_or(EngineError::Unreadable(id))
+            fetched.map(Arc::unwrap_or_clone).ok_or(failure.unwrap_or(EngineError::Unreadable(id)))
         })
     }
 }

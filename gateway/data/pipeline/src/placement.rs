@@ -22,6 +22,9 @@ use std::{
 /// Every upload asks whether a device is missing. Heartbeats are older than this anyway.
 const LACKING_KEPT: Duration = Duration::from_millis(20);
 
+/// Reads wait for a device that has been away for less than this. It covers the restart of a host.
+const RECENTLY_AWAY: Duration = Duration::from_secs(30);
+
 type Slot = Arc<ArcSwapOption<Device>>;
 
 /// The devices that a process can reach. Its own have slots, which are empty while a device is out of service.
@@ -30,6 +33,7 @@ pub struct DeviceSlots {
     slots: Arc<ArcSwap<BTreeMap<DeviceId, Slot>>>,
     remote: Arc<ArcSwap<BTreeMap<DeviceId, RemoteDevice>>>,
     avoided: Arc<ArcSwap<BTreeSet<DeviceId>>>,
+    away_since: Arc<ArcSwap<BTreeMap<DeviceId, Instant>>>,
 }
 
 impl DeviceSlots {
@@ -42,6 +46,7 @@ impl DeviceSlots {
             slots: Arc::new(ArcSwap::from_pointee(slots)),
             remote: Arc::default(),
             avoided: Arc::default(),
+            away_since: Arc::default(),
         }
     }
 
@@ -84,6 +89,13 @@ impl DeviceSlots {
     /// New packs prefer groups without these devices from now on.
     pub fn set_avoided(&self, devices: BTreeSet<DeviceId>) {
         self.avoided.store(Arc::new(devices));
+    }
+
+    /// Records which of the cluster's `devices` cannot be reached at `now`.
+    pub fn note_absences(&self, devices: impl Iterator<Item = DeviceId>, now: Instant) {
+        let before = self.away_since.load();
+        let away = devices.filter(|id| self.get(*id).is_none());
+        self.away_since.store(Arc::new(away.map(|id| (id, *before.get(&id).unwrap_or(&now))).collect()));
     }
 
     /// The slots of this process.
@@ -374,6 +386,14 @@ impl Placement {
     /// Bit `i`: `devices[i]` was removed.
     pub fn removed(&self, devices: &[DeviceId]) -> u32 {
         devices.iter().enumerate().fold(0, |mask, (i, id)| mask | u32::from(self.is_removed(*id)) << i)
+    }
+
+    /// Bit `i`: `devices[i]` is not expected back within seconds.
+    pub(crate) fn long_away(&self, devices: &[DeviceId]) -> u32 {
+        let since = self.devices.away_since.load();
+        let is_long_away =
+            |id| self.is_given_up(id) || since.get(&id).is_some_and(|at| at.elapsed() >= RECENTLY_AWAY);
+        devices.iter().enumerate().fold(0, |mask, (i, id)| mask | u32::from(is_long_away(*id)) << i)
     }
 
     /// Whether all these devices were removed.

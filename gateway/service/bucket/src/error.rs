@@ -152,7 +152,7 @@ fn engine_kind(error: &EngineError) -> ErrorKind {
         EngineError::Full => ErrorKind::Full,
         EngineError::Gone => ErrorKind::NotFound,
         EngineError::BelowQuorum { .. } | EngineError::Busy | EngineError::ShuttingDown => ErrorKind::Busy,
-        EngineError::BackupUnavailable => ErrorKind::Busy,
+        EngineError::BackupUnavailable | EngineError::DisksUnreachable { .. } => ErrorKind::Busy,
         EngineError::OtherKey => ErrorKind::Invalid,
         EngineError::Body(_)
         | EngineError::Stalled

@@ -261,6 +261,7 @@ impl Watch {
                 None => device.set_condition(true, false, false),
             }
         }
+        engine.devices().note_absences(topology.devices.iter().map(|(id, _)| *id), Instant::now().into_std());
     }
 }
 
