@@ -32,7 +32,7 @@ use holdfast_gateway_pipeline::{
     engine::{Engine, EngineError},
 };
 use holdfast_meta_raft_machine::ask::SettingsNow;
-use holdfast_meta_raft_server::MetaError;
+use holdfast_meta_raft_server::{MetaError, in_background};
 use holdfast_net_timers::{Ticker, deadline, next_tick};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -196,7 +196,7 @@ impl Maintenance {
         let mut ticks = Ticker::new(pace);
         loop {
             ticks.tick().await;
-            match step(self.clone()).await {
+            match in_background(step(self.clone())).await {
                 Ok(()) => {}
                 Err(EngineError::Meta(error)) if error.is_passing() => {
                     tracing::debug!(%error, "background job is waiting for the metadata service");

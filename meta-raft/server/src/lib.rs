@@ -50,7 +50,7 @@ pub use partitions::{
     ChangeCursors, DirectoryKeeper, PartitionMembers, RemoteMeta, Survey, found_partition, partition_dir,
 };
 pub use progress::Progress;
-pub use remote::GroupClient;
+pub use remote::{GroupClient, in_background};
 pub use reply::Reply;
 pub use restore::{Restore, survive};
 pub use room::Room;

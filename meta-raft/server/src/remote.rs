@@ -1,11 +1,15 @@
 //! One raft group, asked over the network: finds the leader, and tries again where that is safe.
 //!
 //! Every request may be sent twice: those with a name are carried out once, and the others change nothing the second
-//! time. So a request goes on until it is answered or its patience ends, whoever leads meanwhile.
+//! time. So a request goes on until it is answered or its patience ends, whoever leads meanwhile. Only a
+//! known loss of the quorum ends it sooner.
 
 mod batching;
 mod gather;
+mod outage;
 mod siblings;
+
+pub use outage::in_background;
 
 use crate::{
     BucketChange, MetaError, MetaHandle, PartitionMembers, Reply, changes::SharedTopology, conditions,
@@ -37,6 +41,7 @@ use holdfast_net::{NetError, Remote, RetryBudget, Target, Tls, trace::Span};
 use holdfast_proto::{
     self as proto, DeviceExceptions, HealthDelta, HealthNow, Message, call::Method, failure::Code, reply,
 };
+use outage::Outage;
 use std::{
     any::Any,
     collections::BTreeMap,
@@ -47,7 +52,7 @@ use std::{
     time::Duration,
 };
 use tokio::{
-    sync::{Semaphore, mpsc, oneshot},
+    sync::{Semaphore, mpsc, oneshot, watch},
     time::Instant,
 };
 
@@ -82,6 +87,7 @@ struct Job {
     requests: Vec<Request>,
     bytes: usize,
     span: Span,
+    outage: Outage,
     answer: oneshot::Sender<Result<Vec<Outcome>, MetaError>>,
 }
 
@@ -122,6 +128,7 @@ struct Inner {
     /// The last health report, which the next one is a delta against.
     health: ArcSwap<Report>,
     retries: RetryBudget,
+    is_quorum_lost: watch::Sender<bool>,
     started: Instant,
     /// See [`crate::Meta::shared`].
     shared: OnceLock<Arc<dyn Any + Send + Sync>>,
@@ -168,6 +175,7 @@ impl GroupClient {
             topology: ArcSwapOption::empty(),
             health: ArcSwap::default(),
             retries: RetryBudget::default(),
+            is_quorum_lost: watch::Sender::new(false),
             started: Instant::now(),
             shared: OnceLock::new(),
         });
@@ -218,22 +226,24 @@ impl GroupClient {
         let mut gated = Gated::new(requests, self.inner.version.load(Ordering::Acquire), Room::All);
         let parts = parts_of(std::mem::take(&mut gated.allowed));
         // All of them are queued, or none.
-        let queued = self.queue.try_reserve_many(parts.len()).map(|places| {
+        let queued = self.inner.next_outage().and_then(|outage| {
+            let places = self.queue.try_reserve_many(parts.len()).map_err(|error| match error {
+                mpsc::error::TrySendError::Full(()) => MetaError::Busy,
+                mpsc::error::TrySendError::Closed(()) => MetaError::Stopped,
+            })?;
             let queue = |(place, (requests, bytes)): (mpsc::Permit<'_, Job>, _)| {
                 let (answer, outcome) = oneshot::channel();
-                place.send(Job { requests, bytes, span: Span::current(), answer });
+                place.send(Job { requests, bytes, span: Span::current(), outage: outage.clone(), answer });
                 outcome
             };
-            places.zip(parts).map(queue).collect::<Vec<_>>()
-        });
-        let queued = queued.map_err(|error| match error {
-            mpsc::error::TrySendError::Full(()) => MetaError::Busy,
-            mpsc::error::TrySendError::Closed(()) => MetaError::Stopped,
+            Ok((places.zip(parts).map(queue).collect::<Vec<_>>(), outage))
         });
         async move {
             let mut outcomes = Vec::new();
-            for answer in queued? {
-                outcomes.extend(answer.await.map_err(|_| MetaError::Stopped)??);
+            let (answers, outage) = queued?;
+            for answer in answers {
+                let answer = async { answer.await.map_err(|_| MetaError::Stopped)? };
+                outcomes.extend(outage.clone().interrupt(answer).await?);
             }
             Ok(gated.merge(outcomes))
         }
@@ -252,7 +262,8 @@ impl GroupClient {
         if let Some(member) = self.only_voter() {
             return member.answer(ask).await;
         }
-        Ok(ask.decode_answer(&self.encoded_answer(&ask).await?).map_err(KvError::from)?)
+        let encoded = self.inner.next_outage()?.interrupt(self.encoded_answer(&ask)).await?;
+        Ok(ask.decode_answer(&encoded).map_err(KvError::from)?)
     }
 
     async fn encoded_answer(&self, ask: &Ask) -> Result<Bytes, MetaError> {
@@ -564,6 +575,12 @@ async fn run(inner: Arc<Inner>, mut jobs: mpsc::Receiver<Job>) {
             bytes += job.bytes;
             batch.push(job);
         }
+        // A write whose caller has had its error is not sent any more: it could overwrite that caller's next write.
+        batch.retain(|job| !job.outage.has_begun());
+        if batch.is_empty() {
+            continue;
+        }
+        let outage = Outage::of_any(batch.iter().map(|job| &job.outage));
         let span = Span::first_of(batch.iter_mut().map(|job| &mut job.span));
         let mut counts = Vec::with_capacity(batch.len());
         let mut requests = Vec::new();
@@ -596,7 +613,7 @@ async fn run(inner: Arc<Inner>, mut jobs: mpsc::Receiver<Job>) {
             let answer = match tried {
                 Ok(answer) => Ok(answer),
                 Err(Some(refused)) => Err(refused),
-                Err(None) => span.wrap(inner.call(method(), payload, PATIENCE)).await,
+                Err(None) => outage.interrupt(span.wrap(inner.call(method(), payload, PATIENCE))).await,
             };
             let outcomes = answer.and_then(|(_, bytes)| {
                 command::decode_outcomes(&bytes).map_err(|error| MetaError::Store(error.into()))
@@ -619,73 +636,4 @@ async fn run(inner: Arc<Inner>, mut jobs: mpsc::Receiver<Job>) {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use futures::future::{BoxFuture, join_all};
-    use holdfast_core::roles::Roles;
-    use holdfast_net::{
-        Answer, Caller, Handler, Listener,
-        authority::{self, Signed},
-        serve,
-    };
-    use holdfast_proto::Failure;
-
-    type Answers = fn() -> BoxFuture<'static, Answer>;
-
-    /// Counts calls, and answers them in its way.
-    struct Member {
-        calls: AtomicUsize,
-        answers: Answers,
-    }
-
-    impl Handler for Member {
-        fn call(&self, _: Caller, _: Method, _: Bytes) -> BoxFuture<'static, Answer> {
-            self.calls.fetch_add(1, Ordering::SeqCst);
-            (self.answers)()
-        }
-    }
-
-    pub(super) fn tls(authority: &Signed, host: u64, role: Role) -> Tls {
-        let (key, request) = authority::request().expect("a request");
-        let signed =
-            authority::sign(authority, &request, HostId(host), Roles::NONE.with(role), authority::HOST_LIFE);
-        Tls::new(&key, &signed.expect("a certificate"), &authority.certificate).expect("an identity")
-    }
-
-    /// How often two members were called that were asked three times by four at once, the first of which answers so.
-    async fn calls_where_the_first(answers: Answers) -> Vec<usize> {
-        let well: Answers =
-            || Box::pin(async { Ok((reply::Result::Health(HealthNow::default()), Bytes::new())) });
-        let authority = authority::make("c").expect("an authority");
-        let mut seeds = Vec::new();
-        let mut members = Vec::new();
-        for answers in [answers, well] {
-            let tls = tls(&authority, 1 + seeds.len() as u64, Role::Meta);
-            let listener = Listener::bind(([127, 0, 0, 1], 0).into(), tls).await.expect("a listener");
-            seeds.push(listener.address().expect("an address").to_string());
-            let member = Arc::new(Member { calls: AtomicUsize::new(0), answers });
-            tokio::spawn(serve(listener, member.clone(), BufferPool::new(0)));
-            members.push(member);
-        }
-        let meta = GroupClient::start(tls(&authority, 9, Role::Gateway), &seeds, BufferPool::new(0));
-        for _ in 0..3 {
-            // An even number: each that fails makes it another member's turn.
-            let answers =
-                join_all((0..4).map(|_| meta.call(Method::Health(proto::Health::default()), Bytes::new())));
-            assert!(answers.await.into_iter().all(|answer| answer.is_ok()));
-        }
-        members.iter().map(|member| member.calls.load(Ordering::SeqCst)).collect()
-    }
-
-    #[tokio::test]
-    async fn a_member_that_hangs_is_left_alone_however_many_waited_for_it() {
-        assert_eq!(calls_where_the_first(|| Box::pin(std::future::pending())).await, [4, 12]);
-    }
-
-    #[tokio::test]
-    async fn a_member_that_says_itself_that_it_is_too_late_hangs_too() {
-        let late: Answers =
-            || Box::pin(async { Err(Failure::new(Code::Deadline, "the call took too long")) });
-        assert_eq!(calls_where_the_first(late).await, [4, 12]);
-    }
-}
+mod tests;

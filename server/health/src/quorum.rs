@@ -3,6 +3,7 @@
 use super::{Code, Reason, some_of};
 use bytes::Bytes;
 use holdfast_core::{buffer::BufferPool, roles::Role};
+use holdfast_meta_raft_server::in_background;
 use holdfast_net::{NetError, Remote, Target, Tls};
 use holdfast_proto::{self as proto, HealthNow, call::Method, reply};
 use std::time::Duration;
@@ -64,7 +65,7 @@ pub async fn unless_lost<T>(
     };
     tokio::select! {
         biased;
-        result = work => Ok(result),
+        result = in_background(work) => Ok(result),
         outage = diagnose => Err(Box::new(outage)),
     }
 }

@@ -17,7 +17,7 @@ use holdfast_gateway_sync::ConnectionLimit;
 use holdfast_kv::durable;
 use holdfast_meta_raft_machine::records::Duty;
 use holdfast_meta_raft_planner::stuck;
-use holdfast_meta_raft_server::{Meta, MetaError, MetaHandle};
+use holdfast_meta_raft_server::{Meta, MetaError, MetaHandle, RemoteMeta};
 use holdfast_net::{Tls, authority};
 use holdfast_net_timers::next_tick;
 use holdfast_proto::{CertificateLife, HealthNow, HostFacts, PartitionMember};
@@ -83,6 +83,7 @@ pub struct Monitor {
     is_gateway: bool,
     phase: Mutex<Phase>,
     phase_changed: Notify,
+    quorum_lost: Notify,
     /// Why the host has not rejoined the cluster since its start.
     rejoining: ArcSwapOption<String>,
     snapshot: ArcSwapOption<Snapshot>,
@@ -114,6 +115,7 @@ impl Monitor {
             is_gateway: config.roles.has(Role::Gateway),
             phase: Mutex::new(Phase::Starting),
             phase_changed: Notify::new(),
+            quorum_lost: Notify::new(),
             rejoining: ArcSwapOption::empty(),
             snapshot: ArcSwapOption::empty(),
             own: ArcSwap::from_pointee(own),
@@ -280,7 +282,10 @@ impl Monitor {
                     assessed.await.map_err(crate::system::panicked)?
                 }
                 Ok(Err(error)) => outage(Outage::other(&error)),
-                Err(lost) => outage(*lost),
+                Err(lost) => {
+                    self.quorum_lost.notify_waiters();
+                    outage(*lost)
+                }
             };
             if let Some(facts) = &snapshot.facts {
                 has_settled |= !snapshot.is_premature;
@@ -305,6 +310,14 @@ impl Monitor {
                 () = next_tick(pace) => {}
                 () = self.phase_changed.notified() => {}
             }
+        }
+    }
+
+    /// Makes requests fail at once whenever an assessment finds no quorum, until the future is dropped.
+    pub async fn fail_requests_without_quorum(self: Arc<Self>, meta: RemoteMeta) -> Result<(), SystemError> {
+        loop {
+            self.quorum_lost.notified().await;
+            meta.fail_calls_until_quorum().await;
         }
     }
 

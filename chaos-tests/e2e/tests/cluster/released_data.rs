@@ -451,7 +451,7 @@ fn get(client: &Client, path: &str, query: &[(&str, &str)], headers: &[(&str, &s
 }
 
 /// An unsigned request, as from a browser. `request` is the method and the path.
-fn browse(address: &str, request: &str, header_lines: &str, body: &str) -> Response {
+pub fn browse(address: &str, request: &str, header_lines: &str, body: &str) -> Response {
     let length = body.len();
     let head = format!(
         "{request} HTTP/1.1\r\nhost: {address}\r\nconnection: close\r\n{header_lines}content-length: {length}\r\n\r\n"

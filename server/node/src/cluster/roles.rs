@@ -39,7 +39,9 @@ use holdfast_meta_raft_machine::{
     cluster_version::HOST_UPDATES,
     command::{Command, Outcome, Request},
 };
-use holdfast_meta_raft_server::{Beats, Meta, MetaError, MetaNode, MetaService, NetPeers, RemoteMeta};
+use holdfast_meta_raft_server::{
+    Beats, Meta, MetaError, MetaNode, MetaService, NetPeers, RemoteMeta, in_background,
+};
 use holdfast_net::Listener;
 use holdfast_net_timers::Ticker;
 use holdfast_server_admin::{Admin, apply, http as admin, http::local, inspect::Inspector};
@@ -53,12 +55,29 @@ use std::{
     sync::{Arc, Mutex, OnceLock, atomic::AtomicBool},
     time::Duration,
 };
-use tokio::{net::TcpListener, sync::watch, task::JoinSet, time::Instant};
+use tokio::{
+    net::TcpListener,
+    sync::watch,
+    task::{JoinError, JoinSet},
+    time::Instant,
+};
 
 /// Buffers for payloads that are kept for the next ones.
 const IDLE_BUFFERS: usize = 64;
 
-type Duties = JoinSet<Result<(), SystemError>>;
+/// A host's long-running tasks.
+#[derive(Default)]
+struct Duties(JoinSet<Result<(), SystemError>>);
+
+impl Duties {
+    fn spawn(&mut self, duty: impl Future<Output = Result<(), SystemError>> + Send + 'static) {
+        self.0.spawn(in_background(duty));
+    }
+
+    async fn join_next(&mut self) -> Option<Result<Result<(), SystemError>, JoinError>> {
+        self.0.join_next().await
+    }
+}
 
 /// A running host. Dropped in order.
 struct Running {
@@ -207,7 +226,7 @@ pub async fn run(
         Some(serving) if !serving.is_finished() => serving.await.map_err(panicked),
         Some(_) | None => Ok(()),
     };
-    running.duties.shutdown().await;
+    running.duties.0.shutdown().await;
     drop(running.node.take());
     result.and(drained)
 }
@@ -241,7 +260,7 @@ async fn start(
     }
     found::update_local_operator(&config);
     let registry = Registry::new();
-    let mut duties = Duties::new();
+    let mut duties = Duties::default();
     let monitor = Monitor::new(identity.host(), &config, &registry)?;
     // Probes are answered while requests drain, until the duties end.
     let metrics_page =
@@ -424,7 +443,7 @@ impl Host {
         // With what this start has changed.
         self.watch.take(self.look().await?);
         let watch = self.watch.clone();
-        let watching = tokio::spawn(async move { watch.run().await });
+        let watching = tokio::spawn(in_background(async move { watch.run().await }));
         self.until_there_is_a_pool().await;
         let own = self.shelf.slots().cloned().unwrap_or_else(|| DeviceSlots::new([]));
         let upload_budget_mib = (self.budgets.upload / MIB) as usize;

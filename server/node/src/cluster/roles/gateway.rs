@@ -82,6 +82,8 @@ pub(super) async fn start(
     });
     let (doorway, stop) =
         (host.config.door.open(acme, host.budgets.http_connections)?, Box::pin(until(host.stopped.clone())));
+    // Last, because an error during the start ends the process.
+    duties.spawn(host.watch.monitor.clone().fail_requests_without_quorum(host.remote.clone()));
     let services = Services { files, previews, nextcloud };
     Ok(tokio::spawn(serve(listener, web, services, minio, doorway, host.closing.clone(), stop)))
 }

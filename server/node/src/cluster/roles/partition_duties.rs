@@ -8,7 +8,7 @@ use holdfast_gateway_backup::Shipper;
 use holdfast_gateway_bucket::Gateway;
 use holdfast_gateway_pipeline::Engine;
 use holdfast_meta_raft_machine::records::Partition;
-use holdfast_meta_raft_server::{Collector, CollectorConfig, MetaHandle};
+use holdfast_meta_raft_server::{Collector, CollectorConfig, MetaHandle, in_background};
 use holdfast_net_timers::next_tick;
 use holdfast_storage_node_maintenance::Maintenance;
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
@@ -46,7 +46,7 @@ pub(super) async fn run(host: Host, engine: Engine, gateway: Option<Gateway>, sh
         for id in ids {
             running.entry(id).or_insert_with(|| {
                 let (roles, mut tasks) = (roles_in(id), JoinSet::new());
-                tasks.spawn(follow_placement(engine.in_partition(id)));
+                tasks.spawn(in_background(follow_placement(engine.in_partition(id))));
                 tasks.spawn(supervise(
                     host.clone(),
                     id,
@@ -73,7 +73,7 @@ async fn follow_placement(engine: Engine) {
 async fn supervise(host: Host, id: PartitionId, roles: Roles, gateway: Option<Gateway>, shipper: Shipper) {
     loop {
         let result = async {
-            let mut duties = Duties::new();
+            let mut duties = Duties::default();
             if let Some(maintenance) = &roles.maintenance {
                 duties.spawn(
                     maintenance.clone().run_partition(id).map(|ended| ended.map_err(SystemError::from)),
