@@ -63,6 +63,7 @@ test)
     want xz-utils "command -v xz"
     want nftables "command -v nft || test -x /usr/sbin/nft"
     want e2fsprogs "command -v mkfs.ext4 || test -x /usr/sbin/mkfs.ext4"
+    want btrfs-progs "command -v mkfs.btrfs || test -x /usr/sbin/mkfs.btrfs"
     want shellcheck "command -v shellcheck"
     want oathtool "command -v oathtool"
     want pebble "command -v pebble && command -v pebble-challtestsrv"

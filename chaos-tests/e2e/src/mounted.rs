@@ -69,6 +69,10 @@ impl Image {
         Self::make(path, mib, ("mkfs.ext4", "ext4"))
     }
 
+    pub fn btrfs(path: PathBuf, mib: u64) -> Option<Self> {
+        Self::make(path, mib, ("mkfs.btrfs", "btrfs"))
+    }
+
     /// As memory cards have it: coarse times, no modes, no inodes, and one name for upper and lower case.
     pub fn exfat(path: PathBuf, mib: u64) -> Option<Self> {
         Self::make(path, mib, ("mkfs.exfat", "exfat-fuse"))

@@ -227,7 +227,7 @@ impl Maintenance {
     /// Lets the devices give space back.
     async fn maintain_devices(self) -> Result<(), EngineError> {
         let devices = self.engine.shared.placement.devices.in_service();
-        let disks: BTreeSet<_> = devices.iter().map(|device| device.file_system()).collect();
+        let disks: BTreeSet<_> = devices.iter().map(|device| device.backing().first_disk()).collect();
         self.upkeep.set_disks(disks.len());
         // Side by side: one that hangs keeps no other from it.
         join_all(devices.into_iter().map(|device| async move {

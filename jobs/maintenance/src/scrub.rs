@@ -202,7 +202,7 @@ impl Maintenance {
     /// over, or they would keep the round from all others.
     async fn scrub_run(&self, device: &Arc<Device>, run: Vec<ScrubEntry>) -> Result<bool, EngineError> {
         let (shards, bytes) = (run.len() as u64, run.iter().map(|entry| u64::from(entry.len)).sum());
-        self.upkeep.admit(bytes, Work::Scrub(device.file_system().unwrap_or_default())).await;
+        self.upkeep.admit(bytes, Work::Scrub(device.backing().first_disk())).await;
         let mut run = VecDeque::from(run);
         while !run.is_empty() {
             let Ok((rest, damaged)) =

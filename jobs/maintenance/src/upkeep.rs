@@ -61,7 +61,7 @@ impl Upkeep {
         self.settings.load_full()
     }
 
-    /// The host's disks in service. Devices that share a file system are one disk.
+    /// The host's disks in service. Devices on the same disk count once.
     pub(crate) fn disks(&self) -> usize {
         self.disks.load(Ordering::Relaxed)
     }

@@ -15,7 +15,7 @@ pub use backup::{BackupEstimate, BackupKind, LostWithSite, SiteLoss};
 pub use report::DurabilityReport;
 pub use steps::{DurabilityAction, DurabilityStep, DurabilityStepKind, ElevenNines};
 
-use holdfast_core::{profile::Profile, size, topology::FailureDomain};
+use holdfast_core::{ids::DeviceId, profile::Profile, size, topology::FailureDomain};
 use holdfast_meta_raft_planner::durability::{
     Durability, YEAR_HOURS, either, object_loss,
     stripe::{Hazard, Hazards, Stripe},
@@ -96,6 +96,8 @@ pub struct Figures {
     /// Hosts of any role. Each could be a metadata member.
     all_hosts: usize,
     survives_a_zone: bool,
+    /// Devices whose host cannot tell which disks hold them.
+    unknown_disks: Vec<DeviceId>,
     backup: Option<backup::BackupFigures>,
     /// Replaces the assumed durability of the backup's target.
     backup_nines: Option<f64>,

@@ -27,7 +27,8 @@ pub(crate) fn cluster(hosts: u32, disks: u32, profile: &str, domain: FailureDoma
         for device in n * 10..n * 10 + disks {
             let spec = DeviceSpec { incarnation: Incarnation([1; 16]), place: place.clone(), weight: 1 };
             facts.topology.devices.push((DeviceId(device), spec.on(id)));
-            let beat = DeviceBeat { device, total: 1000, free: 1000, ..DeviceBeat::default() };
+            let disks = vec![device.into()];
+            let beat = DeviceBeat { device, disks, total: 1000, free: 1000, ..DeviceBeat::default() };
             facts.heartbeats.devices.push(DeviceHealth { beat: Some(beat), ..DeviceHealth::default() });
         }
         let roles = [Role::Meta, Role::Storage, Role::Gateway].into_iter().collect();
@@ -148,6 +149,11 @@ fn capacity_counts_a_file_system_once_and_respects_the_failure_domain() {
         .iter_mut()
         .flat_map(|device| &mut device.beat)
         .for_each(|beat| beat.file_system = 7);
+    assert_eq!(sizes(&shared), (1000, 800));
+    let datasets = shared.heartbeats.devices.iter_mut().flat_map(|device| &mut device.beat);
+    for (beat, live) in datasets.zip([0, 50, 100, 150, 200]) {
+        (beat.is_dataset, beat.live, beat.free, beat.total) = (true, live, 500, 500 + live);
+    }
     assert_eq!(sizes(&shared), (1000, 800));
 }
 

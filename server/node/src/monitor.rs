@@ -406,8 +406,8 @@ fn read_certificates(config: &HostConfig) -> Vec<CertificateLife> {
     [("host", host), ("authority", issuer), ("s3", s3)].into_iter().filter_map(life).collect()
 }
 
-/// An id for the file system with the kernel's number `device`. It is the same for all hosts on this machine.
-pub fn file_system_id(device: u64) -> u64 {
+/// An id for the file system or disk with the kernel's number `device`. It is the same for all hosts on this machine.
+pub fn machine_wide_id(device: u64) -> u64 {
     static MACHINE: OnceLock<u64> = OnceLock::new();
     let machine = MACHINE.get_or_init(|| {
         let boot = std::fs::read("/proc/sys/kernel/random/boot_id").ok();

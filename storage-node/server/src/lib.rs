@@ -5,6 +5,7 @@
 //! out, and the others serve.
 
 mod access;
+mod backing;
 mod faults;
 mod foreground;
 mod index;
@@ -20,6 +21,7 @@ mod superblock;
 mod writer;
 
 pub use access::DeviceAccess;
+pub use backing::Backing;
 pub use remote::RemoteDevice;
 pub use service::{DeviceSet, ShardService};
 
@@ -46,7 +48,6 @@ use seeks::SeekDetector;
 use slowness::Operation;
 use std::{
     io,
-    os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
     sync::{
         Arc, Mutex, PoisonError,
@@ -113,7 +114,7 @@ pub struct Device {
     dir: PathBuf,
     slot: DeviceId,
     incarnation: Incarnation,
-    file_system: Option<u64>,
+    backing: Backing,
     store: Arc<FsStore>,
     metrics: DeviceMetrics,
     /// Dropped after `store`, so that its thread has the last reference.
@@ -224,7 +225,7 @@ impl Device {
             dir: dir.to_owned(),
             slot,
             incarnation,
-            file_system: std::fs::metadata(dir).ok().map(|metadata| metadata.dev()),
+            backing: Backing::of(dir),
             store,
             metrics,
             writer,
@@ -516,9 +517,9 @@ impl Device {
         self.store.usage()
     }
 
-    /// The kernel's number for the file system that holds the device.
-    pub fn file_system(&self) -> Option<u64> {
-        self.file_system
+    /// The file system and the disks that held the device when it was opened.
+    pub fn backing(&self) -> &Backing {
+        &self.backing
     }
 
     /// Bytes that new data must leave free on a file system of `total` bytes.

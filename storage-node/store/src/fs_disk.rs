@@ -6,7 +6,10 @@
 use crate::disk::{Disk, SegmentId, Space};
 use aligned_vec::{AVec, ConstAlign};
 use lru::LruCache;
-use rustix::fs::{Advice, FallocateFlags, OFlags, fadvise, fallocate, statvfs};
+use rustix::fs::{
+    Advice, FallocateFlags, IFlags, OFlags, fadvise, fallocate, fstatfs, ioctl_getflags, ioctl_setflags,
+    statvfs,
+};
 use std::{
     fs::{self, File, OpenOptions},
     io::{self, IoSlice},
@@ -20,6 +23,9 @@ use std::{
 };
 
 const PAGE: usize = 4096;
+
+const BTRFS_SUPER_MAGIC: u32 = 0x9123_683e;
+const FS_NOCOMP_FL: u32 = 0x400;
 
 /// Open segment files of a device. Each is two descriptors; a device with more segments opens them again.
 const OPEN_SEGMENTS: NonZeroUsize = NonZeroUsize::new(64).expect("not zero");
@@ -53,6 +59,9 @@ impl FsDisk {
     /// Where it cannot be.
     pub fn open(dir: &Path) -> io::Result<Self> {
         holdfast_kv::durable::create_dir(dir)?;
+        if let Err(error) = disable_copy_on_write(dir) {
+            tracing::warn!(path = %dir.display(), %error, "cannot turn off copy-on-write: segments may take twice their space");
+        }
         Ok(Self {
             dir: dir.to_owned(),
             open: Mutex::new(LruCache::new(OPEN_SEGMENTS)),
@@ -118,6 +127,18 @@ impl FsDisk {
         self.removals.fetch_add(1, Ordering::Relaxed);
         open.pop(&segment);
     }
+}
+
+/// On btrfs, new files in `dir` are overwritten in place from now on. With copy-on-write, btrfs keeps a reserved extent as
+/// long as any part of it is in use, beside the copies of the other parts. Records have their own checksums.
+fn disable_copy_on_write(dir: &Path) -> io::Result<()> {
+    let dir = File::open(dir)?;
+    if fstatfs(&dir)?.f_type as u32 == BTRFS_SUPER_MAGIC {
+        // btrfs refuses the flag together with those for compression.
+        let others = ioctl_getflags(&dir)? - IFlags::COMPRESSED - IFlags::from_bits_retain(FS_NOCOMP_FL);
+        ioctl_setflags(&dir, others | IFlags::NOCOW)?;
+    }
+    Ok(())
 }
 
 fn is_aligned(part: &[u8]) -> bool {

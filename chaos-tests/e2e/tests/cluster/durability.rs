@@ -2,8 +2,10 @@
 
 use crate::{
     admin::{curl, json},
-    common::{cluster::Cluster, eventually, noise},
+    common::{cluster::Cluster, eventually, mounted::Image, noise, possible, succeeds},
 };
+use rustix::fs::{IFlags, ioctl_getflags};
+use std::fs::{self, File};
 
 #[test]
 fn the_estimate_follows_settings_rebuilds_and_damage() {
@@ -35,4 +37,29 @@ fn the_estimate_follows_settings_rebuilds_and_damage() {
         now["sources"]["rate"] == "measured" && now["damage"] == serde_json::json!([])
     });
     assert!(cluster.order(&["durability"]).contains("rate      measured"));
+}
+
+#[test]
+fn subvolumes_of_one_btrfs_are_one_disk_and_segments_are_not_copied_on_write() {
+    let dir = tempfile::tempdir().unwrap();
+    let root = dir.path().join("c");
+    let Some(image) = possible("making a disk", Image::btrfs(root.clone(), 2048)) else { return };
+    // Some kernels lack btrfs, so this is no failure in CI.
+    let Some(_mounted) = image.mount() else { return println!("skipped: cannot mount btrfs") };
+    fs::write(root.join(".holdfast-local-cluster"), "").unwrap();
+    let disks = ["storage-1", "storage-2", "storage-3"].map(|host| root.join(host).join("disk-1"));
+    for disk in &disks {
+        fs::create_dir(disk.parent().unwrap()).unwrap();
+        assert!(succeeds("btrfs", &["subvolume", "create", disk.to_str().unwrap()]));
+    }
+    let cluster =
+        Cluster::up(&root, &["--meta", "1", "--storage", "3", "--gateways", "1", "--profile", "2+1"]);
+    cluster.until_healthy();
+    assert_eq!(cluster.status()["capacity"]["raw_total"], 2u64 << 30);
+    assert_eq!(json(&cluster, &["durability"])["sources"]["layout"], "measured");
+
+    cluster.client(0).create_bucket("box");
+    cluster.client(0).put("/box/object", &noise(1, 100_000));
+    let segment = File::open(disks[0].join("segments/segment-00000000")).unwrap();
+    assert!(ioctl_getflags(segment).unwrap().contains(IFlags::NOCOW));
 }

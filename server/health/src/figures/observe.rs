@@ -29,11 +29,33 @@ fn hours(ms: u64) -> f64 {
     ms as f64 / HOUR_MS as f64
 }
 
-/// Devices of one host that share a file system are one disk.
+/// What fails as a whole: devices of one host that share hardware, or else a file system, or else one device.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Disk {
+    Hardware(u64),
     FileSystem(u64),
     Device(DeviceId),
+}
+
+/// Finds each device's [`Disk`]. The disks of a file system that spans several count as one.
+fn disk_finder(facts: &Facts, live: &Liveness<'_>) -> impl Fn(DeviceId) -> Disk {
+    let root = |joined: &BTreeMap<u64, u64>, mut disk| {
+        while let Some(lower) = joined.get(&disk) {
+            disk = *lower;
+        }
+        disk
+    };
+    let mut joined = BTreeMap::new();
+    let beats = facts.topology.devices.iter().filter_map(|(id, _)| live.beat(*id));
+    for pair in beats.flat_map(|beat| beat.disks.windows(2)) {
+        let (a, b) = (root(&joined, pair[0]), root(&joined, pair[1]));
+        joined.extend((a != b).then_some((a.max(b), a.min(b))));
+    }
+    move |id| match live.beat(id).map(|beat| (beat.disks.first(), beat.file_system)) {
+        Some((Some(disk), _)) => Disk::Hardware(root(&joined, *disk)),
+        Some((None, 0)) | None => Disk::Device(id),
+        Some((None, file_system)) => Disk::FileSystem(file_system),
+    }
 }
 
 impl Figures {
@@ -58,11 +80,15 @@ impl Figures {
             facts.topology.pools().map(|pool| pool_figures(facts, &live, &pool, packs, detect_hours));
         let first = pools.next()?;
         let (rate, rate_source) = rebuild_rate(facts, &reports, first.profile.data());
-        let measured = ["profile", "layout", "hosts", "groups", "voters", "live", "backup"]
-            .map(|name| (name, Source::Measured));
+        let in_use = facts.topology.devices.iter().filter(|(_, device)| !device.duty.is_gone());
+        let is_unknown = |id: &DeviceId| live.beat(*id).is_some_and(|beat| beat.disks.is_empty());
+        let unknown_disks: Vec<DeviceId> = in_use.map(|(id, _)| *id).filter(is_unknown).collect();
+        let layout = if unknown_disks.is_empty() { Source::Measured } else { Source::Assumed };
+        let measured =
+            ["profile", "hosts", "groups", "voters", "live", "backup"].map(|name| (name, Source::Measured));
         let assumed = ["afr", "host_afr", "latent", "replace", "packs", "backup_nines"]
             .map(|name| (name, Source::Assumed));
-        let found = [("detect", detect), ("scrub", scrub), ("rate", rate_source)];
+        let found = [("detect", detect), ("scrub", scrub), ("rate", rate_source), ("layout", layout)];
         Some(Self {
             first,
             others: pools.collect(),
@@ -83,6 +109,7 @@ impl Figures {
             is_refilling: live.refill_progress().groups_left > 0,
             all_hosts: facts.topology.hosts.iter().filter(|(_, host)| !host.revoked).count(),
             survives_a_zone: backup::survives_a_zone(facts),
+            unknown_disks,
             backup: None,
             backup_nines: None,
             sources: measured.into_iter().chain(assumed).chain(found).collect(),
@@ -146,10 +173,7 @@ fn pool_figures(
     detect_hours: f64,
 ) -> PoolFigures {
     let topology = &facts.topology;
-    let disk = |id: DeviceId| {
-        let shared = live.beat(id).map(|beat| beat.file_system).filter(|file_system| *file_system != 0);
-        shared.map_or(Disk::Device(id), Disk::FileSystem)
-    };
+    let disk = disk_finder(facts, live);
     let places: BTreeMap<_, _> =
         topology.devices.iter().map(|(id, device)| (*id, (device.host, disk(*id)))).collect();
     let intact = |devices: &[DeviceId], missing: u32, needed| {

@@ -139,11 +139,16 @@ impl Figures {
         let (on_host, on_disk) = (most(pool, Stripe::most_on_a_host), most(pool, Stripe::most_on_a_disk));
         let falls_short = self.backup.is_none() || self.steady_nines() < TARGET_NINES;
         let low = falls_short && object_nines < TARGET_NINES;
+        let unknown = crate::some_of(self.unknown_disks.iter().map(ToString::to_string));
         let all = [
             (self.damage().len() > usize::from(self.is_refilling), "Repair the current damage: see `holdfast status`.".to_owned()),
             (self.rebuild_paused, "The rebuild is paused. Run `holdfast job resume rebuild`.".to_owned()),
             (self.scrub_paused, "The scrub is paused. Run `holdfast job resume scrub`.".to_owned()),
-            (on_disk > 1, format!("{on_disk} shards of a pack share one file system. Give each device its own disk.")),
+            (on_disk > 1, format!("{on_disk} shards of a pack share one disk. Give each device its own disk.")),
+            (
+                !self.unknown_disks.is_empty(),
+                format!("The disks of these devices are unknown: {unknown}. The estimate assumes that different file systems are on different disks."),
+            ),
             (
                 on_host > pool.profile.parity(),
                 "Losing one host would lose data. Spread the pool over more hosts, with the failure domain `node`.".to_owned(),

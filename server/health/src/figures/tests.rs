@@ -36,7 +36,7 @@ fn the_layout_decides() {
     let report = what_if(&one_host, &[]);
     assert!((report.object_nines - 3.0).abs() < 0.01 && report.line().contains("losing one host"));
     assert_eq!(what_if(&one_host, &["host_afr=0", "latent=0"]).object_nines.floor(), 10.0);
-    beats(&mut one_host).for_each(|beat| beat.file_system = 7);
+    beats(&mut one_host).for_each(|beat| beat.disks = vec![7]);
     assert!(what_if(&one_host, &[]).object_nines < 2.0);
 
     let (tight, roomy) = (filled(3, 2, FailureDomain::Node), filled(3, 3, FailureDomain::Node));
@@ -45,6 +45,22 @@ fn the_layout_decides() {
     assert_eq!((tight.window_hours.round(), roomy.window_hours.round()), (30.0, 6.0));
     assert!((5.0..8.0).contains(&roomy.object_nines) && roomy.nines_when_full < roomy.nines);
     assert!(wide.nines > 11.0 && wide.advice.is_empty(), "{wide:?}");
+}
+
+#[test]
+fn devices_that_share_any_disk_fail_together_and_unknown_disks_are_named() {
+    let report = |change: fn(&mut DeviceBeat, u64)| {
+        let mut facts = filled(1, 6, FailureDomain::Device);
+        beats(&mut facts).zip(1..).for_each(|(beat, n)| change(beat, n));
+        let report = what_if(&facts, &[]);
+        let is_named = report.text().contains("are unknown: 10, 11,");
+        assert_eq!(is_named, report.sources["layout"] == Source::Assumed);
+        (report.most_shards_on_a_disk, is_named)
+    };
+    assert_eq!(report(|beat, n| (beat.file_system, beat.disks) = (n, vec![n])), (1, false));
+    assert_eq!(report(|beat, n| (beat.file_system, beat.disks) = (n, vec![n % 2])), (3, false));
+    assert_eq!(report(|beat, n| (beat.file_system, beat.disks) = (n, vec![n + 1, n])), (6, false));
+    assert_eq!(report(|beat, n| (beat.file_system, beat.disks) = (1 + n % 3, vec![])), (2, true));
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! What a host keeps knowing of the others: who they are, where they are, and how they are.
 
 use super::storage::{Seen, Shelf};
-use crate::monitor::{Monitor, file_system_id};
+use crate::monitor::{Monitor, machine_wide_id};
 use bytes::Bytes;
 use holdfast_core::{
     buffer::BufferPool,
@@ -286,13 +286,15 @@ fn done_by(upkeep: &Upkeep) -> JobBytes {
 /// Waits for no write, or a slow disk would look like one that is down.
 fn beat_of(device: &Device, median_slowness: u32) -> DeviceBeat {
     let space = device.space().ok();
-    let scrub = device.scrub();
+    let (scrub, backing) = (device.scrub(), device.backing());
     DeviceBeat {
         device: device.slot().0,
         incarnation: device.incarnation().as_bytes().to_vec(),
         total: space.map_or(0, |space| space.total),
         free: space.map_or(0, |space| space.free),
-        file_system: device.file_system().map_or(0, file_system_id),
+        file_system: backing.file_system.map_or(0, machine_wide_id),
+        disks: backing.disks.iter().copied().map(machine_wide_id).collect(),
+        is_dataset: backing.is_dataset,
         reserve: space.map_or(0, |space| Device::reserve_of(space.total)),
         live: device.live_bytes(),
         shards: device.shards(),
