@@ -43,6 +43,10 @@ impl Maintenance {
         let (turns, mut tasks) = (watch::Sender::new(BTreeSet::new()), JoinSet::new());
         // When each running pass began; and when each finished one ended, with the pause that follows it.
         let (mut started, mut passed) = (BTreeMap::new(), BTreeMap::<PgId, (Instant, Duration)>::new());
+        if !self.moving_groups().is_empty() {
+            // A host that has just started does not know yet which jobs are paused.
+            self.clone().follow_settings().await?;
+        }
         loop {
             let mut moving = self.moving_groups();
             if moving.is_empty() {

@@ -1,4 +1,4 @@
-//! The devices' space, from their heartbeats. The leader, the health model and the admin commands all judge by it.
+//! The devices' space and disks, from their heartbeats. The leader, the health model and the admin commands all judge by them.
 
 use holdfast_core::ids::DeviceId;
 use holdfast_meta_raft_machine::ask::Topology;
@@ -34,4 +34,26 @@ pub fn disk_spaces(topology: &Topology, devices: &[DeviceHealth]) -> Spaces {
         }
     }
     spaces
+}
+
+/// The disk below each device, or else its file system, where either is known. The disks of a file system that spans
+/// several count as one.
+pub fn disks_of_devices(devices: &[DeviceHealth]) -> BTreeMap<DeviceId, u64> {
+    let root = |joined: &BTreeMap<u64, u64>, mut disk| {
+        while let Some(lower) = joined.get(&disk) {
+            disk = *lower;
+        }
+        disk
+    };
+    let beats = devices.iter().filter_map(|health| health.beat.as_ref());
+    let mut joined = BTreeMap::new();
+    for pair in beats.clone().flat_map(|beat| beat.disks.windows(2)) {
+        let (a, b) = (root(&joined, pair[0]), root(&joined, pair[1]));
+        joined.extend((a != b).then_some((a.max(b), a.min(b))));
+    }
+    let disk = |beat: &DeviceBeat| match beat.disks.first() {
+        Some(disk) => Some(root(&joined, *disk)),
+        None => Some(beat.file_system).filter(|file_system| *file_system != 0),
+    };
+    beats.filter_map(|beat| Some((DeviceId(beat.device), disk(beat)?))).collect()
 }

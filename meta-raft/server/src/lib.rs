@@ -41,7 +41,7 @@ pub use beats::Beats;
 pub use callers::check_caller;
 pub use changes::BucketChange;
 pub use collector::{Collector, CollectorConfig};
-pub use disk_space::disk_spaces;
+pub use disk_space::{disk_spaces, disks_of_devices};
 pub use driver::{GroupStatus, NoPeers, Peers};
 pub use meta::Meta;
 pub use metrics::MetaMetrics;

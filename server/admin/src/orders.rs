@@ -21,6 +21,7 @@ use holdfast_meta_raft_machine::{
     records::{ClassPool, Device, Duty, Host, Job, Pool, PoolSpec, Settings},
 };
 use holdfast_meta_raft_planner::{default_groups, layouts::Hardware};
+use holdfast_meta_raft_server::disks_of_devices;
 use holdfast_net::{Remote, Target};
 use holdfast_proto as proto;
 use holdfast_proto::call::Method;
@@ -290,11 +291,7 @@ impl Cluster {
             );
         }
         let devices = self.topology.devices_of(on.as_deref());
-        let health = self.health().await?;
-        let beats = health.devices.iter().filter_map(|device| device.beat.as_ref());
-        let disks =
-            beats.filter(|beat| beat.file_system != 0).map(|beat| (DeviceId(beat.device), beat.file_system));
-        let hardware = Hardware { devices: &devices, disks: disks.collect() };
+        let hardware = Hardware { devices: &devices, disks: disks_of_devices(&self.health().await?.devices) };
         let layout = hardware
             .default_layout(*profile, *domain)
             .map_err(|error| AdminError::new(Code::LayoutImpossible, error.to_string()))?;

@@ -44,8 +44,12 @@ fn subvolumes_of_one_btrfs_are_one_disk_and_segments_are_not_copied_on_write() {
     let dir = tempfile::tempdir().unwrap();
     let root = dir.path().join("c");
     let Some(image) = possible("making a disk", Image::btrfs(root.clone(), 2048)) else { return };
-    // Some kernels lack btrfs, so this is no failure in CI.
-    let Some(_mounted) = image.mount() else { return println!("skipped: cannot mount btrfs") };
+    // Mounting loads the kernel's module, if there is one.
+    let mounted = image.mount();
+    if !fs::read_to_string("/proc/filesystems").unwrap().contains("btrfs") {
+        return eprintln!("SKIPPED: this kernel has no btrfs");
+    }
+    let Some(_mounted) = possible("mounting btrfs", mounted) else { return };
     fs::write(root.join(".holdfast-local-cluster"), "").unwrap();
     let disks = ["storage-1", "storage-2", "storage-3"].map(|host| root.join(host).join("disk-1"));
     for disk in &disks {

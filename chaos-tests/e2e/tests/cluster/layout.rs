@@ -19,7 +19,8 @@ fn start(root: &Path, hosts: &[(&str, &str, usize)]) -> (Operator, Vec<Host>) {
     let mut started: Vec<Host> = Vec::new();
     for (&(roles, rack, disks), number) in hosts.iter().zip(1..) {
         let mut host = Host::new(root, &format!("h{number}"), "");
-        let mut settings = host.membership(roles, rack, &host.listen) + "metrics = '127.0.0.1:0'\nout_after = '3s'\n";
+        let mut settings =
+            host.membership(roles, rack, &host.listen) + "metrics = '127.0.0.1:0'\nout_after = '3s'\n";
         if roles.contains("gateway") {
             settings += &format!("s3 = '{}'\nsync = '127.0.0.1:0'\nread_cache = '0'\n", host.s3);
         }
@@ -60,7 +61,12 @@ fn has_code(status: &Value, code: &str) -> bool {
 }
 
 fn device_of<'a>(status: &'a Value, host: &str) -> &'a Value {
-    status["devices"].as_array().into_iter().flatten().find(|device| device["host"] == host).expect("a device")
+    status["devices"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .find(|device| device["host"] == host)
+        .expect("a device")
 }
 
 const FOUR_HOSTS: [(&str, &str, usize); 4] =
@@ -76,7 +82,8 @@ fn a_host_is_rebuilt_or_drained_only_if_its_data_fits() {
     };
     let Some(_mounts) = disks.iter().map(mount).collect::<Option<Vec<_>>>() else { return };
     let (operator, mut hosts) = start(root.path(), &FOUR_HOSTS);
-    let client = fill(&operator, &mut hosts, &["--profile", "2+1", "--domain", "node", "--groups", "16"], 160);
+    let client =
+        fill(&operator, &mut hosts, &["--profile", "2+1", "--domain", "node", "--groups", "16"], 160);
     // Each disk has 30 MB of shards, and would need 10 more. Other files leave it 6.
     let ballast = disks.each_ref().map(|disk| {
         let stat = rustix::fs::statvfs(disk).expect("a file system");
@@ -93,13 +100,19 @@ fn a_host_is_rebuilt_or_drained_only_if_its_data_fits() {
     }
 
     hosts[3].stop();
-    operator.until("a held rebuild", |status| has_code(status, "rebuild_held") && has_code(status, "host_down"));
+    operator
+        .until("a held rebuild", |status| has_code(status, "rebuild_held") && has_code(status, "host_down"));
     client.put("/box/meanwhile", &noise(0, 100_000));
     let status = operator.json(&["status"]);
-    assert_eq!((&device_of(&status, "h4")["duty"], &status["groups"]["moving"]), (&"serving".into(), &0.into()));
+    assert_eq!(
+        (&device_of(&status, "h4")["duty"], &status["groups"]["moving"]),
+        (&"serving".into(), &0.into())
+    );
 
     ballast.iter().for_each(|path| fs::remove_file(path).expect("the file is removed"));
-    operator.until("the rebuild", |status| device_of(status, "h4")["empty"] == true && status["groups"]["clean"] == 16);
+    operator.until("the rebuild", |status| {
+        device_of(status, "h4")["empty"] == true && status["groups"]["clean"] == 16
+    });
     assert_intact(&client, 160);
 }
 
@@ -132,7 +145,9 @@ fn a_returning_host_keeps_its_slots_and_its_last_copies_are_not_removed() {
     }
 
     hosts[2..].iter_mut().for_each(|host| host.start(&[]));
-    operator.until("clean groups", |status| status["groups"]["clean"] == 4 && device_of(status, "h4")["groups"] == 3);
+    operator.until("clean groups", |status| {
+        status["groups"]["clean"] == 4 && device_of(status, "h4")["groups"] == 3
+    });
     assert_eq!(table(), before);
     assert_intact(&client, 24);
 }
@@ -140,7 +155,8 @@ fn a_returning_host_keeps_its_slots_and_its_last_copies_are_not_removed() {
 #[test]
 fn either_of_two_sites_can_be_lost_and_the_witness_does_not_lead() {
     let root = tempfile::tempdir().expect("a temporary directory");
-    let (operator, mut hosts) = start(root.path(), &[(ALL_ROLES, "a/r", 3), (ALL_ROLES, "b/r", 3), ("meta", "w/r", 0)]);
+    let (operator, mut hosts) =
+        start(root.path(), &[(ALL_ROLES, "a/r", 3), (ALL_ROLES, "b/r", 3), ("meta", "w/r", 0)]);
     fill(&operator, &mut hosts, &["--domain", "zone", "--groups", "4"], 4);
     let status = operator.json(&["status"]);
     assert_eq!((&status["profile"], &status["hosts_may_be_down"]), (&"2+4".into(), &1.into()));

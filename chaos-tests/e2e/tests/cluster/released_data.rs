@@ -207,11 +207,14 @@ fn check_cluster(version: u32) {
 
 /// Whether every placement group rests, and has shards on every host.
 fn is_spread(order: impl Fn(&[&str]) -> String) -> bool {
-    let [devices, groups] = ["device", "pg"]
-        .map(|what| serde_json::from_str::<Vec<serde_json::Value>>(&order(&[what, "list", "--json"])).expect("a list"));
+    let [devices, groups] = ["device", "pg"].map(|what| {
+        serde_json::from_str::<Vec<serde_json::Value>>(&order(&[what, "list", "--json"])).expect("a list")
+    });
     groups.iter().all(|group| {
         let shards = group["devices"].as_array().expect("a list");
-        let is_used = |host: &serde_json::Value| devices.iter().any(|of| of["host"] == *host && shards.contains(&of["device"]));
+        let is_used = |host: &serde_json::Value| {
+            devices.iter().any(|of| of["host"] == *host && shards.contains(&of["device"]))
+        };
         group["state"] == "clean" && devices.iter().all(|device| is_used(&device["host"]))
     })
 }

@@ -17,6 +17,7 @@ use holdfast_meta_raft_planner::{
     },
     room::{held_rebuild, missing_room},
 };
+use holdfast_meta_raft_server::disks_of_devices;
 use holdfast_proto::{DeviceBeat, HostFacts};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -29,34 +30,8 @@ fn hours(ms: u64) -> f64 {
     ms as f64 / HOUR_MS as f64
 }
 
-/// What fails as a whole: devices of one host that share hardware, or else a file system, or else one device.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Disk {
-    Hardware(u64),
-    FileSystem(u64),
-    Device(DeviceId),
-}
-
-/// Finds each device's [`Disk`]. The disks of a file system that spans several count as one.
-fn disk_finder(facts: &Facts, live: &Liveness<'_>) -> impl Fn(DeviceId) -> Disk {
-    let root = |joined: &BTreeMap<u64, u64>, mut disk| {
-        while let Some(lower) = joined.get(&disk) {
-            disk = *lower;
-        }
-        disk
-    };
-    let mut joined = BTreeMap::new();
-    let beats = facts.topology.devices.iter().filter_map(|(id, _)| live.beat(*id));
-    for pair in beats.flat_map(|beat| beat.disks.windows(2)) {
-        let (a, b) = (root(&joined, pair[0]), root(&joined, pair[1]));
-        joined.extend((a != b).then_some((a.max(b), a.min(b))));
-    }
-    move |id| match live.beat(id).map(|beat| (beat.disks.first(), beat.file_system)) {
-        Some((Some(disk), _)) => Disk::Hardware(root(&joined, *disk)),
-        Some((None, 0)) | None => Disk::Device(id),
-        Some((None, file_system)) => Disk::FileSystem(file_system),
-    }
-}
+/// What fails as a whole: a disk, or a device of which no disk is known.
+type Disk = Result<u64, DeviceId>;
 
 impl Figures {
     /// The figures of a cluster that has a pool. `packs` are the most endangered of its degraded packs.
@@ -173,7 +148,8 @@ fn pool_figures(
     detect_hours: f64,
 ) -> PoolFigures {
     let topology = &facts.topology;
-    let disk = disk_finder(facts, live);
+    let known_disks = disks_of_devices(&facts.heartbeats.devices);
+    let disk = |id: DeviceId| known_disks.get(&id).copied().ok_or(id);
     let places: BTreeMap<_, _> =
         topology.devices.iter().map(|(id, device)| (*id, (device.host, disk(*id)))).collect();
     let intact = |devices: &[DeviceId], missing: u32, needed| {

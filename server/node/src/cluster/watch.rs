@@ -226,7 +226,8 @@ impl Watch {
         let topology = self.seen.load();
         let zone = |id: HostId| topology.host(id).map(|host| &host.place.zone);
         let (hosts, own) = (self.hosts(), zone(self.host));
-        let others: Vec<&Remote> = hosts.iter().filter(|(id, _)| zone(**id) != own).map(|(_, remote)| remote).collect();
+        let others: Vec<&Remote> =
+            hosts.iter().filter(|(id, _)| zone(**id) != own).map(|(_, remote)| remote).collect();
         if let Some(remote) = others.get(rand::random::<u32>() as usize % others.len().max(1)) {
             probe(Remote::clone(remote));
         }
@@ -269,7 +270,8 @@ impl Watch {
 fn probe(remote: Remote) {
     tokio::spawn(async move {
         // Any answer is a sign of life, a refusal too.
-        let _alive = remote.call(Method::ListDevices(proto::ListDevices::default()), Bytes::new(), PROBE).await;
+        let _alive =
+            remote.call(Method::ListDevices(proto::ListDevices::default()), Bytes::new(), PROBE).await;
     });
 }
 

@@ -11,7 +11,11 @@ fn moving(version: u32) -> Machine {
     machine.run(0, Command::RaiseClusterVersion { version });
     (0..2).for_each(|key| machine.happen(Event::Put { key, chunks: vec![key] }));
     for id in [5, 9] {
-        let device = DeviceSpec { incarnation: Incarnation([9; 16]), place: "z/r/n".parse().expect("a place"), weight: 1 };
+        let device = DeviceSpec {
+            incarnation: Incarnation([9; 16]),
+            place: "z/r/n".parse().expect("a place"),
+            weight: 1,
+        };
         machine.run(0, Command::PutDevice { id: DeviceId(id), device });
     }
     assert_eq!(machine.run(0, reassign(1, 9)), Outcome::Done);
@@ -19,7 +23,11 @@ fn moving(version: u32) -> Machine {
 }
 
 fn reassign(epoch: u64, last: u32) -> Command {
-    Command::ReassignPg { pg: PgId(0), epoch: Epoch(epoch), devices: [0, 1, 2, 3, 4, last].map(DeviceId).into() }
+    Command::ReassignPg {
+        pg: PgId(0),
+        epoch: Epoch(epoch),
+        devices: [0, 1, 2, 3, 4, last].map(DeviceId).into(),
+    }
 }
 
 fn place(pack: PackId, from: u64, to: u64) -> Command {
