@@ -51,10 +51,17 @@ struct Inner {
     pool: BufferPool,
     connection: tokio::sync::Mutex<Slot>,
     in_flight: Arc<Semaphore>,
-    /// The last attempt to reach it failed.
-    down: AtomicBool,
+    contact: Arc<Contact>,
     /// Threads outside of the runtime tell things too.
     runtime: Handle,
+}
+
+#[derive(Default)]
+struct Contact {
+    /// The last attempt to reach it failed.
+    down: AtomicBool,
+    /// Counts the frames that came from it.
+    heard: AtomicU64,
 }
 
 #[derive(Default)]
@@ -157,7 +164,7 @@ impl Remote {
             pool,
             connection: tokio::sync::Mutex::default(),
             in_flight: Arc::new(Semaphore::new(IN_FLIGHT_KIB)),
-            down: AtomicBool::new(false),
+            contact: Arc::default(),
             runtime: Handle::current(),
         };
         Self { inner: Arc::new(inner) }
@@ -169,7 +176,7 @@ impl Remote {
 
     /// Whether the last attempt to reach it failed.
     pub fn is_down(&self) -> bool {
-        self.inner.down.load(Ordering::Acquire)
+        self.inner.contact.down.load(Ordering::Acquire)
     }
 
     /// Calls, and waits for the answer.
@@ -183,6 +190,18 @@ impl Remote {
         patience: Duration,
     ) -> Result<(reply::Result, Bytes), NetError> {
         self.start(method, payload, patience).await?.answer().await
+    }
+
+    /// Calls only to update [`Remote::is_down`]. Any answer is a sign of life, also a refusal or one to another call.
+    ///
+    /// A tunnel or proxy can stall while the connection stays open, so silence counts as down until something arrives.
+    pub async fn probe(&self, method: Method, patience: Duration) {
+        let contact = &self.inner.contact;
+        let before = contact.heard.load(Ordering::Acquire);
+        let answer = self.call(method, Bytes::new(), patience).await;
+        if matches!(answer, Err(NetError::Deadline(_))) && contact.heard.load(Ordering::Acquire) == before {
+            contact.down.store(true, Ordering::Release);
+        }
     }
 
     /// Sends a call. Calls arrive in the order in which this returned.
@@ -270,7 +289,7 @@ impl Remote {
         match connected.await {
             Ok(connection) => {
                 *slot = Slot { open: Some(connection.clone()), ..Slot::default() };
-                self.inner.down.store(false, Ordering::Release);
+                self.inner.contact.down.store(false, Ordering::Release);
                 Ok(connection)
             }
             Err(reason) => {
@@ -282,7 +301,7 @@ impl Remote {
                 slot.reason.clone_from(&reason);
                 slot.failures += 1;
                 slot.retry_at = Some(Instant::now() + pause);
-                self.inner.down.store(true, Ordering::Release);
+                self.inner.contact.down.store(true, Ordering::Release);
                 Err(unreachable(reason))
             }
         }
@@ -290,7 +309,7 @@ impl Remote {
 
     async fn connect(&self, lookup: &mut Lookup) -> Result<Arc<Connection>, String> {
         let inner = &self.inner;
-        let addresses = lookup.resolve(&inner.address, &inner.down).await?;
+        let addresses = lookup.resolve(&inner.address, &inner.contact.down).await?;
         let replaced = inner.tls.until_replaced();
         let (source, sink) = dial::first_to_answer(&inner.tls, inner.target, addresses).await?;
         let (frames, outgoing) = mpsc::channel(QUEUE);
@@ -303,7 +322,7 @@ impl Remote {
         });
         // The tasks do not keep the connection: it owns the way to the writer, which ends when nobody can send any more.
         let (reading, writing) = (Arc::downgrade(&connection), Arc::downgrade(&connection));
-        let pool = self.inner.pool.clone();
+        let (pool, contact) = (inner.pool.clone(), inner.contact.clone());
         let ended = Arc::new(Notify::new());
         let end = ended.clone();
         let reader = tokio::spawn(async move {
@@ -318,6 +337,8 @@ impl Remote {
                 let (Ok(reply), Some(connection)) = (Reply::decode(frame.head), reading.upgrade()) else {
                     break;
                 };
+                contact.heard.fetch_add(1, Ordering::Release);
+                contact.down.store(false, Ordering::Release);
                 if let Some(waiting) = connection.waiting().remove(&frame.call) {
                     // Whoever asked may have gone.
                     let _gone = waiting.send((reply, frame.payload));

@@ -239,6 +239,29 @@ async fn what_cannot_be_reached_fails_at_once_and_is_tried_again_later() {
 }
 
 #[tokio::test]
+async fn a_stalled_relay_counts_as_down_until_an_answer_arrives() {
+    let authority = authority::make("c").expect("an authority");
+    let (address, _echo) = start(&authority, 7, Role::Storage).await;
+    let relay = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("a port");
+    let relay_address = relay.local_addr().expect("an address").to_string();
+    let peer = remote(tls(&authority, 3, Role::Gateway), Target::Host(HostId(7)), &relay_address);
+    let probe = |patience| peer.probe(Method::ReadShard(ReadShard::default()), patience);
+    let mut relaying = Box::pin(async {
+        let (mut near, _) = relay.accept().await.expect("a caller");
+        let mut far = tokio::net::TcpStream::connect(address).await.expect("a server");
+        tokio::io::copy_bidirectional(&mut near, &mut far).await
+    });
+    for _ in 0..2 {
+        tokio::select! {
+            ended = &mut relaying => panic!("the connection ended: {ended:?}"),
+            () = probe(PATIENCE) => assert!(!peer.is_down()),
+        }
+        probe(Duration::from_millis(50)).await;
+        assert!(peer.is_down());
+    }
+}
+
+#[tokio::test]
 async fn one_quic_transport_reaches_ipv4_and_ipv6() {
     if std::net::UdpSocket::bind("[::1]:0").is_err() {
         // This machine has no IPv6 loopback.

@@ -2,7 +2,6 @@
 
 use super::storage::{Seen, Shelf};
 use crate::monitor::{Monitor, machine_wide_id};
-use bytes::Bytes;
 use holdfast_core::{
     buffer::BufferPool,
     ids::{DeviceId, HostId, Incarnation},
@@ -32,8 +31,8 @@ use tokio::{
 /// How often a host says that it is alive, and looks at the others.
 const PACE: Duration = Duration::from_millis(500);
 
-/// How long a host that could not be reached may take to answer.
-const PROBE: Duration = Duration::from_secs(2);
+/// A host that is silent for this long after a probe counts as unreachable.
+const PROBE: Duration = Duration::from_secs(5);
 
 /// A host's view of the others.
 pub struct Watch {
@@ -268,11 +267,7 @@ impl Watch {
 
 /// Calls a host in the background, which updates [`Remote::is_down`].
 fn probe(remote: Remote) {
-    tokio::spawn(async move {
-        // Any answer is a sign of life, a refusal too.
-        let _alive =
-            remote.call(Method::ListDevices(proto::ListDevices::default()), Bytes::new(), PROBE).await;
-    });
+    tokio::spawn(async move { remote.probe(Method::ListDevices(proto::ListDevices {}), PROBE).await });
 }
 
 fn done_by(upkeep: &Upkeep) -> JobBytes {
