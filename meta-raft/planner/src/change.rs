@@ -165,7 +165,7 @@ impl Table<'_> {
                 continue;
             }
             let back = self.origin(group, slot).map(|to| Step { group, slot, to });
-            let back = back.filter(|step| !self.devices[step.to].is_blocked() && self.allows(*step));
+            let back = back.filter(|step| self.allows(*step));
             if let Some(step) = back.or_else(|| self.best_step(group, slot, |to| to.free_slots > 0)) {
                 self.take(step, "it takes no data");
             }

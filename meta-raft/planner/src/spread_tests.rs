@@ -339,6 +339,37 @@ fn a_move_to_a_full_or_absent_device_goes_elsewhere() {
 }
 
 #[test]
+fn a_device_that_returns_full_gets_no_slots_and_the_plan_comes_to_rest() {
+    for fills_later in [false, true] {
+        let (mut topology, mut conditions) =
+            (cluster(hosts(8, 1), profile("4+2"), Node, 32), Conditions::default());
+        set_duty(&mut topology, 3, Duty::Out);
+        start(&mut topology, &conditions);
+        set_duty(&mut topology, 3, Duty::Serving);
+        if fills_later {
+            assert!(start(&mut topology, &conditions) > 0);
+        }
+        conditions.full.insert(DeviceId(300));
+        start(&mut topology, &conditions);
+        assert_eq!(start(&mut topology, &conditions), 0);
+        assert!(topology.pgs.iter().all(|(_, pg)| !pg.devices.contains(&DeviceId(300))));
+    }
+}
+
+#[test]
+fn targets_that_keep_filling_leave_generations_for_devices_that_fail() {
+    let mut topology = cluster(hosts(12, 1), profile("4+2"), Node, 1);
+    let host = u64::from(topology.pgs[0].1.devices[0].0 / 100);
+    set_duty(&mut topology, host, Duty::Out);
+    let mut conditions = Conditions::default();
+    for _ in 0..20 {
+        start(&mut topology, &conditions);
+        conditions.full = [topology.pgs[0].1.devices[0]].into();
+    }
+    assert_eq!(topology.pgs[0].1.older.len(), 6);
+}
+
+#[test]
 fn partitions_together_fill_the_disks_evenly() {
     // As in the largest clusters, a disk has three or four slots in each partition.
     let (devices, profile) = (hosts(20, 12), profile("8+4"));

@@ -20,6 +20,9 @@ use std::{
 /// One slot, in the fixed-point unit of shares.
 pub(super) const SLOT: i64 = 1 << 20;
 
+/// The last generations of a group's record are kept for replacing devices that are gone.
+const GENERATIONS_FOR_FAILURES: usize = 2;
+
 fn is_removed(id: &DeviceId, devices: &BTreeMap<DeviceId, Device>) -> bool {
     devices.get(id).is_some_and(|device| device.duty == Duty::Removed)
 }
@@ -179,10 +182,16 @@ impl<'a> Table<'a> {
 
     /// Whether a slot is moving to another device, and the group's record can take a change of that.
     pub fn may_retarget(&self, group: usize, slot: usize) -> bool {
-        let pg = self.groups[group].pg;
+        let Group { pg, before, .. } = &self.groups[group];
+        let differs = |devices: &[DeviceId]| devices.get(slot).is_some_and(|id| *id != pg.devices[slot]);
+        // A slot that went back to its first device waits only for the few packs that had left it.
+        let is_stuck_on_the_way_back = || {
+            self.devices[before[slot]].is_full
+                && pg.older.iter().chain(&pg.previous).any(|earlier| differs(&earlier.devices))
+        };
         !self.has_old_hosts
-            && pg.older.len() < GENERATIONS_MAX
-            && pg.first_devices().get(slot).is_some_and(|first| *first != pg.devices[slot])
+            && pg.older.len() < GENERATIONS_MAX - GENERATIONS_FOR_FAILURES
+            && (differs(pg.first_devices()) || is_stuck_on_the_way_back())
     }
 
     /// The groups and slots for which [`Self::may_retarget`] holds.
@@ -195,11 +204,11 @@ impl<'a> Table<'a> {
         all.filter(|(group, slot)| self.may_retarget(*group, *slot)).collect()
     }
 
-    /// The serving device that had a slot when its group began to move, unless a disk was replaced since.
+    /// The serving device that had a slot when its group began to move, if it takes data and no disk was replaced since.
     pub fn origin(&self, group: usize, slot: usize) -> Option<usize> {
         let pg = Some(self.groups[group].pg).filter(|pg| pg.has_same_disks())?;
         let at = self.devices.binary_search_by_key(pg.first_devices().get(slot)?, |device| device.id).ok()?;
-        self.devices[at].share.filter(|_| !self.devices[at].is_absent).map(|_| at)
+        self.devices[at].share.filter(|_| !self.devices[at].is_blocked()).map(|_| at)
     }
 
     /// For each level at which a step changes the domain: the level, and the domains that the shard leaves and enters.
