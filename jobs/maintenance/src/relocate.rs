@@ -10,6 +10,7 @@ use holdfast_core::ids::{DeviceId, Epoch, PackId, PgId};
 use holdfast_gateway_pipeline::{BackupMode, REFILL_AT_ONCE, engine::EngineError};
 use holdfast_meta_raft_machine::{
     ask::Packs,
+    cluster_version::EVEN_SPREAD,
     command::{Command, Outcome, Request},
     records::{Job, Pack, Pg},
 };
@@ -108,12 +109,18 @@ impl Maintenance {
         let Some(pg) = &self.engine.shared.placement.pg(id) else { return Ok(true) };
         let mut after = None;
         let mut whole = true;
+        // Older clusters settle a group only when all packs have its latest epoch, even those that are in their place.
+        let compares_devices = self.engine.meta().has_version(EVEN_SPREAD).await?;
+        let is_behind = |pack: &Pack| match &pg.previous {
+            Some(previous) if !compares_devices => pack.epoch < previous.since,
+            _ => pg.is_behind(pack.epoch),
+        };
         loop {
             let page = self.engine.meta().ask(Packs { pg: Some(id), after, limit: PAGE }).await?;
             let shared = &self.engine.shared;
             let is_refilling = shared.backup_mode().await? == BackupMode::Refilling;
             let (in_backup, on_devices): (Vec<_>, Vec<_>) =
-                page.iter().filter(|(_, pack)| pg.is_behind(pack.epoch)).cloned().partition(|(_, pack)| {
+                page.iter().filter(|(_, pack)| is_behind(pack)).cloned().partition(|(_, pack)| {
                     is_refilling && shared.placement.are_removed(pg.devices_at(pack.epoch))
                 });
             for (pack_id, pack) in &on_devices {
