@@ -21,14 +21,13 @@ use holdfast_gateway_object::{PackBuilder, ReadSession, WriteOutcome, WriteSessi
 use holdfast_meta_raft_machine::{
     CLUSTER_VERSION,
     ask::{Backlog, Found},
-    audit::audit,
     command::{
         Command, Condition, LogEntry, NewContent, NewObject, NewPack, Outcome, PackChunk, Rejection, Request,
     },
     query,
     records::{Attributes, ChunkRef, Content, DeviceSpec, Duty, Etag, Pack, Pg, PoolSpec, SegmentRef},
 };
-use holdfast_meta_raft_planner::{change, first_table, lint};
+use holdfast_meta_raft_planner::{change, first_table};
 use holdfast_storage_node_store::{PutShard, ShardId, ShardStore, SimDisk, StoreConfig, WriteClass};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -36,6 +35,7 @@ use std::{
     time::Duration,
 };
 
+mod healing;
 mod upkeep;
 
 const BUCKET: BucketId = BucketId(1);
@@ -616,90 +616,6 @@ impl World {
             self.note(&format!("group {}: {}", one.pg, one.reason));
             self.report.returned += usize::from(pg.previous.is_some() && pg.first_devices() == one.devices);
             self.command(Command::ReassignPg { pg: one.pg, epoch: pg.epoch, devices: one.devices });
-        }
-    }
-
-    /// Faults have ended: everything becomes whole by itself.
-    fn converge(&mut self) {
-        self.note("faults end");
-        self.down.clear();
-        for (id, device) in query::devices(&self.state).expect("memory reads") {
-            if device.duty == Duty::Out {
-                self.set_duty(id, Duty::Serving);
-            }
-        }
-        for _ in 0..40 {
-            self.now_ms += 2 * GRACE_MS;
-            self.plan();
-            self.refresh(GATEWAY);
-            self.refresh(WORKER);
-            self.due_tasks(true);
-            self.relocate_all();
-            self.due_tasks(true);
-            self.repair_some();
-            self.due_tasks(true);
-            self.collect();
-            self.compact_some();
-            self.due_tasks(true);
-            for id in self.devices.keys().copied().collect::<Vec<_>>() {
-                self.reconcile(id);
-            }
-            self.due_tasks(true);
-            if self.report.violation.is_some() {
-                return;
-            }
-        }
-        self.check_whole();
-    }
-
-    fn check_whole(&mut self) {
-        self.report.healed += 1;
-        let backlog = self.backlog();
-        if backlog.degraded_packs + backlog.moving_packs != 0 {
-            return self.violate(format!("it does not become whole: {backlog:?}"));
-        }
-        let (devices, table) = (
-            query::devices(&self.state).expect("memory reads").into_iter().collect(),
-            query::pgs(&self.state).expect("memory reads"),
-        );
-        if let Some(breach) = lint(self.code.profile(), FailureDomain::Node, &devices, &table).pop() {
-            return self.violate(breach);
-        }
-        if let Some(left) = change(self.code.profile(), FailureDomain::Node, &devices, &table).changes.pop() {
-            return self.violate(format!("group {} does not come to rest: {}", left.pg, left.reason));
-        }
-        let mut expected: BTreeSet<(DeviceId, ShardId)> = BTreeSet::new();
-        for (id, _) in query::packs(&self.state, None, None, usize::MAX).expect("memory reads") {
-            let Some((_, pg)) = table.iter().find(|(group, _)| *group == id.pg()) else { continue };
-            let shards = pg.devices.iter().enumerate();
-            expected
-                .extend(shards.map(|(index, device)| (*device, ShardId { pack: id, index: index as u8 })));
-        }
-        let mut found = BTreeSet::new();
-        let mut damaged = Vec::new();
-        for (id, device) in &self.devices {
-            let store = device.store.as_ref().expect("devices are up");
-            for line in store.inventory(None, usize::MAX).expect("memory reads") {
-                found.insert((*id, line.id));
-                if store.verify(line.id).is_err() {
-                    damaged.push(line.id);
-                }
-            }
-        }
-        if !damaged.is_empty() {
-            return self.violate(format!("{} shards are damaged at the end", damaged.len()));
-        }
-        if let Some((device, shard)) = expected.difference(&found).next() {
-            return self.violate(format!("device {device} lacks {shard:?}"));
-        }
-        if let Some((device, shard)) = found.difference(&expected).next() {
-            return self.violate(format!("device {device} keeps {shard:?}, which belongs to nobody"));
-        }
-        for key in self.objects.keys().copied().collect::<Vec<_>>() {
-            self.check_object(key);
-        }
-        if let Err(mismatch) = audit(&self.state).expect("memory reads") {
-            self.violate(mismatch.0);
         }
     }
 }

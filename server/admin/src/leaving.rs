@@ -1,8 +1,9 @@
 //! Checks before devices are drained, removed or replaced. They ask `what-if`.
 
-use crate::{AdminError, Cluster, Code, error::fail, view::COUNTED};
+use crate::{AdminError, Cluster, Code, error::fail};
 use bytesize::ByteSize;
 use holdfast_core::ids::DeviceId;
+use holdfast_meta_raft_machine::records::Device;
 use holdfast_server_health::{Facts, impact::Loss};
 
 /// How devices leave.
@@ -30,20 +31,12 @@ impl Cluster {
         }
         let mut facts = self.facts().await?;
         let impact = self.impact(&mut facts, &loss).await?;
-        if how != Leaving::Drain && self.has_last_copies(&facts, &loss).await? {
-            return fail(
-                Code::Conflict,
-                format!(
-                    "{name} has the last copies of some data, which would be lost with it. Bring back the devices that \
-                     are down, and wait for the rebuild: see \"holdfast status\". If the data is lost already, pass \
-                     --skip-checks"
-                ),
-            );
+        if how != Leaving::Drain {
+            self.check_last_copies(name, facts, &loss).await?;
         }
         // The rebuild of a device that is out has begun, whatever this command does.
-        let is_present = |(id, device): &(DeviceId, holdfast_meta_raft_machine::records::Device)| {
-            loss.devices.contains(id) && !device.duty.is_gone()
-        };
+        let is_present =
+            |(id, device): &(DeviceId, Device)| loss.devices.contains(id) && !device.duty.is_gone();
         if how != Leaving::Replacement
             && impact.missing_room > 0
             && self.topology.devices.iter().any(is_present)
@@ -60,13 +53,29 @@ impl Cluster {
         Ok(())
     }
 
-    /// Whether data that is unreadable after the loss has shards on the lost devices.
-    async fn has_last_copies(&self, after: &Facts, loss: &Loss) -> Result<bool, AdminError> {
-        let (has_groups, mut others) = (loss.is_in_unreadable_groups(after), after.liveness().unreachable());
-        if has_groups || after.packs.blocked == 0 {
-            return Ok(has_groups);
+    /// `loss` has been applied to `facts`.
+    async fn check_last_copies(&self, name: &str, mut facts: Facts, loss: &Loss) -> Result<(), AdminError> {
+        // The disks of devices that await their replacement can be pulled at any moment.
+        let mut awaited = Loss::default();
+        let replaceable = self.topology.devices.iter().filter(|(_, device)| device.replaceable);
+        awaited.devices.extend(replaceable.map(|(id, _)| *id));
+        if !awaited.devices.is_empty() {
+            self.impact(&mut facts, &awaited).await?;
         }
-        others.retain(|id| !loss.devices.contains(id));
-        Ok(Facts::count_packs(&self.metadata(), others, COUNTED).await?.blocked < after.packs.blocked)
+        let message = if facts.packs.blocked > 0 || loss.is_in_unreadable_groups(&facts) {
+            format!(
+                "{name} may have the last copies of some data, which is unreadable without it. Bring back the devices \
+                 that are down, finish other replacements, and wait for the rebuild: see \"holdfast status\". If the \
+                 data is lost already, pass --skip-checks"
+            )
+        } else if let Some(partition) = facts.partitions.silent.iter().next() {
+            format!(
+                "{name} may have the last copies of data in partition {partition}, which does not answer. Bring that \
+                 back first: see \"holdfast status\". To go on regardless, pass --skip-checks"
+            )
+        } else {
+            return Ok(());
+        };
+        fail(Code::Conflict, message)
     }
 }

@@ -291,7 +291,9 @@ impl Cluster {
             );
         }
         let devices = self.topology.devices_of(on.as_deref());
-        let hardware = Hardware { devices: &devices, disks: disks_of_devices(&self.health().await?.devices) };
+        // Without heartbeats, each device counts as a disk.
+        let disks = self.health().await.map(|health| disks_of_devices(&health.devices)).unwrap_or_default();
+        let hardware = Hardware { devices: &devices, disks };
         let layout = hardware
             .default_layout(*profile, *domain)
             .map_err(|error| AdminError::new(Code::LayoutImpossible, error.to_string()))?;

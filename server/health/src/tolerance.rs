@@ -67,7 +67,11 @@ fn of_data(
         let needed = topology.profile_of_group(*id).unwrap_or(pool.pool.profile).data();
         let generations =
             pg.older.iter().chain(&pg.previous).map(|earlier| &earlier.devices).chain([&pg.devices]);
-        generations.map(move |devices| losable(by_host(devices, hosts), needed, worst_spare))
+        generations.map(move |devices| {
+            // The shards that a pack lacks need not be those on the devices that are down.
+            let down = devices.iter().filter(|id| !hosts.contains_key(id)).count();
+            losable(by_host(devices, hosts), needed, worst_spare.saturating_sub(down))
+        })
     });
     let reads = reads.min().unwrap_or(0);
 
@@ -98,6 +102,15 @@ mod tests {
         tests::cluster,
     };
     use holdfast_core::topology::FailureDomain;
+
+    #[test]
+    fn missing_shards_and_devices_that_are_down_add_up() {
+        let mut facts = cluster(7, 1, "3+3", FailureDomain::Node);
+        facts.packs.worst_spare = Some(1);
+        assert_eq!(of_cluster(&facts, &facts.liveness()), 1);
+        facts.heartbeats.devices[0].stopped = true;
+        assert_eq!(of_cluster(&facts, &facts.liveness()), 0);
+    }
 
     #[test]
     fn what_if_agrees_for_every_set_of_hosts() {

@@ -126,7 +126,7 @@ fn a_returning_host_keeps_its_slots_and_its_last_copies_are_not_removed() {
         Vec::from_iter(groups.as_array().into_iter().flatten().map(|group| group["devices"].clone()))
     };
     let before = table();
-    // No pack can move, so the groups settle only if they go back.
+    // No pack can move, so the groups keep moving until the host is back.
     for job in ["rebuild", "rebalance"] {
         operator.order(&["job", "pause", job]);
     }
@@ -141,15 +141,38 @@ fn a_returning_host_keeps_its_slots_and_its_last_copies_are_not_removed() {
         &["device", "remove", &device, "--force"],
         &["device", "replace", &device],
     ] {
-        assert!(operator.refused(command).contains("has the last copies"), "{command:?}");
+        assert!(operator.refused(command).contains("the last copies"), "{command:?}");
     }
 
     hosts[2..].iter_mut().for_each(|host| host.start(&[]));
-    operator.until("clean groups", |status| {
-        status["groups"]["clean"] == 4 && device_of(status, "h4")["groups"] == 3
-    });
+    eventually("the groups go back", || table() == before);
+    // The metadata archive may have written packs meanwhile.
+    for job in ["rebuild", "rebalance"] {
+        operator.order(&["job", "resume", job]);
+    }
+    operator.until("clean groups", |status| status["groups"]["clean"] == 4);
     assert_eq!(table(), before);
     assert_intact(&client, 24);
+
+    operator.order(&["device", "replace", &device]);
+    let second = device_of(&operator.json(&["status"]), "h3")["device"].to_string();
+    assert!(operator.refused(&["device", "replace", &second]).contains("the last copies"));
+}
+
+#[test]
+fn last_copies_are_not_removed_one_disk_at_a_time() {
+    let root = tempfile::tempdir().expect("a temporary directory");
+    let (operator, mut hosts) =
+        start(root.path(), &[("meta,gateway", "z/r", 0), ("storage", "z/r", 2), ("storage", "z/r", 3)]);
+    let client = fill(&operator, &mut hosts, &["--profile", "2+3", "--domain", "device", "--groups", "1"], 0);
+    operator.order(&["job", "pause", "rebuild"]);
+    hosts[1].stop();
+    client.put("/box/0", &noise(0, OBJECT_BYTES));
+    hosts[2].stop();
+    hosts[1].start(&[]);
+    operator.until("unreadable packs", |status| has_code(status, "packs_unreadable"));
+    let device = device_of(&operator.json(&["status"]), "h3")["device"].to_string();
+    assert!(operator.refused(&["device", "remove", &device, "--force"]).contains("the last copies"));
 }
 
 #[test]
