@@ -339,7 +339,7 @@ fn read_response(reader: &mut impl BufRead, no_body: bool) -> io::Result<Respons
     match length {
         _ if no_body || status == 204 => {}
         Some(length) => {
-            body.resize(length, 0);
+            body = vec![0; length];
             reader.read_exact(&mut body)?;
         }
         None if headers.get("transfer-encoding").is_some_and(|coding| coding == "chunked") => {

@@ -1,7 +1,7 @@
 //! Hosts in network namespaces: an address, a disk and a process each.
 
 use crate::{
-    Client,
+    Client, Layout,
     disk::Disk,
     harness::{self, clock::Clock, process::poll},
     retention::LIFECYCLE_DAY,
@@ -30,6 +30,12 @@ const DISK_BYTES: u64 = 2 << 30;
 /// Bytes of a disk for lasting faults. It has the smallest reserve, so that little data fills a pool.
 const FAULTY_DISK_BYTES: u64 = 1 << 30;
 
+/// Bytes of a disk in memory, of which only the used ones count. It has the smallest reserve, so a smaller size has the same.
+pub(crate) const MEMORY_DISK_BYTES: u64 = 1 << 30;
+
+/// How long a disk may be silent before its shards are rebuilt.
+pub(crate) const OUT_AFTER: Duration = Duration::from_secs(15);
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Role {
     Meta,
@@ -38,28 +44,9 @@ pub enum Role {
     All,
 }
 
-/// The hosts of a lab.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Layout {
-    /// Three metadata members, six storage nodes and two gateways in three racks.
-    Racks,
-    /// The same, with clocks and disks that can have lasting faults.
-    FaultyRacks,
-    /// Three hosts with all roles and two disks each, which also serve people and can have lasting faults.
-    Office,
-}
-
 impl Role {
     pub fn has(self, role: Self) -> bool {
         self == role || self == Self::All
-    }
-
-    fn devices(self) -> usize {
-        match self {
-            Self::Meta | Self::Gateway => 0,
-            Self::Storage => 1,
-            Self::All => 2,
-        }
     }
 
     /// The directory that holds its metadata or its shards.
@@ -67,7 +54,7 @@ impl Role {
         if self == Self::Meta { "data" } else { "disk-0" }
     }
 
-    fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Meta => "meta",
             Self::Storage => "storage",
@@ -185,6 +172,12 @@ fn mount_disk(path: &Path, bytes: u64, is_faulty: bool) -> Result<Option<Disk>, 
     Ok(faulty_disk)
 }
 
+fn mount_memory_disk(path: &Path) -> Result<(), String> {
+    fs::create_dir_all(path).map_err(|error| error.to_string())?;
+    let size = format!("size={MEMORY_DISK_BYTES}");
+    run("mount", &["-t", "tmpfs", "-o", &size, "tmpfs", &path.display().to_string()]).map(drop)
+}
+
 impl Lab {
     /// Makes and starts a cluster in `dir`, of the server `program`; or of a `previous` version's, from which hosts are
     /// upgraded later.
@@ -193,7 +186,7 @@ impl Lab {
     /// Where the machine cannot carry it, or it does not become whole.
     pub fn up(dir: &Path, program: &Path, previous: Option<&Path>, layout: Layout) -> Result<Self, String> {
         fs::create_dir_all(dir).map_err(|error| error.to_string())?;
-        let operator_clock = (layout != Layout::Racks).then(|| Clock::new(dir, "operator")).transpose()?;
+        let operator_clock = layout.is_lasting().then(|| Clock::new(dir, "operator")).transpose()?;
         // Creating the bridge claims its number, so that several labs can run at once.
         let claim = |step: u32| {
             let number = (std::process::id() + step) % 200;
@@ -217,7 +210,7 @@ impl Lab {
 
     /// Whether its clocks and disks can have lasting faults.
     pub(crate) fn is_lasting(&self) -> bool {
-        self.layout != Layout::Racks
+        self.layout.is_lasting()
     }
 
     /// This machine's own address in the lab's network.
@@ -229,13 +222,7 @@ impl Lab {
         let (bridge, gate) = (self.tag.clone(), format!("{}/24", self.own_address()));
         run("ip", &["addr", "add", &gate, "dev", &bridge])?;
         run("ip", &["link", "set", &bridge, "up"])?;
-        let roles = match self.layout {
-            Layout::Racks | Layout::FaultyRacks => {
-                &[(Role::Meta, 3), (Role::Storage, 6), (Role::Gateway, 2)][..]
-            }
-            Layout::Office => &[(Role::All, 3)],
-        };
-        for &(role, count) in roles {
+        for &(role, count) in self.layout.roles() {
             for number in 1..=count {
                 let host = self.wire(role, number, program)?;
                 self.hosts.push(host);
@@ -256,16 +243,20 @@ impl Lab {
         run("ip", &["-n", &namespace, "addr", "add", &inside, "dev", "eth0"])?;
         run("ip", &["-n", &namespace, "link", "set", "eth0", "up"])?;
         run("ip", &["-n", &namespace, "link", "set", "lo", "up"])?;
-        let name = format!("{}-{number}", if self.layout == Layout::Office { "host" } else { role.name() });
+        let (name, rack) = self.layout.host(role, number, at);
         let dir = self.dir.join(&name);
         fs::create_dir_all(dir.join(role.disk())).map_err(|error| error.to_string())?;
         let clock = self.is_lasting().then(|| Clock::new(&self.dir, &name)).transpose()?;
         let mut mounts: Vec<PathBuf> =
-            (0..role.devices()).map(|disk| dir.join(format!("disk-{disk}"))).collect();
+            (0..self.layout.disks(role)).map(|disk| dir.join(format!("disk-{disk}"))).collect();
         mounts.extend((role == Role::Meta && self.is_lasting()).then(|| dir.join(role.disk())));
         let bytes = if self.is_lasting() { FAULTY_DISK_BYTES } else { DISK_BYTES };
         let mut faulty_disk = None;
         for mount in &mounts {
+            if self.layout.has_outages() {
+                mount_memory_disk(mount)?;
+                continue;
+            }
             let disk = mount_disk(mount, bytes, self.is_lasting() && faulty_disk.is_none())?;
             faulty_disk = faulty_disk.or(disk);
         }
@@ -275,28 +266,29 @@ impl Lab {
         // A gateway's read cache would hide lost data.
         server.set_environment([("HOLDFAST_READ_CACHE", "0")]);
         server.set_environment(clock.iter().flat_map(Clock::environment));
-        let rack = if self.layout == Layout::Office { 1 } else { (number - 1) % 3 + 1 };
         Ok(Host { name, role, rack, address, namespace, server, clock, faulty_disk, mounts })
     }
 
     fn configure(&self, host: &Host) -> harness::Result {
         let Host { role, rack, address, server, .. } = host;
-        let mut text =
-            server.membership(role.name(), &format!("lab/rack-{rack}"), &format!("{address}:{RPC}"));
-        text += &format!("metrics = '{address}:{METRICS}'\nout_after = '15s'\n");
+        let mut text = server.membership(role.name(), &self.layout.place(*rack), &format!("{address}:{RPC}"));
+        text += &format!("metrics = '{address}:{METRICS}'\nout_after = '{}s'\n", OUT_AFTER.as_secs());
         if self.is_lasting() {
+            text += &format!("lifecycle_day = {LIFECYCLE_DAY}\n");
+        }
+        if self.layout != Layout::Racks {
             // With a shorter grace, the polling for garbage overloads a debug build.
-            text += &format!("lifecycle_day = {LIFECYCLE_DAY}\ngc_grace = '24s'\n");
+            text += "gc_grace = '24s'\n";
         }
         if role.has(Role::Gateway) {
             text += &format!("s3 = '{address}:{S3}'\n");
         }
-        if *role == Role::All {
+        if *role == Role::All && self.layout == Layout::Office {
             text += &format!("sync = '{address}:{SYNC}'\nweb = '{address}:{WEB}'\n");
             // As the manual says for gateways behind a load balancer.
             text += "shutdown_delay = '2s'\n";
         }
-        server.configure(&text, &server.dir, role.devices())
+        server.configure(&text, &server.dir, self.layout.disks(*role))
     }
 
     fn found(&mut self) -> harness::Result {
@@ -304,8 +296,8 @@ impl Lab {
         self.hosts[0].server.init_cluster()?;
         self.key = self.hosts[0].server.root_key()?;
         (1..self.hosts.len()).try_for_each(|at| self.join(at))?;
-        let options = ["--profile", "4+2", "--domain", "rack"];
-        self.hosts[0].server.create_pool(6, if self.layout == Layout::Office { &[] } else { &options })?;
+        let disks: usize = self.hosts.iter().map(|host| self.layout.disks(host.role)).sum();
+        self.hosts[0].server.create_pool(disks as u64, self.layout.pool())?;
         // Releases before 0.3.0 are healthy before the last member votes, but could not lose their leader then.
         let members = self.hosts.iter().filter(|host| host.role.has(Role::Meta)).count();
         until("all members to vote", || {
@@ -360,6 +352,12 @@ impl Lab {
     pub fn gateways(&self) -> Vec<String> {
         let gateways = self.hosts.iter().filter(|host| host.role.has(Role::Gateway));
         gateways.map(|host| format!("{}:{S3}", host.address)).collect()
+    }
+
+    /// The gateways among some hosts, numbered as for [`Lab::client`].
+    pub(crate) fn gateways_on(&self, wanted: impl Fn(&Host) -> bool) -> Vec<usize> {
+        let gateways = self.hosts.iter().filter(|host| host.role.has(Role::Gateway));
+        gateways.enumerate().filter(|(_, host)| wanted(host)).map(|(gateway, _)| gateway).collect()
     }
 
     /// A client whose clock follows its gateway's.
@@ -473,6 +471,13 @@ impl Lab {
     /// Where a host's disk is mounted.
     pub fn disk(&self, at: usize) -> PathBuf {
         self.hosts[at].server.dir.join(self.hosts[at].role.disk())
+    }
+
+    /// Gives all disks, which must be in memory, another size.
+    pub(crate) fn resize_disks(&self, bytes: u64) -> Result<(), String> {
+        let options = format!("remount,size={bytes}");
+        let mut mounts = self.hosts.iter().flat_map(|host| &host.mounts);
+        mounts.try_for_each(|mount| run("mount", &["-o", &options, &mount.display().to_string()]).map(drop))
     }
 
     /// A storage node's devices, as `device list` shows them.

@@ -9,7 +9,7 @@ use crate::{
     load::Load,
     nemesis::empty,
     retention::{KEPT_DAYS, put},
-    workload::object_body,
+    workload::{object_body, stamped},
 };
 use rand::{Rng, rngs::StdRng, seq::IteratorRandom};
 use serde_json::Value;
@@ -37,13 +37,13 @@ pub const LASTING: [(&str, Inject); 10] = [
 ];
 
 /// How long the cluster may take to name a fault, or to serve despite it.
-const REACTION: Duration = Duration::from_secs(60);
+pub const REACTION: Duration = Duration::from_secs(60);
 
 /// Long enough for several lifecycle passes, heartbeats and checks of the certificates.
-const HOLD: Duration = Duration::from_secs(5);
+pub const HOLD: Duration = Duration::from_secs(5);
 
 /// The pause before a look at the health, each of which starts a process.
-const POLL: Duration = Duration::from_millis(700);
+pub const POLL: Duration = Duration::from_millis(700);
 
 /// The room for clients that a small disk has beyond the data of the load.
 const HEADROOM: f64 = 28e6;
@@ -87,7 +87,7 @@ impl Scenario<'_> {
             .unwrap_or(0)
     }
 
-    fn leader(&self) -> Result<usize, String> {
+    pub fn leader(&self) -> Result<usize, String> {
         let members = self.lab.order_json(&["meta", "members"])?;
         let members = members.as_array().ok_or("`meta members` printed no list")?;
         let leads = |name: &str| members.iter().any(|it| it["leads"] == true && it["name"] == name);
@@ -139,13 +139,10 @@ impl Scenario<'_> {
 
     /// Waits until each running gateway stores a locked version and an object with shards, and reads the object.
     pub fn until_serving(&self) -> Result<(), String> {
-        let gateways = self.lab.hosts.iter().filter(|host| host.role.has(Role::Gateway));
-        gateways.enumerate().filter(|(_, host)| host.server.process().is_some()).try_for_each(
-            |(gateway, _)| {
-                within(REACTION, "reads and writes", || self.load.probe(self.lab, gateway))
-                    .map_err(|error| self.with_health(&error))
-            },
-        )
+        self.lab.gateways_on(|host| host.server.process().is_some()).into_iter().try_for_each(|gateway| {
+            within(REACTION, "reads and writes", || self.load.probe(self.lab, gateway))
+                .map_err(|error| self.with_health(&error))
+        })
     }
 
     /// Checks that the cluster serves, also without another host of the faulty one's role if `ok-to-stop` approves.
@@ -285,13 +282,8 @@ impl Scenario<'_> {
         let (client, base) = (self.lab.client(0), u64::from(self.random.random::<u32>()) << 32);
         let ballast =
             || (base..base + BALLAST_OBJECTS).map(|seed| (seed, format!("/objects-0/ballast-{seed}")));
-        // Random bytes are slow in a debug build. A stamp in every chunk prevents deduplication as well.
         let noise = object_body(base, BALLAST_BYTES);
-        let body = |seed: u64| {
-            let mut body = noise.clone();
-            body.chunks_exact_mut(1000).for_each(|part| part[..8].copy_from_slice(&seed.to_le_bytes()));
-            body
-        };
+        let body = |seed| stamped(&noise, seed);
         // A write that is acknowledged with five shards would not survive the loss of two.
         let fillers: Vec<PathBuf> = self.load.paused(|| {
             let devices = hosts.map(|at| self.lab.device(at).unwrap_or_default());

@@ -7,6 +7,8 @@
 //!
 //! The lasting faults are wrong clocks, sick disks and a full pool. They run on request, with lifecycle rules and locked versions.
 //!
+//! [`run_layout`] starts eight hosts or two sites instead, and takes whole hosts and sites away.
+//!
 //! [`rehearsal`] joins these faults with an upgrade, people and a backup.
 //!
 //! [`verify`] runs the same workload and checks against an operator's own cluster, and injects no faults.
@@ -17,15 +19,19 @@ pub mod harness;
 pub mod history;
 mod lab;
 mod lasting;
+mod layout;
 mod load;
 mod nemesis;
+mod outages;
 pub mod paths;
 pub mod rehearsal;
 mod retention;
 mod run;
+mod spread;
 pub mod verify;
 mod workload;
 
 pub use client::Client;
 pub use lab::{Lab, can_run};
-pub use run::{Plan, Report, fault_names, run};
+pub use layout::Layout;
+pub use run::{Plan, Report, fault_names, run, run_layout};

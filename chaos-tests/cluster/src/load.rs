@@ -1,19 +1,21 @@
 //! Clients that write down what they did.
 
 use crate::{
-    Client, Lab,
+    Client, Lab, Layout,
     client::Response,
+    harness::process::parallel,
     history::{Call, Operation, Outcome, is_linearizable},
-    lab::Layout,
+    lab::until,
     retention::Locked,
-    workload::{LARGEST_OBJECT, PAUSE, Registers, object_body, object_size, request_for, value_of},
+    workload::{LARGEST_OBJECT, PAUSE, Registers, object_body, object_size, request_for, stamped, value_of},
 };
 use rand::{Rng, SeedableRng, rngs::StdRng, seq::IndexedRandom};
 use std::{
     collections::BTreeMap,
+    convert::Infallible,
     io,
     sync::{
-        Arc, Mutex, MutexGuard, PoisonError, RwLock,
+        Arc, LazyLock, Mutex, MutexGuard, PoisonError, RwLock,
         atomic::{AtomicBool, AtomicU64, Ordering},
     },
     thread::{self, JoinHandle},
@@ -30,6 +32,21 @@ const PATIENCE: Duration = Duration::from_secs(8);
 /// The pause between two operations under lasting faults, which need time more than traffic.
 const LONG_PAUSE: Duration = Duration::from_millis(800);
 
+/// Clients that read the objects back at the end. One would need over a minute for a full pool.
+const READERS: usize = 6;
+
+/// Attempts to read an object during an outage. A busy machine may let one time out.
+const READ_ATTEMPTS: usize = 3;
+
+/// The sizes of objects with shards, as the remainders of the seeds that [`object_size`] gives them.
+#[derive(Clone, Copy)]
+pub enum Size {
+    /// 200 KB
+    Medium = 2,
+    /// [`LARGEST_OBJECT`]
+    Large = 3,
+}
+
 /// What all clients did.
 #[derive(Default)]
 pub struct Record {
@@ -43,6 +60,8 @@ pub struct Record {
     pub done: u64,
     pub refused: u64,
     pub unknown: u64,
+    /// Writes that got 507.
+    pub no_space: u64,
 }
 
 impl Record {
@@ -54,13 +73,18 @@ impl Record {
         for (key, history) in self.histories.iter().filter(|(_, history)| !is_linearizable(history)) {
             violations.push(format!("{key} is not linearizable: {history:?}"));
         }
-        for (number, (key, seed)) in self.objects.iter().enumerate() {
-            match read(&lab.client(number), key, *seed) {
-                Ok(true) => {}
-                Ok(false) => violations.push(format!("{key} cannot be read after all faults have ended")),
-                Err(violation) => violations.push(violation),
-            }
-        }
+        let read = parallel(0..READERS, |first| {
+            let objects = self.objects.iter().enumerate().skip(first).step_by(READERS);
+            let failed =
+                objects.filter_map(|(number, (key, seed))| match read(&lab.client(number), key, *seed) {
+                    Ok(true) => None,
+                    Ok(false) => Some(format!("{key} cannot be read after all faults have ended")),
+                    Err(violation) => Some(violation),
+                });
+            Ok::<Vec<String>, Infallible>(failed.collect())
+        });
+        let Ok(failed) = read;
+        violations.extend(failed.concat());
         violations
     }
 }
@@ -83,7 +107,15 @@ pub fn lock(record: &Mutex<Record>) -> MutexGuard<'_, Record> {
 }
 
 fn body(seed: u64) -> Vec<u8> {
-    object_body(seed, object_size(seed, LARGEST_OBJECT))
+    static NOISE: LazyLock<Vec<u8>> = LazyLock::new(|| object_body(0, LARGEST_OBJECT as usize));
+    stamped(&NOISE[..object_size(seed, LARGEST_OBJECT)], seed)
+}
+
+/// Sends one PUT of an object.
+fn write(client: &Client, record: &Mutex<Record>, key: &str, seed: u64) -> io::Result<Response> {
+    let answer = client.try_request("PUT", key, &[], &[], &body(seed))?;
+    lock(record).no_space += u64::from(answer.status == 507);
+    Ok(answer)
 }
 
 struct Worker {
@@ -99,6 +131,8 @@ struct Worker {
     record: Arc<Mutex<Record>>,
     began: Instant,
     registers: Registers,
+    /// Large objects would use up the room of a nearly full pool.
+    skips_large: bool,
 }
 
 impl Worker {
@@ -129,6 +163,7 @@ impl Worker {
             lock(&self.record).refused += 1;
             return;
         }
+        lock(&self.record).no_space += u64::from(answer.as_ref().is_ok_and(|answer| answer.status == 507));
         let outcome =
             answer.map_or(Ok(Outcome::Unknown), |answer| self.registers.outcome(&key, call, &answer));
         let outcome = outcome.unwrap_or_else(|violation| {
@@ -159,13 +194,16 @@ impl Worker {
     /// Writes an object once, and reads one that is there.
     fn object(&mut self) {
         let seed = self.next_value();
+        if self.skips_large && seed % 4 == Size::Large as u64 {
+            return;
+        }
         let key = format!("/objects-{}/{seed}", self.partition_of(seed));
         // What was begun in bad times may end badly.
         let strict = self.strict.load(Ordering::Relaxed);
-        let mut answer = self.client.try_request("PUT", &key, &[], &[], &body(seed));
+        let mut answer = write(&self.client, &self.record, &key, seed);
         if strict && !answer.as_ref().is_ok_and(|answer| answer.status == 200) {
             let first = answer.map(|answer| answer.status);
-            answer = self.other.try_request("PUT", &key, &[], &[], &body(seed));
+            answer = write(&self.other, &self.record, &key, seed);
             if self.strict.load(Ordering::Relaxed)
                 && !answer.as_ref().is_ok_and(|answer| answer.status == 200)
             {
@@ -237,6 +275,8 @@ impl Load {
             Layout::FaultyRacks => (7, LONG_PAUSE),
             // Its disks must last for half an hour, and it has other clients too.
             Layout::Office => (7, 3 * LONG_PAUSE),
+            Layout::EightHosts => (6, LONG_PAUSE),
+            Layout::TwoSites => (6, LONG_PAUSE / 4),
         };
         let threads = (0..workers).map(|number| {
             let mut worker = Worker {
@@ -249,6 +289,7 @@ impl Load {
                 record: record.clone(),
                 began,
                 registers: Registers::default(),
+                skips_large: lab.layout == Layout::EightHosts,
             };
             let (stop, gate) = (stop.clone(), gate.clone());
             thread::spawn(move || {
@@ -281,24 +322,58 @@ impl Load {
         work()
     }
 
-    /// Whether a gateway stores an object with shards and a locked version in each partition, and reads the object.
+    /// Writes a new object. Returns its key and its seed if it is acknowledged.
+    fn write_new(&self, client: &Client, partition: u32, size: Size) -> Option<(String, u64)> {
+        // The seed selects the size, so it is one of four unused seeds.
+        let first = self.values.fetch_add(4, Ordering::Relaxed);
+        let seed = (first..first + 4).find(|seed| seed % 4 == size as u64)?;
+        let key = format!("/objects-{partition}/{seed}");
+        write(client, &self.record, &key, seed).ok().filter(|answer| answer.status == 200)?;
+        self.record().objects.insert(key.clone(), seed);
+        Some((key, seed))
+    }
+
+    /// Writes `count` objects. Each gateway gets one at a time, so that they do not share packs.
+    pub fn write_objects(&self, lab: &Lab, count: usize, size: Size) -> Result<(), String> {
+        let gateways = lab.gateways().len();
+        let written = parallel(0..gateways, |gateway| {
+            let client = lab.client(gateway);
+            (gateway..count).step_by(gateways).try_for_each(|number| {
+                until("a write", || {
+                    self.write_new(&client, number as u32 % self.partitions(), size).is_some()
+                })
+            })
+        });
+        written.map(drop)
+    }
+
+    /// Reads all acknowledged objects, each through one of `gateways`. Returns their number.
+    pub fn read_objects(&self, lab: &Lab, gateways: &[usize]) -> Result<usize, String> {
+        let objects = self.record().objects.clone();
+        let read = parallel(gateways.iter().enumerate(), |(first, gateway)| {
+            let client = lab.client(*gateway).with_patience(PATIENCE);
+            for (key, seed) in objects.iter().skip(first).step_by(gateways.len()) {
+                let mut attempts = (0..READ_ATTEMPTS).map(|_| read(&client, key, *seed));
+                let answer = attempts.find(|answer| *answer != Ok(false));
+                answer.ok_or_else(|| format!("{key} was acknowledged, but cannot be read"))??;
+            }
+            Ok(())
+        });
+        read.map(|_| objects.len())
+    }
+
+    /// Whether a gateway stores an object with shards in each partition, and reads it. Under lasting faults it must also
+    /// store a locked version.
     pub fn probe(&self, lab: &Lab, gateway: usize) -> bool {
         let client = lab.client(gateway).with_patience(2 * PATIENCE);
         (0..self.partitions()).all(|partition| {
-            // The seed selects the size. This is one of four unused seeds, and gives 200 KB.
-            let seed = (self.values.fetch_add(4, Ordering::Relaxed) + 1) / 4 * 4 + 2;
-            let key = format!("/objects-{partition}/{seed}");
-            if !client
-                .try_request("PUT", &key, &[], &[], &body(seed))
-                .is_ok_and(|answer| answer.status == 200)
-            {
-                return false;
+            let Some((key, seed)) = self.write_new(&client, partition, Size::Medium) else { return false };
+            if lab.is_lasting() {
+                let Some(locked) = Locked::write(&client, format!("/locked-{partition}/{seed}")) else {
+                    return false;
+                };
+                self.record().locked.push(locked);
             }
-            self.record().objects.insert(key.clone(), seed);
-            let Some(locked) = Locked::write(&client, format!("/locked-{partition}/{seed}")) else {
-                return false;
-            };
-            self.record().locked.push(locked);
             read(&client, &key, seed).map_err(|violation| self.record().violations.push(violation))
                 == Ok(true)
         })

@@ -2,7 +2,7 @@
 //! command checks a cluster that already runs.
 
 use clap::{Parser, Subcommand, builder::PossibleValuesParser};
-use holdfast_chaos_tests_cluster::{Plan, fault_names, paths, rehearsal, run, verify};
+use holdfast_chaos_tests_cluster::{Layout, Plan, fault_names, paths, rehearsal, run, run_layout, verify};
 use std::{path::PathBuf, process::ExitCode, time::Duration};
 
 /// Run a cluster in network namespaces under faults, and check for lost writes and stale reads
@@ -20,6 +20,9 @@ struct Args {
     /// Directory for the cluster; must be new, empty, or left by an earlier run, whose data is deleted
     #[arg(long, default_value = "chaos-data")]
     dir: PathBuf,
+    /// Run this layout with its outages of hosts or sites, instead of eleven hosts in three racks with --faults
+    #[arg(long, conflicts_with_all = ["faults", "seconds"])]
+    layout: Option<Layout>,
     /// Grow to this many metadata partitions; with --previous, after the upgrade
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=32))]
     partitions: u32,
@@ -63,7 +66,11 @@ fn main() -> ExitCode {
     let duration = Duration::from_secs(args.seconds);
     let plan =
         Plan { partitions: args.partitions, seed: args.seed, faults: args.faults, at_least: 1, duration };
-    match run(&dir, &program, previous.as_deref(), &plan) {
+    let result = match args.layout {
+        Some(layout) => run_layout(layout, &dir, &program, previous.as_deref(), &plan),
+        None => run(&dir, &program, previous.as_deref(), &plan),
+    };
+    match result {
         Ok(report) => {
             let text = report.text(args.seed);
             print!("{text}");

@@ -14,8 +14,9 @@ mod site;
 
 use crate::{
     Client, Lab,
-    lab::{Layout, until},
+    lab::until,
     lasting::{LASTING, Scenario},
+    layout::Layout,
     load::Load,
     paths, retention,
     run::{add_partitions, create_buckets},

@@ -1,12 +1,12 @@
 //! One run: load, faults, and what is left.
 
 use crate::{
-    Lab,
-    lab::{Layout, until},
+    Lab, Layout,
+    lab::until,
     lasting::{LASTING, Scenario},
     load::Load,
     nemesis::{BRIEF, Fault},
-    retention,
+    outages, retention,
 };
 use rand::{Rng, SeedableRng, rngs::StdRng};
 use std::{
@@ -106,20 +106,39 @@ impl Report {
 /// Where the lab cannot be built, or a fault could not be done.
 pub fn run(dir: &Path, program: &Path, previous: Option<&Path>, plan: &Plan) -> Result<Report, String> {
     let lasting = plan.order().iter().any(|kind| *kind >= BRIEF.len());
-    let mut lab = Lab::up(dir, program, previous, if lasting { Layout::FaultyRacks } else { Layout::Racks })?;
+    run_layout(if lasting { Layout::FaultyRacks } else { Layout::Racks }, dir, program, previous, plan)
+}
+
+/// As [`run`], on the given hosts. Eight hosts and two sites have outages of their own, and use only the seed and the
+/// partitions of `plan`.
+///
+/// # Errors
+/// Where the lab cannot be built, or a fault could not be done.
+pub fn run_layout(
+    layout: Layout,
+    dir: &Path,
+    program: &Path,
+    previous: Option<&Path>,
+    plan: &Plan,
+) -> Result<Report, String> {
+    let mut lab = Lab::up(dir, program, previous, layout)?;
     create_buckets(&lab, 0)?;
     let mut random = StdRng::seed_from_u64(plan.seed);
     let mut report = Report::default();
     let (load, began) = (Load::start(&lab, plan.seed), Instant::now());
-    let result = torment(&mut lab, &load, plan, &mut random, &mut report);
+    let inject = if layout.has_outages() { run_outages } else { torment };
+    let result = inject(&mut lab, &load, plan, &mut random, &mut report);
     let healed = Instant::now();
     let result = result.and_then(|()| lab.until_healthy());
     report.healed_after = healed.elapsed().as_secs_f64();
     let record = if result.is_ok() { load.finish(&lab) } else { load.stop() };
     (report.operations, report.refused, report.unknown) = (record.done, record.refused, record.unknown);
     report.violations.clone_from(&record.violations);
+    if layout.has_outages() && record.no_space > 0 {
+        report.violations.push(format!("{} writes got 507", record.no_space));
+    }
     result.map_err(|error| format!("{error}\n{}{}", report.text(plan.seed), lab.logs()))?;
-    if lasting {
+    if layout.is_lasting() {
         // This comes first, so that the rules have run with the correct time before the objects are read.
         let client = lab.client(0);
         report
@@ -133,8 +152,8 @@ pub fn run(dir: &Path, program: &Path, previous: Option<&Path>, plan: &Plan) -> 
     report.violations.extend(lab.crashes());
     (report.registers, report.objects, report.locked) =
         (record.histories.len(), record.objects.len(), record.locked.len());
-    // Too little traffic, or no fault, is no test. Lasting faults pause the load, and check the service themselves.
-    if !lasting && report.operations < 10 * began.elapsed().as_secs() {
+    // Too little traffic, or no fault, is no test. Lasting faults and outages slow the load, and check the service themselves.
+    if layout == Layout::Racks && report.operations < 10 * began.elapsed().as_secs() {
         report.violations.push(format!("only {} operations were answered", report.operations));
     }
     if report.faults.is_empty() {
@@ -144,6 +163,28 @@ pub fn run(dir: &Path, program: &Path, previous: Option<&Path>, plan: &Plan) -> 
         report.violations.push(lab.logs());
     }
     Ok(report)
+}
+
+fn run_outages(
+    lab: &mut Lab,
+    load: &Load,
+    plan: &Plan,
+    random: &mut StdRng,
+    report: &mut Report,
+) -> Result<(), String> {
+    for &(name, stage) in outages::stages(lab.layout) {
+        let start = load.elapsed().as_secs_f64();
+        eprintln!("{start:6.1} s  {name}");
+        let mut scenario = Scenario { lab, load, random, steps: Vec::new() };
+        let result = stage(&mut scenario, plan);
+        report.faults.push((
+            start,
+            load.elapsed().as_secs_f64(),
+            format!("{name}: {}", scenario.steps.join("; ")),
+        ));
+        result?;
+    }
+    Ok(())
 }
 
 fn torment(

@@ -25,6 +25,14 @@ pub fn object_body(seed: u64, size: usize) -> Vec<u8> {
     body
 }
 
+/// A copy of `noise` with `seed` in every 200 bytes. It is faster than new random bytes in a debug build, and no chunk or
+/// shard equals another object's.
+pub fn stamped(noise: &[u8], seed: u64) -> Vec<u8> {
+    let mut body = noise.to_vec();
+    body.chunks_exact_mut(200).for_each(|part| part[..8].copy_from_slice(&seed.to_le_bytes()));
+    body
+}
+
 /// The value in a register's body.
 pub fn value_of(body: &[u8]) -> Option<u64> {
     std::str::from_utf8(body).ok()?.parse().ok()
