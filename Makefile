@@ -112,7 +112,7 @@ test: ## Run the linters and the regular tests; SUITE=web and FILTER='test(name)
 
 SUITES = s3 sync web cluster
 DEPLOY_FOLDERS = packages integrations windows
-PARTS = build lint unit $(SUITES) partitions sim sdk browser $(DEPLOY_FOLDERS) fuzz cross lasting upgrade rehearsal install
+PARTS = build lint unit $(SUITES) partitions sim sdk browser $(DEPLOY_FOLDERS) fuzz cross lasting layouts upgrade rehearsal install
 LAST_RELEASE = fb4116e3
 
 test-all: ## Run the linters and all tests against release builds; PARTS='s3 sim' runs only some parts
@@ -142,6 +142,12 @@ part-lasting:
 	@status=0; for seed in {1..10}; do \
 		$(MAKE) --no-print-directory chaos FAULTS=lasting SECONDS=0 SEED=$$seed ARGS="--dir target/chaos-$$seed --report target/chaos-$$seed.md" && \
 		rm -r target/chaos-$$seed || status=1; done; exit $$status
+
+# The last run of each layout starts on the last release.
+part-layouts:
+	@status=0; for layout in eight-hosts two-sites; do for seed in {1..11}; do dir=target/chaos-$$layout-$$seed; \
+		$(MAKE) --no-print-directory chaos LAYOUT=$$layout SEED=$$seed PREVIOUS=$$([ $$seed -le 10 ] || echo $(LAST_RELEASE)) \
+		ARGS="--dir $$dir --report $$dir.md" && rm -r $$dir || status=1; done; done; exit $$status
 
 part-install: setup-test
 	@deploy/tests/cargo-install.sh
@@ -219,8 +225,9 @@ torment: setup-test build ## Kill devices and their server during edits: make to
 scale: setup-test build ## Sync very many files in one directory: make scale COUNT=1000000
 	@export HOLDFAST_SCALE=$(or $(COUNT),1000000) && $(SOAK) --workspace --test sync -E 'test(/^sync_scale::/)'
 
-chaos: setup-test build ## Inject faults into a cluster: make chaos SECONDS=600 SEED=1 PARTITIONS=3 FAULTS=lasting, with PREVIOUS=COMMIT for an upgrade
-	@target/release/holdfast-chaos --seconds $(or $(SECONDS),300) --seed $(or $(SEED),1) --partitions $(or $(PARTITIONS),1) \
+chaos: setup-test build ## Inject faults into a cluster: make chaos SECONDS=600 SEED=1 PARTITIONS=3 FAULTS=lasting, or LAYOUT=eight-hosts or two-sites; with PREVIOUS=COMMIT for an upgrade
+	@target/release/holdfast-chaos $(if $(LAYOUT),--layout $(LAYOUT),--seconds $(or $(SECONDS),300)) \
+		--seed $(or $(SEED),1) --partitions $(or $(PARTITIONS),1) \
 		$(if $(FAULTS),--faults $(FAULTS)) $(if $(PREVIOUS),--previous "$$(deploy/previous.sh $(PREVIOUS))") $(ARGS)
 
 rehearse: setup-test build ## Upgrade a cluster from the last release, and take it through a year of events: make rehearse SEED=1
