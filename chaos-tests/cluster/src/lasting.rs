@@ -71,8 +71,8 @@ impl Scenario<'_> {
 
     /// Records a broken promise after which the run can go on.
     pub fn check<T>(&self, result: Result<T, String>) -> Option<T> {
-        let step = self.steps.last().map_or("", String::as_str);
-        result.map_err(|error| self.load.record().violations.push(format!("after \"{step}\": {error}"))).ok()
+        let step = self.steps.last().map_or(String::new(), |step| format!("after \"{step}\": "));
+        result.map_err(|error| self.load.record().violations.push(format!("{step}{error}"))).ok()
     }
 
     pub fn name(&self, at: usize) -> String {
