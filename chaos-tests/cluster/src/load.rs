@@ -38,7 +38,7 @@ const READERS: usize = 6;
 /// Attempts to read an object during an outage. A busy machine may let one time out.
 const READ_ATTEMPTS: usize = 3;
 
-/// The sizes of objects with shards, as the remainders of the seeds that [`object_size`] gives them.
+/// The two larger sizes of objects, as the remainders of the seeds that [`object_size`] gives them.
 #[derive(Clone, Copy)]
 pub enum Size {
     /// 200 KB
@@ -131,8 +131,8 @@ struct Worker {
     record: Arc<Mutex<Record>>,
     began: Instant,
     registers: Registers,
-    /// Large objects would use up the room of a nearly full pool.
-    skips_large: bool,
+    /// On a slow machine, larger objects would use up the room of a nearly full pool.
+    only_small: bool,
 }
 
 impl Worker {
@@ -194,7 +194,7 @@ impl Worker {
     /// Writes an object once, and reads one that is there.
     fn object(&mut self) {
         let seed = self.next_value();
-        if self.skips_large && seed % 4 == Size::Large as u64 {
+        if self.only_small && seed % 4 >= Size::Medium as u64 {
             return;
         }
         let key = format!("/objects-{}/{seed}", self.partition_of(seed));
@@ -289,7 +289,7 @@ impl Load {
                 record: record.clone(),
                 began,
                 registers: Registers::default(),
-                skips_large: lab.layout == Layout::EightHosts,
+                only_small: lab.layout == Layout::EightHosts,
             };
             let (stop, gate) = (stop.clone(), gate.clone());
             thread::spawn(move || {

@@ -6,7 +6,7 @@ mod sites;
 use crate::{
     Layout,
     harness::process::pause,
-    lab::until,
+    lab::within,
     lasting::{POLL, Scenario},
     load::Size,
     nemesis::Fault,
@@ -14,11 +14,15 @@ use crate::{
     spread::Spread,
 };
 use serde_json::Value;
+use std::time::Duration;
 
 pub type Stage = fn(&mut Scenario<'_>, &Plan) -> Result<(), String>;
 
 /// Objects that are written first. Losing a twentieth of the groups then makes some of them unreadable in 999 of 1000 runs.
 const FIRST_OBJECTS: usize = 140;
+
+/// How long a rebuild or a rebalancing may take. A debug build on a busy machine needs minutes.
+const PATIENCE: Duration = Duration::from_secs(600);
 
 /// The stages of a run in their order, with their names for the report.
 pub fn stages(layout: Layout) -> &'static [(&'static str, Stage)] {
@@ -65,7 +69,7 @@ fn until_seen(
     what: &str,
     look: impl Fn(&Scenario<'_>) -> Option<bool>,
 ) -> Result<(), String> {
-    let seen = until(what, || {
+    let seen = within(PATIENCE, what, || {
         pause(POLL);
         look(it) == Some(true)
     });

@@ -15,9 +15,9 @@ use serde_json::Value;
 /// An even spread of 8+4 puts at most two shards on a host, and five members keep their quorum without two.
 const MAY_BE_DOWN: u64 = 2;
 
-/// Large objects that fill the pool, about 50 MiB on each disk. A disk takes space in steps of 4 MiB, so with less data
-/// the rounding would use up the room that is left after a rebuild.
-const BALLAST_OBJECTS: usize = 660;
+/// Large objects that fill the pool, about 80 MiB on each disk. A disk takes space in steps of 4 MiB, and counts as full one
+/// step early. With less data, that would use up the 9 % that are left after a rebuild.
+const BALLAST_OBJECTS: usize = 1100;
 
 /// What happens while a host is away.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -41,6 +41,7 @@ pub fn stop_several(it: &mut Scenario<'_>, _: &Plan) -> Result<(), String> {
             format!("the status and the pool say that {claims:?} hosts may be down, not {MAY_BE_DOWN}");
         it.check::<()>(Err(error));
     }
+    it.note(format!("hosts_may_be_down in the status is {}", status["hosts_may_be_down"]));
     let mut hosts: Vec<usize> = (0..it.lab.hosts.len()).collect();
     hosts.shuffle(it.random);
     if it.random.random() {
@@ -68,7 +69,7 @@ pub fn keep_one_away(it: &mut Scenario<'_>, plan: &Plan) -> Result<(), String> {
     let absence = [Absence::Held, Absence::Rebuilt, Absence::Short][(plan.seed % 3) as usize];
     it.load.write_objects(it.lab, BALLAST_OBJECTS, Size::Large)?;
     // Seven hosts take the data of eight up to 83 %.
-    shrink_disks(it, if absence == Absence::Held { 0.87 } else { 0.80 })?;
+    shrink_disks(it, if absence == Absence::Held { 0.86 } else { 0.80 })?;
     let at = it.pick(Role::Storage, None);
     let name = it.name(at);
     let shards: u64 = it.lab.devices(at).iter().filter_map(|disk| disk["shards"].as_u64()).sum();
