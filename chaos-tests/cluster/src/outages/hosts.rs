@@ -67,6 +67,8 @@ pub fn stop_several(it: &mut Scenario<'_>, _: &Plan) -> Result<(), String> {
 /// Keeps a host away from a nearly full pool for longer than `out_after`. Writes must go on.
 pub fn keep_one_away(it: &mut Scenario<'_>, plan: &Plan) -> Result<(), String> {
     let absence = [Absence::Held, Absence::Rebuilt, Absence::Short][(plan.seed % 3) as usize];
+    // Merging these packs would store their data twice until it is collected, so the fill would drift.
+    it.lab.order(&["job", "pause", "compaction"])?;
     it.load.write_objects(it.lab, BALLAST_OBJECTS, Size::Large)?;
     // Seven hosts take the data of eight up to 83 %.
     shrink_disks(it, if absence == Absence::Held { 0.86 } else { 0.80 })?;
@@ -119,7 +121,8 @@ pub fn keep_one_away(it: &mut Scenario<'_>, plan: &Plan) -> Result<(), String> {
     }
     it.check(it.until_serving());
     // Chance fills single disks this small, and the final check wants a healthy cluster.
-    it.lab.resize_disks(MEMORY_DISK_BYTES)
+    it.lab.resize_disks(MEMORY_DISK_BYTES)?;
+    it.lab.order(&["job", "resume", "compaction"]).map(drop)
 }
 
 /// Shrinks all disks to one size, at which the shards take the share `fill` of the space for clients.
