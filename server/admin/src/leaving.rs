@@ -4,7 +4,10 @@ use crate::{AdminError, Cluster, Code, error::fail};
 use bytesize::ByteSize;
 use holdfast_core::ids::DeviceId;
 use holdfast_meta_raft_machine::records::Device;
-use holdfast_server_health::{Facts, impact::Loss};
+use holdfast_server_health::{
+    Facts,
+    impact::{Impact, Loss},
+};
 
 /// How devices leave.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -17,7 +20,7 @@ pub(crate) enum Leaving {
 }
 
 impl Cluster {
-    /// Refuses if the devices have the last copies of some data, or if the others have no room for their shards.
+    /// Refuses if the devices have the last copies of some data, or if the others cannot take their shards or new ones.
     pub(crate) async fn check_leaving(
         &self,
         name: &str,
@@ -30,9 +33,19 @@ impl Cluster {
             return Ok(());
         }
         let mut facts = self.facts().await?;
+        let takes_writes = Impact::of(&facts, &Loss::default()).writes;
         let impact = self.impact(&mut facts, &loss).await?;
         if how != Leaving::Drain {
             self.check_last_copies(name, facts, &loss).await?;
+        }
+        if how == Leaving::Removal && takes_writes && !impact.writes {
+            return fail(
+                Code::Conflict,
+                format!(
+                    "writes would stop without {name}, because too few devices would take them. First add disks, or \
+                     bring back those that are down. To go on regardless, pass --skip-checks"
+                ),
+            );
         }
         // The rebuild of a device that is out has begun, whatever this command does.
         let is_present =

@@ -176,6 +176,25 @@ fn last_copies_are_not_removed_one_disk_at_a_time() {
 }
 
 #[test]
+fn removed_disks_that_still_answer_do_not_count_for_a_write() {
+    let root = tempfile::tempdir().expect("a temporary directory");
+    let (operator, mut hosts) = start(root.path(), &[(ALL_ROLES, "z/r", 4)]);
+    let client = fill(&operator, &mut hosts, &["--profile", "2+2", "--groups", "1"], 1);
+    let status = operator.json(&["status"]);
+    let [first, second] = [0, 1].map(|at| status["devices"][at]["device"].to_string());
+    operator.order(&["device", "remove", &first, "--force"]);
+    client.put("/box/1", &noise(1, OBJECT_BYTES));
+    assert!(operator.refused(&["device", "remove", &second, "--force"]).contains("writes would stop"));
+    operator.order(&["device", "remove", &second, "--force", "--skip-checks"]);
+    let mut seeds = 2..;
+    eventually("writes are refused", || {
+        let body = noise(seeds.next().unwrap_or_default(), 100_000);
+        client.request("PUT", "/box/late", &[], &body).status == 503
+    });
+    assert_intact(&client, 2);
+}
+
+#[test]
 fn either_of_two_sites_can_be_lost_and_the_witness_does_not_lead() {
     let root = tempfile::tempdir().expect("a temporary directory");
     let (operator, mut hosts) =
@@ -184,6 +203,7 @@ fn either_of_two_sites_can_be_lost_and_the_witness_does_not_lead() {
     let status = operator.json(&["status"]);
     assert_eq!((&status["profile"], &status["hosts_may_be_down"]), (&"2+4".into(), &1.into()));
     assert!(!has_code(&status, "quorum_in_one_zone"), "{status}");
+    assert_eq!(operator.json(&["durability"])["hosts_may_be_down"], 1);
     operator.order(&["meta", "transfer-leader", "h3"]);
     hosts[2].until_logged("this host's zone has no disks");
 

@@ -465,19 +465,19 @@ impl Placement {
         let table = self.table.load();
         let Some(code) = table.pool_of(table.first(pool)) else { return false };
         let quorum = code.profile().write_quorum();
-        let takes = |slot: &&DeviceId| {
-            self.devices.get(**slot).is_some_and(|device| !for_user || !device.nearly_full())
-        };
+        let takes = |slot: &&DeviceId| self.writable(**slot, for_user).is_some();
         table.writable(pool).iter().any(|(_, pg)| pg.devices.iter().filter(takes).count() >= quorum)
+    }
+
+    /// A device that may get shards. One that was removed may still answer, but can be unplugged at any moment.
+    fn writable(&self, id: DeviceId, for_user: bool) -> Option<DeviceAccess> {
+        self.devices.get(id).filter(|device| !self.is_removed(id) && (!for_user || !device.nearly_full()))
     }
 
     /// Bit `i`: the group's device `i` takes no writes now.
     pub fn unavailable(&self, devices: &[DeviceId], for_user: bool) -> u32 {
-        let usable = |slot: &DeviceId| {
-            self.devices
-                .get(*slot)
-                .is_some_and(|device| !device.is_backed_up() && (!for_user || !device.nearly_full()))
-        };
+        let usable =
+            |slot: &DeviceId| self.writable(*slot, for_user).is_some_and(|device| !device.is_backed_up());
         devices.iter().enumerate().fold(0, |mask, (i, slot)| mask | u32::from(!usable(slot)) << i)
     }
 }
