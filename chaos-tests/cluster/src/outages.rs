@@ -32,6 +32,7 @@ pub fn stages(layout: Layout) -> &'static [(&'static str, Stage)] {
             ("lose-site", |it, plan| sites::lose(it, plan.seed)),
             // The other site, in the other way.
             ("lose-site", |it, plan| sites::lose(it, plan.seed ^ 0b11)),
+            ("cut-link", sites::cut_link),
             ("witness", sites::make_witness_lead),
         ]
     } else {

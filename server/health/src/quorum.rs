@@ -70,6 +70,12 @@ pub async fn unless_lost<T>(
     }
 }
 
+/// Whether one of the members at `addresses` answers as the leader.
+pub async fn reaches_leader(tls: &Tls, addresses: &[String]) -> bool {
+    let probes: Vec<_> = addresses.iter().map(|address| probe(tls, address)).collect();
+    futures::future::join_all(probes).await.iter().flatten().any(|view| view.leads)
+}
+
 /// A member's view, or why there is none.
 async fn probe(tls: &Tls, address: &str) -> Result<HealthNow, String> {
     let remote = Remote::new(tls.clone(), Target::Any(Role::Meta), address.to_owned(), BufferPool::new(0));

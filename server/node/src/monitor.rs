@@ -50,6 +50,9 @@ const PACE_PER_HOST: Duration = Duration::from_millis(100);
 /// not ready while it makes the health critical.
 const QUIET_START: Duration = Duration::from_secs(5);
 
+/// A gateway is unready after so many assessments without an answer from the leader. One can be due to an election.
+const LEADER_MISSES: u32 = 2;
+
 /// Degraded packs that one assessment counts.
 const PACKS_COUNTED: u32 = 10_000;
 
@@ -75,6 +78,8 @@ struct Snapshot {
     agreed_time: Option<clock::AgreedTime>,
     /// The health is critical, but perhaps only because first heartbeats are missing.
     is_premature: bool,
+    /// Assessments that read the metadata through a follower and could not reach the leader, since one last did.
+    leader_misses: u32,
 }
 
 /// A host's view of the cluster's health.
@@ -214,6 +219,10 @@ impl Monitor {
         {
             return Some((reason.code.name(), reason.message.clone()));
         }
+        if self.is_gateway && snapshot.is_some_and(|snapshot| snapshot.leader_misses >= LEADER_MISSES) {
+            let message = "this host cannot reach the metadata leader, so it cannot write: check the network";
+            return Some(("leader_unreachable", message.to_owned()));
+        }
         let agreed_time = snapshot.and_then(|snapshot| snapshot.agreed_time);
         if self.is_gateway
             && agreed_time.is_some_and(|agreed| agreed.is_outvoted && agreed.rejects_signatures())
@@ -260,6 +269,7 @@ impl Monitor {
         let mut has_settled = false;
         loop {
             let before = self.snapshot.load_full();
+            let leader_misses = before.as_ref().map_or(0, |before| before.leader_misses);
             let gather = async {
                 let mut topology = meta.topology().await?;
                 let partitions = meta.survey(&mut topology).await?;
@@ -270,16 +280,19 @@ impl Monitor {
                 facts: None,
                 agreed_time: None,
                 is_premature: false,
+                leader_misses,
             };
             let is_early = !has_settled && started.elapsed() < QUIET_START;
             let snapshot = match quorum::unless_lost(&tls, &members, gather).await {
                 Ok(Ok(facts)) => {
                     members = members_of(&facts.topology);
                     let host = self.host;
+                    let has_leader = facts.heartbeats.leads || quorum::reaches_leader(&tls, &members).await;
                     let assessed = tokio::task::spawn_blocking(move || {
                         assess_after(host, before.as_deref(), facts, is_early)
                     });
-                    assessed.await.map_err(crate::system::panicked)?
+                    let leader_misses = if has_leader { 0 } else { leader_misses.saturating_add(1) };
+                    Snapshot { leader_misses, ..assessed.await.map_err(crate::system::panicked)? }
                 }
                 Ok(Err(error)) => outage(Outage::other(&error)),
                 Err(lost) => {
@@ -370,7 +383,7 @@ fn assess_after(host: HostId, before: Option<&Snapshot>, mut facts: Facts, is_ea
     let agreed_time =
         clock::AgreedTime::of(host, &facts, &health, before.and_then(|before| before.agreed_time));
     let is_premature = is_early && health.level == Level::Critical;
-    Snapshot { health, agreed_time, facts: Some(facts), is_premature }
+    Snapshot { health, agreed_time, facts: Some(facts), is_premature, leader_misses: 0 }
 }
 
 fn log_changes(before: Option<&Health>, now: &Health) {

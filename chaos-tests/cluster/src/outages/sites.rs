@@ -1,7 +1,8 @@
-//! The loss of one of two sites.
+//! The loss of one of two sites, and of the link between them.
 
 use super::{read_back, settle, until_seen};
 use crate::{
+    client::fetch,
     harness::process::{parallel, pause},
     lab::{OUT_AFTER, within},
     lasting::{HOLD, REACTION, Scenario},
@@ -52,6 +53,41 @@ pub fn lose(it: &mut Scenario<'_>, case: u64) -> Result<(), String> {
     read_back(it, &gateways);
     it.check(until_leader_in(it, &[kept]));
     fault.end(it.lab)?;
+    settle(it)?;
+    it.until_serving()
+}
+
+/// Cuts the link between the sites, which both still reach the witness. Only one site may stay ready, and it must serve.
+pub fn cut_link(it: &mut Scenario<'_>, _: &Plan) -> Result<(), String> {
+    it.lab.until_healthy()?;
+    for (at, host) in it.lab.hosts.iter().enumerate() {
+        for other in it.lab.hosts.iter().filter(|other| matches!((host.rack, other.rack), (1, 2) | (2, 1))) {
+            it.lab.drop_incoming(at, &["ip", "saddr", &other.address, "drop"])?;
+        }
+    }
+    it.note("the link between the sites is cut".to_owned());
+    let ready = |it: &Scenario<'_>| {
+        pause(PROBE_PAUSE);
+        it.lab.gateways_on(|host| {
+            let answer = fetch(&host.server.address("metrics").unwrap_or_default(), "/health/ready");
+            serde_json::from_str::<serde_json::Value>(&answer).is_ok_and(|answer| answer["ready"] == true)
+        })
+    };
+    let sites = [1, 2].map(|site| it.lab.gateways_on(|host| host.rack == site));
+    let parted = within(REACTION, "only one site to be ready", || sites.contains(&ready(it)));
+    if it.check(parted).is_some() {
+        let (began, serving) = (Instant::now(), ready(it));
+        let mut later = std::iter::repeat_with(|| ready(it)).take_while(|_| began.elapsed() < 2 * OUT_AFTER);
+        if later.any(|now| now != serving) || !sites.contains(&serving) {
+            it.check::<()>(Err("the ready gateways keep changing".to_owned()));
+        }
+        let served = parallel(&serving, |gateway| {
+            within(REACTION, "reads and writes in the ready site", || it.load.probe(it.lab, *gateway))
+        });
+        it.check(served);
+        read_back(it, &serving);
+    }
+    it.lab.heal_network();
     settle(it)?;
     it.until_serving()
 }
