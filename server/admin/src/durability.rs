@@ -6,6 +6,7 @@ use holdfast_meta_raft_server::MetaError;
 use holdfast_server_health::{
     Facts,
     figures::{DurabilityReport, Figures},
+    tolerance,
 };
 
 /// How many of the most endangered packs are read.
@@ -44,14 +45,19 @@ impl Cluster {
 
     /// The estimate, with some inputs overridden as NAME=VALUE.
     pub async fn durability(&self, what_if: &[String]) -> Result<DurabilityReport, AdminError> {
-        let Some(mut figures) = self.figures(&self.facts().await?).await? else {
+        let facts = self.facts().await?;
+        let Some(mut figures) = self.figures(&facts).await? else {
             return fail(Code::NoPool, "there is no pool yet: create one with \"holdfast pool create\"");
         };
         for text in what_if {
             figures.suppose(text).map_err(AdminError::invalid)?;
         }
-        let estimate =
-            move || DurabilityReport { eleven_nines: Some(figures.eleven_nines()), ..figures.report() };
+        let hosts_may_be_down = what_if.is_empty().then(|| tolerance::of_cluster(&facts, &facts.liveness()));
+        let estimate = move || DurabilityReport {
+            eleven_nines: Some(figures.eleven_nines()),
+            hosts_may_be_down,
+            ..figures.report()
+        };
         match tokio::task::spawn_blocking(estimate).await {
             Ok(report) => Ok(report),
             Err(error) => fail(Code::Internal, format!("the estimate failed: {error}")),

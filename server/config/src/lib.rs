@@ -375,7 +375,7 @@ impl Config {
             let need = profile.total();
             if have < need {
                 conflicts
-                    .push((key, format!("the profile {profile} needs {need} devices, and there are {have}")));
+                    .push((key, format!("the profile {profile} needs {need} devices, and there are {have}: add devices, or choose a narrower profile")));
             }
         }
         conflicts

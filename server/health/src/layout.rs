@@ -111,6 +111,10 @@ fn wider_domain(pool: &PoolShown<'_>) -> Option<Reason> {
 
 fn blocked_writes(pool: &PoolShown<'_>) -> Option<Reason> {
     let (domain, profile) = (pool.pool.domain, pool.pool.profile);
+    // During an outage, the table shows where the shards could be rebuilt, and says nothing about the layout.
+    if pool.devices.values().any(|device| device.duty == Duty::Out) {
+        return None;
+    }
     let example = Spread::of(pool, domain).stops_writes?;
     let message = format!(
         "{} takes no writes while the {domain} {example} is down: {profile} must write {} shards",

@@ -26,6 +26,8 @@ pub struct DurabilityReport {
     pub spare: usize,
     pub groups: u32,
     pub hosts: usize,
+    /// As in the status. Null with `--what-if`, and in the answers of older servers.
+    pub hosts_may_be_down: Option<usize>,
     pub most_shards_on_a_host: usize,
     pub most_shards_on_a_disk: usize,
     pub afr: f64,
@@ -84,6 +86,7 @@ impl Figures {
             spare: pool.profile.parity(),
             groups: pool.groups,
             hosts: pool.hosts,
+            hosts_may_be_down: None,
             most_shards_on_a_host: most(pool, Stripe::most_on_a_host),
             most_shards_on_a_disk: most(pool, Stripe::most_on_a_disk),
             afr: self.afr,
@@ -199,6 +202,8 @@ impl DurabilityReport {
             self.other_pools.iter().map(|(class, nines)| result(&format!("shards in {class}"), *nines)),
         );
         lines.extend(self.nines_with_backup.map(|nines| result("both, with the backup", nines)));
+        lines
+            .extend(self.hosts_may_be_down.map(|hosts| format!("{:<26}{hosts:2}", "hosts that may go down")));
         lines.extend(self.site_loss.iter().map(|loss| format!("{:<26}{}", "lost with the site", loss.text)));
         lines.push(format!("\n{:<10}{:<12}VALUE", "INPUT", "SOURCE"));
         lines.extend(self.inputs().map(|(name, value)| {
