@@ -34,9 +34,11 @@ impl Cluster {
         }
         let mut facts = self.facts().await?;
         let takes_writes = Impact::of(&facts, &Loss::default()).writes;
+        // Replacing a disk that is down starts its rebuild, which protects the data of the other replacements.
+        let is_repair = how == Leaving::Replacement && !devices.iter().any(|id| facts.liveness().is_up(*id));
         let impact = self.impact(&mut facts, &loss).await?;
         if how != Leaving::Drain {
-            self.check_last_copies(name, facts, &loss).await?;
+            self.check_last_copies(name, facts, &loss, is_repair).await?;
         }
         if how == Leaving::Removal && takes_writes && !impact.writes {
             return fail(
@@ -67,12 +69,18 @@ impl Cluster {
     }
 
     /// `loss` has been applied to `facts`.
-    async fn check_last_copies(&self, name: &str, mut facts: Facts, loss: &Loss) -> Result<(), AdminError> {
+    async fn check_last_copies(
+        &self,
+        name: &str,
+        mut facts: Facts,
+        loss: &Loss,
+        is_repair: bool,
+    ) -> Result<(), AdminError> {
         // The disks of devices that await their replacement can be pulled at any moment.
         let mut awaited = Loss::default();
         let replaceable = self.topology.devices.iter().filter(|(_, device)| device.replaceable);
         awaited.devices.extend(replaceable.map(|(id, _)| *id));
-        if !awaited.devices.is_empty() {
+        if !awaited.devices.is_empty() && !is_repair {
             self.impact(&mut facts, &awaited).await?;
         }
         let message = if facts.packs.blocked > 0 || loss.is_in_unreadable_groups(&facts) {

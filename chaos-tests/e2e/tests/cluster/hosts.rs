@@ -99,7 +99,8 @@ fn no_disk_enters_service_without_an_order_and_a_dead_one_fails_alone() {
     let status = operator.order(&["status"]);
     assert!(status.contains("unknown while devices are missing") && status.contains("\nmanual "), "{status}");
     assert_eq!(host.log().matches("is empty, but device 1").count(), 1, "{}", host.log());
-    assert!(operator.order(&["device", "replace", "0"]).contains("was in service"));
+    assert!(operator.refused(&["device", "replace", "0"]).contains("last copies"));
+    assert!(operator.order(&["device", "replace", "0", "--skip-checks"]).contains("was in service"));
     assert!(!operator.order(&["device", "replace", "1"]).contains("was in service"));
     operator.until_healthy();
     assert_ne!(add(), removed);
