@@ -94,7 +94,8 @@ fn data_on_unreachable_hosts_is_unavailable_and_not_lost() {
         ["--meta", "1", "--storage", "3", "--gateways", "1", "--profile", "2+1", "--out-after", "1h"];
     let cluster = Cluster::up(&dir.path().join("c"), &options);
     cluster.until_healthy();
-    let (client, data) = (cluster.client(0), noise(1, 3 << 20));
+    // It is read at once. A larger one could begin on the last host, and break off after its status line.
+    let (client, data) = (cluster.client(0), noise(1, 600_000));
     client.create_bucket("box");
     client.put("/box/object", &data);
     for host in ["storage-1", "storage-2", "storage-3"] {
