@@ -9,6 +9,7 @@ pub mod chunker;
 pub mod codec;
 pub mod file_changes;
 pub mod file_names;
+pub mod history;
 pub mod ids;
 pub mod kv;
 pub mod limits;

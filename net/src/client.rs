@@ -195,10 +195,10 @@ impl Remote {
     /// Calls only to update [`Remote::is_down`]. Any answer is a sign of life, also a refusal or one to another call.
     ///
     /// A tunnel or proxy can stall while the connection stays open, so silence counts as down until something arrives.
-    pub async fn probe(&self, method: Method, patience: Duration) {
+    pub async fn probe(&self, method: Method, padding: Bytes, patience: Duration) {
         let contact = &self.inner.contact;
         let before = contact.heard.load(Ordering::Acquire);
-        let answer = self.call(method, Bytes::new(), patience).await;
+        let answer = self.call(method, padding, patience).await;
         if matches!(answer, Err(NetError::Deadline(_))) && contact.heard.load(Ordering::Acquire) == before {
             contact.down.store(true, Ordering::Release);
         }

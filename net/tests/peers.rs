@@ -68,6 +68,7 @@ impl Handler for Echo {
                 | Method::AcknowledgeReadErrors(_)
                 | Method::Admin(_)
                 | Method::Inspect(_)
+                | Method::CompareHistory(_)
                 | Method::ReplaceIdentity(_)
                 | Method::ReadShard(_)
                 | Method::Submit(_)
@@ -245,7 +246,7 @@ async fn a_stalled_relay_counts_as_down_until_an_answer_arrives() {
     let relay = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let relay_address = relay.local_addr().expect("an address").to_string();
     let peer = remote(tls(&authority, 3, Role::Gateway), Target::Host(HostId(7)), &relay_address);
-    let probe = |patience| peer.probe(Method::ReadShard(ReadShard::default()), patience);
+    let probe = |patience| peer.probe(Method::ReadShard(ReadShard::default()), Bytes::new(), patience);
     let mut relaying = Box::pin(async {
         let (mut near, _) = relay.accept().await.expect("a caller");
         let mut far = tokio::net::TcpStream::connect(address).await.expect("a server");

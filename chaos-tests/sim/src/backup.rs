@@ -240,6 +240,7 @@ impl World {
             | BackupPhase::Scanning { .. }
             | BackupPhase::Seeding
             | BackupPhase::Following { .. }
+            | BackupPhase::Diverged
             | BackupPhase::ReadOnly => {}
         }
         env.report.violation.clone().map_or(Ok(()), Err)

@@ -23,7 +23,7 @@ use holdfast_meta_raft_machine::{
     ask::{BackupNow, BackupStateNow, IdentitiesAfter, PartitionsNow},
     backup::{BackupState, PACKS_MAX},
     command::{BackupChange, BackupStep, Request},
-    records::{Backup, BackupPhase, BackupTarget, Checkpoint, RemoteAccess},
+    records::{Backup, BackupPhase, BackupTarget, Checkpoint, Generation, RemoteAccess},
 };
 use holdfast_meta_raft_server::MetaHandle;
 use holdfast_net_timers::next_tick;
@@ -228,7 +228,15 @@ impl Coordinator {
                 let (meta, whole) = (self.meta.clone(), Repository::of(&backup, PartitionId::ROOT)?);
                 let repository = whole.part(meta.partition(), backup.key);
                 let (cluster, scratch) = (self.cluster.clone(), self.scratch.clone());
-                let steps = Steps { meta, repository, whole, backup, cluster, scratch };
+                let steps = Steps {
+                    meta,
+                    cluster_meta: self.engine.meta().clone(),
+                    repository,
+                    whole,
+                    backup,
+                    cluster,
+                    scratch,
+                };
                 Session {
                     term: status.term,
                     steps,
@@ -307,6 +315,10 @@ impl Coordinator {
         // A recovery keeps the queue, which is right only if the target still has what was shipped.
         let state = self.meta.ask(BackupStateNow { queued_from: u64::MAX }).await?;
         let checkpoint = state.and_then(|state| state.progress.checkpoint);
+        // Only the operator's order begins a run without a checkpoint. A recovery may lack what the backup has confirmed.
+        if checkpoint.is_some() {
+            steps.check_history().await?;
+        }
         if checkpoint.is_some_and(|last| !generations.contains(&last.generation)) {
             return steps.restart().await;
         }
@@ -317,8 +329,10 @@ impl Coordinator {
         history::Listing::read(steps).await?;
         steps.keep_keys().await?;
         steps.whole.keep_marker().await?;
-        let generation =
-            steps.repository.claim(backup.generation.site, newest.max(backup.generation.number)).await?;
+        let after = newest.max(backup.generation.number);
+        // The mark comes first, or a copy of this site would take the new generation for a lost one of its own.
+        steps.put_mark(Generation { number: after.saturating_add(1), ..backup.generation }, 0, &[]).await?;
+        let generation = steps.repository.claim(backup.generation.site, after).await?;
         steps.submit(BackupStep::Claimed(generation.number)).await
     }
 }

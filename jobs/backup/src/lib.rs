@@ -9,6 +9,7 @@ mod coordinator;
 mod error;
 mod fallback;
 mod history;
+mod marks;
 mod pacer;
 mod pack_listing;
 mod problems;

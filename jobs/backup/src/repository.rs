@@ -1,4 +1,4 @@
-//! Reads and writes a backup's encrypted objects. All but packs are stored twice, and either copy will do.
+//! Reads and writes a backup's encrypted objects. All but packs and marks are stored twice, and either copy will do.
 
 use crate::{
     BackupError,
@@ -88,6 +88,11 @@ impl Packs {
         format::decrypt_part(&self.key, Name::Pack(id), &head, offset, &part).map(Bytes::from)
     }
 
+    /// Whether an object other than a pack is on the same target.
+    pub(crate) async fn sees(&self, name: Name) -> Result<bool, BackupError> {
+        exists(&self.store, name).await
+    }
+
     /// Whether the target has an object of the right size for a pack of `bytes` without parity.
     ///
     /// # Errors
@@ -95,6 +100,12 @@ impl Packs {
     pub async fn has(&self, id: PackId, bytes: u64) -> Result<bool, BackupError> {
         Ok(self.store.size(&Name::Pack(id).to_string()).await? == Some(bytes + format::OVERHEAD))
     }
+}
+
+/// Whether either copy of an object is there.
+async fn exists(store: &Arc<dyn Store>, name: Name) -> Result<bool, BackupError> {
+    let name = name.to_string();
+    Ok(store.size(&name).await?.is_some() || copies_of(store.clone()).size(&name).await?.is_some())
 }
 
 /// A whole backup. Cheap to clone.
@@ -228,8 +239,7 @@ impl Repository {
     }
 
     pub(crate) async fn exists(&self, name: Name) -> Result<bool, BackupError> {
-        let ([first, second], name) = (self.copies(), name.to_string());
-        Ok(first.size(&name).await?.is_some() || second.size(&name).await?.is_some())
+        exists(&self.store, name).await
     }
 
     pub(crate) async fn delete(&self, name: Name) -> Result<(), BackupError> {
@@ -340,6 +350,31 @@ impl Repository {
         let name = Name::Generation(generation);
         self.put(name, format::seal(&self.key, name, rand::random(), &[])).await?;
         Ok(generation)
+    }
+
+    /// The [marks](crate::marks). They have one copy, since a lost one is written again with the next checkpoint.
+    pub(crate) async fn marks(&self) -> Result<Vec<Name>, BackupError> {
+        self.list(format::HISTORY).take(LISTED_MAX).map_ok(|(name, _)| name).try_collect().await
+    }
+
+    pub(crate) async fn put_mark(&self, name: Name) -> Result<(), BackupError> {
+        Ok(self
+            .store
+            .put(&name.to_string(), format::seal(&self.key, name, rand::random(), &[]).into())
+            .await?)
+    }
+
+    pub(crate) async fn delete_mark(&self, name: Name) -> Result<(), BackupError> {
+        Ok(self.store.delete(&name.to_string()).await?)
+    }
+
+    /// Whether this backup's key did not seal a listed mark. One that is gone was replaced by its writer.
+    pub(crate) async fn is_forged(&self, name: Name) -> Result<bool, BackupError> {
+        match self.get_copy(&*self.store, name).await {
+            Ok(_) | Err(BackupError::Missing(_)) => Ok(false),
+            Err(BackupError::Damaged(_)) => Ok(true),
+            Err(error) => Err(error),
+        }
     }
 
     /// Uploads a piece of the metadata, and returns its stored size.

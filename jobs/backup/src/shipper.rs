@@ -9,11 +9,12 @@ use futures::StreamExt;
 use holdfast_boxed::boxed;
 use holdfast_core::ids::{PackId, PartitionId, PgId};
 use holdfast_gateway_pipeline::engine::{Engine, EngineError};
+use holdfast_meta_raft_archive::backup::{CheckpointName, Name};
 use holdfast_meta_raft_machine::{
-    ask::{BackupPackAccess, BackupQueue, PackOf},
+    ask::{BackupPackAccess, BackupQueue, BackupReportNow, PackOf},
     backup::PackAccess,
-    command::{BackupChange, Request, Shipment},
-    records::QueuedPack,
+    command::{BackupChange, Rejection, Request, Shipment},
+    records::{BackupTarget, QueuedPack},
 };
 use holdfast_net_timers::next_tick;
 use std::{collections::BTreeSet, time::Duration};
@@ -36,6 +37,7 @@ const PASS_MAX: Duration = Duration::from_secs(10);
 #[derive(Clone)]
 pub struct Shipper {
     engine: Engine,
+    host: String,
     pacer: Pacer,
 }
 
@@ -44,20 +46,24 @@ struct Shipping<'a> {
     engine: &'a Engine,
     run: u64,
     packs: Packs,
+    host: &'a str,
+    /// The target's path, if it is one that each host mounts.
+    directory: Option<&'a str>,
     groups: BTreeSet<PgId>,
     pacer: Pacer,
     memory: Semaphore,
 }
 
 impl Shipper {
-    pub fn new(engine: Engine) -> Self {
-        Self { engine, pacer: Pacer::new(0) }
+    /// `host` is this host's name.
+    pub fn new(engine: Engine, host: String) -> Self {
+        Self { engine, host, pacer: Pacer::new(0) }
     }
 
     /// The shipper of another partition. It takes turns with this one under the bandwidth limit.
     #[must_use]
     pub fn in_partition(&self, id: PartitionId) -> Self {
-        Self { engine: self.engine.in_partition(id), pacer: self.pacer.clone() }
+        Self { engine: self.engine.in_partition(id), ..self.clone() }
     }
 
     /// Ships until the future is dropped.
@@ -114,6 +120,11 @@ impl Shipper {
             engine: &self.engine,
             run: access.run,
             packs: Packs::of(access, self.engine.partition())?,
+            host: &self.host,
+            directory: match &access.target {
+                BackupTarget::Directory { path } => Some(path),
+                BackupTarget::S3 { .. } => None,
+            },
             groups,
             pacer: self.pacer.at_rate(if access.bytes_per_s == 0 { 0 } else { share.max(1) }),
             memory: Semaphore::new(UPLOADING_MIB_MAX as usize),
@@ -182,6 +193,7 @@ impl Shipping<'_> {
                 continue;
             }
             if !done.is_empty() {
+                self.check_mount().await?;
                 count += done.len();
                 let shipped = BackupChange::Shipped { run: self.run, packs: std::mem::take(&mut done) };
                 let report = Request::idempotent(shipped.into());
@@ -192,6 +204,29 @@ impl Shipping<'_> {
             }
             report_at = Instant::now() + PACE;
         }
+    }
+
+    /// Refuses to report packs that went to an outdated copy of the backup's directory.
+    async fn check_mount(&self) -> Result<(), BackupError> {
+        let Some(path) = self.directory else { return Ok(()) };
+        let newest = async || {
+            let report = self.engine.meta().ask(BackupReportNow {}).await?;
+            Ok::<_, BackupError>(
+                report.and_then(|report| report.progress.checkpoint).as_ref().map(CheckpointName::of),
+            )
+        };
+        let Some(name) = newest().await? else { return Ok(()) };
+        if self.packs.sees(Name::Checkpoint(name)).await? {
+            return Ok(());
+        }
+        // The leader deletes a checkpoint after it has written the next.
+        if newest().await? != Some(name) {
+            return Err(Rejection::PreconditionFailed.into());
+        }
+        Err(BackupError::Refused(format!(
+            "{path} on host {} lacks the newest checkpoint: check that every host mounts the same directory there",
+            self.host
+        )))
     }
 
     async fn ship_pack(&self, queued: QueuedPack) -> Result<Shipment, BackupError> {

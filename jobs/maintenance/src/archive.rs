@@ -12,12 +12,13 @@ use holdfast_core::ids::{DeviceId, Incarnation};
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_pipeline::engine::{Engine, EngineError};
 use holdfast_meta_raft_archive::{
-    ArchiveKey, Contents, LoggedEntry, Origin, Piece, Root, RootVersion, StreamId, is_worth_archiving,
+    ArchiveKey, Contents, LoggedEntry, Origin, Piece, Root, RootVersion, StreamId,
 };
 use holdfast_meta_raft_machine::{
     ask::{ArchiveNow, AuthorityNow, KeyringNow, Topology, UsageOf},
     command::{Command, LogEntry, PoolChange},
     health::DamageCursor,
+    history::is_change,
     records::{Archive, ArchivedState, Duty, Keyring, LogStream},
 };
 use holdfast_meta_raft_server::MetaHandle;
@@ -287,9 +288,8 @@ impl Archivist {
         };
         let Some(last) = entries.last().map(|entry| entry.index) else { return Ok(false) };
         let bytes: usize = entries.iter().map(|entry| entry.data.len()).sum();
-        let worth = |data: &[u8]| {
-            LogEntry::from_bytes(data).is_ok_and(|entry| is_worth_archiving(&entry, run.writer.bucket))
-        };
+        let worth =
+            |data: &[u8]| LogEntry::from_bytes(data).is_ok_and(|entry| is_change(&entry, run.writer.bucket));
         let full = bytes >= PIECE_BYTES || entries.len() >= IDLE_ENTRIES;
         if self.is_key_replaced(run)? || !full && !entries.iter().any(|entry| worth(&entry.data)) {
             return Ok(false);

@@ -281,6 +281,10 @@ impl Maintenance {
                 || entry.written_ms > now_ms + grace_ms.max(FUTURE_MS)
         };
         let old: Vec<ShardId> = extra.iter().filter(old_enough).map(|entry| entry.id).collect();
+        // Metadata that was reverted does not know the newer packs, or where older ones have moved.
+        if old.is_empty() || !self.engine.meta().is_newer_than(&device.marks()).await? {
+            return Ok(());
+        }
         let (stray, orphans): (Vec<ShardId>, Vec<ShardId>) =
             old.into_iter().partition(|shard| span.packs.contains_key(&shard.pack));
         // Its right place must have it.

@@ -15,7 +15,9 @@ mod search;
 mod tests;
 mod tracker;
 
-pub use name::{CHECKPOINTS, COPIES, CheckpointName, FLOORS, GENERATIONS, KEYS, METADATA, Name, PACKS};
+pub use name::{
+    CHECKPOINTS, COPIES, CheckpointName, FLOORS, GENERATIONS, HISTORY, KEYS, METADATA, Name, PACKS,
+};
 pub use plan::{Expiry, is_piece_needed, plan_expiry};
 pub use point::{Chain, Point, Position, chains};
 pub use seal::{

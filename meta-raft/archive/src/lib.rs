@@ -19,7 +19,7 @@ mod piece;
 mod root;
 
 pub use key::{ArchiveKey, Nonce, RecoveryKey, SealError, StreamId};
-pub use piece::{ATTEMPTS, LoggedEntry, Piece, is_worth_archiving};
+pub use piece::{ATTEMPTS, LoggedEntry, Piece};
 pub use root::{Contents, Origin, Root, RootVersion};
 
 pub use holdfast_meta_raft_machine::records::{ARCHIVE_BUCKET as BUCKET, ARCHIVE_DOMAIN as DOMAIN};

@@ -1,11 +1,10 @@
 //! Pieces: what one pack of the archive holds.
 
 use crate::{
-    ArchiveKey, DOMAIN, Nonce, SealError, StreamId,
+    ArchiveKey, Nonce, SealError, StreamId,
     key::{open, seal},
 };
-use holdfast_core::{codec, ids::BucketId};
-use holdfast_meta_raft_machine::command::{BackupChange, BackupStep, Command, LogEntry};
+use holdfast_core::codec;
 use serde::{Deserialize, Serialize};
 
 /// Names that are tried for a piece before its stream is given up.
@@ -72,41 +71,14 @@ impl Piece {
     }
 }
 
-/// Whether an entry says anything that the archive's own writing did not cause: what it writes is in the log too, and must
-/// not be a reason to write again. `bucket` is the archive's.
-pub fn is_worth_archiving(entry: &LogEntry, bucket: BucketId) -> bool {
-    entry.requests.iter().any(|request| !is_own(&request.command, bucket))
-}
-
-/// Whether the archive's own writing causes a command, or it does again what was not kept: collection and leases.
-fn is_own(command: &Command, bucket: BucketId) -> bool {
-    let again = matches!(
-        command,
-        Command::NoteArchive { .. }
-            | Command::Collect { .. }
-            | Command::HoldLease { .. }
-            | Command::DropLease { .. }
-    );
-    let pack = matches!(command, Command::RegisterPack(pack) if pack.domain == DOMAIN);
-    let segment = matches!(command, Command::RegisterSegment { domain, .. } if *domain == DOMAIN);
-    let object = matches!(
-        command,
-        Command::PutObject { bucket: written, .. } | Command::DeleteObject { bucket: written, .. }
-            if *written == bucket
-    );
-    let checkpoint = matches!(
-        command,
-        Command::Backup(change) if matches!(**change, BackupChange::Step { step: BackupStep::Checkpoint(_), .. })
-    );
-    // The samples for the console's charts go with the next piece, so that they do not write to idle disks.
-    let sample = matches!(command, Command::SwapExpiring { key, .. } if key.starts_with("history/"));
-    again || pack || segment || object || checkpoint || sample
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use holdfast_meta_raft_machine::command::Request;
+    use holdfast_core::ids::BucketId;
+    use holdfast_meta_raft_machine::{
+        command::{Command, LogEntry, Request},
+        history::is_change,
+    };
     use proptest::prelude::*;
 
     proptest! {
@@ -139,13 +111,13 @@ mod tests {
             key: vec![1],
             condition: Default::default(),
         };
-        assert!(!is_worth_archiving(&entry(delete(7)), BucketId(7)));
-        assert!(is_worth_archiving(&entry(delete(8)), BucketId(7)));
-        assert!(!is_worth_archiving(&entry(Command::Collect { grace_ms: 1, steps: 1 }), BucketId(7)));
-        assert!(is_worth_archiving(&entry(Command::ResumeCollection), BucketId(7)));
+        assert!(!is_change(&entry(delete(7)), BucketId(7)));
+        assert!(is_change(&entry(delete(8)), BucketId(7)));
+        assert!(!is_change(&entry(Command::Collect { grace_ms: 1, steps: 1 }), BucketId(7)));
+        assert!(is_change(&entry(Command::ResumeCollection), BucketId(7)));
         let swap =
             |key: &str| Command::SwapExpiring { key: key.into(), expected: None, value: None, for_ms: 1 };
-        assert!(!is_worth_archiving(&entry(swap("history/growth")), BucketId(7)));
-        assert!(is_worth_archiving(&entry(swap("other")), BucketId(7)));
+        assert!(!is_change(&entry(swap("history/growth")), BucketId(7)));
+        assert!(is_change(&entry(swap("other")), BucketId(7)));
     }
 }

@@ -15,6 +15,7 @@ mod ends;
 mod expiring;
 mod file_log;
 mod file_shares;
+mod history;
 mod hosts;
 mod identities;
 mod imports;
@@ -125,6 +126,7 @@ pub fn apply<V: View + ?Sized>(view: &V, index: u64, entry: Option<LogEntry>) ->
         tx.observe_stamp()?;
     }
     let first_new_node = tx.header.next_node;
+    let is_change = entry.as_ref().map_or(Ok(false), |entry| tx.is_change(entry))?;
     let mut outcomes = Vec::new();
     for request in entry.into_iter().flat_map(|entry| entry.requests) {
         outcomes.push(tx.request(request)?);
@@ -132,6 +134,9 @@ pub fn apply<V: View + ?Sized>(view: &V, index: u64, entry: Option<LogEntry>) ->
     tx.follow_attached(view)?;
     tx.index_shares(view)?;
     tx.index_nodes(view, first_new_node)?;
+    if is_change {
+        tx.advance_head()?;
+    }
     let Tx { mut kv, mut header, audit_entries, .. } = tx;
     header.state_hash = chain(&header.state_hash, &kv);
     kv.put(keys::header(), header.to_bytes());
@@ -257,6 +262,8 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
             Command::ConfirmTime { time_ms } => self.confirm_time(time_ms),
             Command::Protection { bucket, change } => self.change_protection(bucket, *change),
             Command::SettleTime => self.settle_time(),
+            Command::BeginBranch { term, branch } => self.begin_branch(term, branch),
+            Command::RaiseEpoch { by } => self.raise_epoch(by),
             Command::Directory(change) => self.change_directory(*change),
             Command::Partition(change) => self.change_partition(*change),
             Command::Attached(change) => self.change_attached(*change),
@@ -376,6 +383,8 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
             Command::SetDuty { id, duty } => self.set_duty(id, duty),
             Command::Reweigh { id, weight } => self.change_device(id, |device| device.weight = weight),
             Command::AllowReplacement { id } => self.change_device(id, |device| device.replaceable = true),
+            Command::CancelReplacement { id, incarnation } => self.cancel_replacement(id, incarnation),
+            Command::ConfirmRecoveryKey { wrapped } => self.confirm_recovery_key(wrapped),
             Command::FoundPool { pool, domain, pgs } => self.create_pool(pool, domain, pgs),
             Command::ReassignPg { pg, epoch, devices } => self.reassign_pg(pg, epoch, devices),
             Command::PlacePack { pack, was, epoch, missing } => self.place_pack(pack, was, epoch, missing),

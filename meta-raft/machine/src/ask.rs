@@ -17,6 +17,7 @@ use crate::{
     expiring,
     file_log::{self, FileLogFilter, FileLogPage},
     health::{self, DamageCursor, DamagePage, PackDamage},
+    history,
     identities::{self, IdentityPage},
     layout::{self, Rewrite},
     list::{self, ListRequest, Page, VersionPage},
@@ -41,6 +42,7 @@ use crate::{
 };
 use holdfast_core::{
     codec::{self, DecodeError},
+    history::Mark,
     ids::{
         BucketId, ChunkId, DeviceId, DomainId, HostId, NodeId, PackId, PartitionId, PgId, PoolId, SegmentId,
         UploadId, VersionId,
@@ -652,6 +654,14 @@ questions! {
     /// See [`moves::earlier_versions`].
     false EarlierVersions { bucket: BucketId, of: (NodeId, VersionId) } => Vec<VersionId>:
         |question, view| moves::earlier_versions(view, question.bucket, question.of);
+    /// See [`history::compare`].
+    false CompareMarks { marks: Vec<(PartitionId, Mark)> } => history::Comparison:
+        |question, view| history::compare(view, &question.marks);
+    /// [`Keyring::wrapped`], which every disk has too, and whether the operator has shown the key that opens it.
+    false RecoveryKeyNow {} => Option<(Vec<u8>, bool)>: |_question, view| {
+        let checked = view.get(&crate::keys::checked_keyring())?;
+        Ok(query::keyring(view)?.map(|keyring| (keyring.wrapped.clone(), Some(keyring.wrapped) == checked)))
+    };
 }
 
 #[cfg(test)]

@@ -303,3 +303,12 @@ pub const EVEN_SPREAD: u32 = 30;
 
 /// Members beyond the root partition's limit of voters stay learners. Only the leader checks this constant.
 pub const BOUNDED_VOTERS: u32 = 30;
+
+/// The state keeps its [history](crate::history), and the backup stops at a target that has seen another.
+pub const HISTORY: u32 = 30;
+
+/// An operator can withdraw the permission to replace a device.
+pub const CANCELLED_REPLACEMENTS: u32 = 30;
+
+/// The metadata records that the operator has a copy of the recovery key.
+pub const CHECKED_RECOVERY_KEY: u32 = 30;

@@ -671,4 +671,22 @@ pub enum Command {
         bucket: BucketId,
         change: Box<ProtectionChange>,
     },
+    /// A new leader's first command. `branch` is random.
+    BeginBranch {
+        term: u64,
+        branch: u64,
+    },
+    /// A recovery gives up whatever this state lacks.
+    RaiseEpoch {
+        by: u64,
+    },
+    /// Undoes [`Command::AllowReplacement`], if the device still has this disk.
+    CancelReplacement {
+        id: DeviceId,
+        incarnation: Incarnation,
+    },
+    /// The operator has shown a recovery key that opens this [`Keyring::wrapped`].
+    ConfirmRecoveryKey {
+        wrapped: Vec<u8>,
+    },
 }

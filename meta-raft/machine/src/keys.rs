@@ -124,6 +124,8 @@ pub enum Table {
     Protection = b'<',
     /// See [`crate::moves`].
     Move = b'>',
+    /// See [`crate::history`].
+    History = b'^',
 }
 
 /// A tree of names. Each has directories of its own; a name with versions is in one of them.
@@ -445,6 +447,11 @@ pub fn key_rotation() -> Vec<u8> {
 
 pub fn keyring() -> Vec<u8> {
     table(Table::Keyring)
+}
+
+/// The wrapped key that the operator last opened with a copy of the recovery key.
+pub fn checked_keyring() -> Vec<u8> {
+    key(Table::Keyring, &[b"checked"])
 }
 
 pub fn archive() -> Vec<u8> {

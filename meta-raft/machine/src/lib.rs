@@ -23,6 +23,7 @@ pub mod command;
 pub mod expiring;
 pub mod file_log;
 pub mod health;
+pub mod history;
 pub mod identities;
 mod keys;
 pub mod layout;

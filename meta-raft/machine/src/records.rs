@@ -60,6 +60,7 @@ mod backup;
 mod backup_history;
 mod cluster;
 mod file_log;
+mod history;
 mod import;
 mod layout;
 mod moves;
@@ -88,6 +89,7 @@ pub use cluster::{
 pub use file_log::{
     FileAction, FileBatch, FileEvent, FileLogAccount, FileLogState, FileOrigin, StoredFileBatch, Via,
 };
+pub use history::{BranchEnd, Head};
 pub use import::{IMPORT, IMPORTED, Import};
 pub use layout::{Layout, Retired};
 pub use moves::{Arrival, Forward, Original};

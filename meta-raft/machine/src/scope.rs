@@ -62,7 +62,7 @@ scopes! {
     AuthorityNow, TokenOf, HostOf, AccessKeys, IsToken, KeyringNow, SettingsNow, AdminTokens, AdminTokenOf,
     IdentitiesNow, MaintenanceNow, ExpiringValue, IdentitiesAfter, IdentityChanges, FileLogStateNow,
     FileLogEntries, HasKeyring, AuditStateNow, PartitionsNow, RouteOf, PresenceOf, UnsettledOwners,
-    AuditImported, AuditEntries, IsRotatingKeys
+    AuditImported, AuditEntries, IsRotatingKeys, RecoveryKeyNow
         => |_query| Scope::ROOT;
     CurrentVersion, InlineBytes, UploadOf, UploadsAfter, Listing, VersionListing, UsageOf, OwnedUploadsAfter,
     UploadWith, JournalFrom, CursorOf, VersionsOf, DocumentsOf, NamesAfter, NamesChanged, SharesFor, LinkOf,
@@ -75,7 +75,7 @@ scopes! {
     TopologyBefore6, UploadOwner, TopologyBefore21, PlainChunksOf, TopologyNow, RewriteLeft, PackDamageNow,
     TopologyUnless, BucketsChanged, QueuedPacks, NodesIndexed, BackupNow, BackupStateNow, BackupPackAccess,
     BackupQueue, BackupPackStates, BackupDeletions, BackupReportNow, Lookups, OwnerStateOf, MirrorNow,
-    AuditAfter, TimeNow, BackupHistoryNow, BackupRestores, ProtectedBuckets, ForwardsOf
+    AuditAfter, TimeNow, BackupHistoryNow, BackupRestores, ProtectedBuckets, ForwardsOf, CompareMarks
         => |_query| Scope::Chosen;
     BucketNamed, AllBuckets, LookAt, ConfiguredBuckets, AccountOf, JournalHeads, BucketsAfter, UsedByOwners,
     DamagedObjects, BucketUsageAfter, LookToRead, LinksAfter, GrantingBuckets, BucketOwners,
@@ -148,6 +148,9 @@ impl Scoped for Command {
             | Self::AllowReplacement { .. }
             | Self::SetKeyring { .. }
             | Self::BeginKeyRotation
+            | Self::RaiseEpoch { .. }
+            | Self::CancelReplacement { .. }
+            | Self::ConfirmRecoveryKey { .. }
             | Self::ReplaceAuthority(_)
             | Self::ChangeDuty { .. }
             | Self::SetSettings { .. }
@@ -188,6 +191,7 @@ impl Scoped for Command {
             | Self::BackfillNodes(_)
             | Self::ConfirmTime { .. }
             | Self::SettleTime
+            | Self::BeginBranch { .. }
             | Self::Backup(_)
             | Self::Partition(_) => Scope::Chosen,
         }

@@ -165,11 +165,15 @@ pub fn follow_backup(
         return root.phase.ships().then_some(BackupChange::Enable { target, access, limits, key, site });
     };
     let step = |step| BackupChange::Step { run: own.run, step };
-    let must_resume = root.phase.ships() && own.phase == BackupPhase::ReadOnly && !own.refilling;
+    let must_resume = root.phase.ships()
+        && matches!(own.phase, BackupPhase::ReadOnly | BackupPhase::Diverged)
+        && !own.refilling;
     if root.phase == BackupPhase::Off || own.target != target || has_old_key || must_resume {
         Some(BackupChange::Disable)
     } else if root.phase == BackupPhase::Superseded && own.phase.ships() {
         Some(step(BackupStep::Superseded))
+    } else if root.phase == BackupPhase::Diverged && own.phase.ships() {
+        Some(BackupChange::Diverged)
     } else if own.limits != limits {
         Some(BackupChange::SetLimits(limits))
     } else {

@@ -1,7 +1,7 @@
 //! One member of a raft group.
 
 use crate::log::{LogError, RaftLog};
-use holdfast_core::kv::Store;
+use holdfast_core::{history::LogPosition, kv::Store};
 use prost::Message as _;
 use raft::{
     RawNode, ReadOnlyOption, Ready, SnapshotStatus, StateRole,
@@ -60,6 +60,8 @@ pub struct PumpConfig {
     pub seed: u64,
     /// The last entry whose effects are in the state.
     pub applied: u64,
+    /// See [`Pump::set_floor`].
+    pub floor: LogPosition,
 }
 
 /// Makes snapshots of the state for members that are behind the log.
@@ -123,10 +125,11 @@ pub struct Pump<S: Store, N: SnapshotSource> {
     random: u64,
     /// The current election timeout, in ticks.
     election_timeout: usize,
+    floor: LogPosition,
 }
 
 impl<S: Store, N: SnapshotSource> Pump<S, N> {
-    /// Starts a member on its log. The only voter of a group leads at once.
+    /// Starts a member on its log. The only voter of a group leads at once, if its log reaches the floor.
     ///
     /// # Errors
     /// Where the log's own facts contradict each other.
@@ -141,7 +144,6 @@ impl<S: Store, N: SnapshotSource> Pump<S, N> {
         }
         // What was applied was committed, even where the log was not told before a crash.
         log.raise_commit(config.applied);
-        let alone = log.is_only_voter(config.id);
         let raft_config = raft::Config {
             id: config.id.0,
             election_tick: config.election_ticks,
@@ -156,22 +158,58 @@ impl<S: Store, N: SnapshotSource> Pump<S, N> {
             read_only_option: ReadOnlyOption::Safe,
             ..raft::Config::default()
         };
-        let mut node = RawNode::new(&raft_config, log, &slog::Logger::root(slog::Discard, slog::o!()))?;
-        if alone {
-            node.campaign()?;
-        }
-        Ok(Self {
+        let node = RawNode::new(&raft_config, log, &slog::Logger::root(slog::Discard, slog::o!()))?;
+        let mut pump = Self {
             node,
             half: None,
             snapshots_sent: Vec::new(),
             random: config.seed,
             election_timeout: config.election_ticks,
-        })
+            floor: config.floor,
+        };
+        pump.set_floor(config.floor)?;
+        Ok(pump)
+    }
+
+    /// Sets a position that the group is known to have committed. This member then neither leads with a shorter log, nor
+    /// votes for one. Raft guarantees that by itself, but only if no member was reverted to a snapshot of its disk.
+    ///
+    /// # Errors
+    /// If the only voter cannot begin its election.
+    pub fn set_floor(&mut self, floor: LogPosition) -> Result<(), PumpError> {
+        self.floor = floor;
+        if self.is_below_floor() {
+            if self.node.raft.state != StateRole::Follower {
+                self.node.raft.become_follower(self.term(), raft::INVALID_ID);
+            }
+        } else if !self.leads() && self.node.store().is_only_voter(MemberId(self.node.raft.id)) {
+            self.node.campaign()?;
+        }
+        Ok(())
+    }
+
+    /// The last entry of the log, committed or not.
+    pub fn log_end(&self) -> LogPosition {
+        let log = &self.node.raft.raft_log;
+        LogPosition { term: log.last_term(), index: log.last_index() }
+    }
+
+    fn is_below_floor(&self) -> bool {
+        self.log_end() < self.floor
     }
 
     /// Lets time pass.
     pub fn tick(&mut self) {
+        let is_below_floor = self.is_below_floor();
         let raft = &mut self.node.raft;
+        if is_below_floor {
+            // It starts no election, but must forget a silent leader to vote for another.
+            raft.election_elapsed += 1;
+            if raft.election_elapsed >= raft.election_timeout() {
+                raft.become_follower(raft.term, raft::INVALID_ID);
+            }
+            return;
+        }
         if raft.election_elapsed == 0 {
             let minimum = raft.election_timeout();
             self.election_timeout = minimum + (split_mix(&mut self.random) % minimum as u64) as usize;
@@ -193,11 +231,49 @@ impl<S: Store, N: SnapshotSource> Pump<S, N> {
         if !known || raft::raw_node::is_local_msg(message.get_msg_type()) {
             return Err(PumpError::Message);
         }
-        match self.node.step(message) {
+        match self.step_with_reverts(message) {
             // From a member that was removed, or for a leader that is no more: the sender tries again.
-            Ok(()) | Err(raft::Error::StepPeerNotFound | raft::Error::ProposalDropped) => Ok(()),
-            Err(error) => Err(error.into()),
+            Err(PumpError::Raft(raft::Error::StepPeerNotFound | raft::Error::ProposalDropped)) => Ok(()),
+            result => result,
         }
+    }
+
+    /// Handles what raft-rs assumes cannot happen: that this member or the sender has lost entries that it had confirmed.
+    fn step_with_reverts(&mut self, mut message: Message) -> Result<(), PumpError> {
+        let kind = message.get_msg_type();
+        let is_vote = matches!(kind, MessageType::MsgRequestPreVote | MessageType::MsgRequestVote);
+        if is_vote && (LogPosition { term: message.log_term, index: message.index }) < self.floor
+            || kind == MessageType::MsgTimeoutNow && self.is_below_floor()
+        {
+            return Ok(());
+        }
+        let log = &self.node.raft.raft_log;
+        // Only an entry of the leader's own term proves that the log is the leader's up to there.
+        if kind == MessageType::MsgHeartbeat
+            && message.commit > log.committed
+            && !log.match_term(message.commit, message.term)
+        {
+            // Rejecting an empty append tells the leader where the log ends.
+            let Message { from, to, term, commit: index, .. } = message;
+            let mut append = Message { from, to, term, index, log_term: term, ..Message::default() };
+            append.set_msg_type(MessageType::MsgAppend);
+            message.commit = log.committed;
+            self.node.step(append)?;
+        } else if kind == MessageType::MsgAppendResponse && self.leads() && message.term == self.term() {
+            if !message.reject && message.index > log.last_index() {
+                return self.set_floor(LogPosition { term: message.term, index: message.index });
+            }
+            if let Some(progress) = self.node.raft.mut_prs().get_mut(message.from)
+                && message.reject
+                && message.index <= progress.matched
+            {
+                // If the rejection is merely late, this costs one probe.
+                progress.matched = 0;
+                progress.become_probe();
+                progress.next_idx = message.index + 1;
+            }
+        }
+        Ok(self.node.step(message)?)
     }
 
     /// Takes a message whose snapshot was fetched meanwhile. What a snapshot holds was agreed on, whoever leads by now: raft would

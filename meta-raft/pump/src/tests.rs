@@ -1,5 +1,8 @@
 use super::*;
-use holdfast_core::kv::{Batch, Durability, MemStore, Store, View};
+use holdfast_core::{
+    history::LogPosition,
+    kv::{Batch, Durability, MemStore, Store, View},
+};
 
 struct NoSnapshots;
 
@@ -12,7 +15,14 @@ impl SnapshotSource for NoSnapshots {
 const ME: MemberId = MemberId(1);
 
 fn config(applied: u64) -> PumpConfig {
-    PumpConfig { id: ME, election_ticks: 10, heartbeat_ticks: 2, seed: 7, applied }
+    PumpConfig {
+        id: ME,
+        election_ticks: 10,
+        heartbeat_ticks: 2,
+        seed: 7,
+        applied,
+        floor: LogPosition::default(),
+    }
 }
 
 fn open(store: &MemStore, watermark: u64) -> Result<RaftLog<MemStore, NoSnapshots>, LogError> {
@@ -129,6 +139,7 @@ impl Group {
             heartbeat_ticks: 2,
             seed: id * 3,
             applied: applied.get(),
+            floor: LogPosition::default(),
         };
         self.members.push((store, Pump::new(&config, log).expect("a member"), applied));
     }

@@ -1,6 +1,6 @@
 //! Who was heard of, and when: kept in memory by every member, and believed by the leader.
 
-use crate::health_delta::Stamps;
+use crate::{health_delta::Stamps, instances::Instances};
 use holdfast_core::ids::{DeviceId, HostId, PartitionId};
 use holdfast_meta_raft_machine::ask::Topology;
 use holdfast_proto::{
@@ -74,6 +74,7 @@ struct Table {
     exceptions: Option<(Instant, DeviceExceptions)>,
     hosts: BTreeMap<HostId, HostBeat>,
     devices: BTreeMap<DeviceId, (DeviceBeat, HostId, Instant)>,
+    instances: BTreeMap<HostId, Instances>,
     stamps: Stamps,
 }
 
@@ -84,6 +85,7 @@ struct HostBeat {
     /// Where other hosts reach it; hosts of the version before do not say.
     address: Option<String>,
     stopped: bool,
+    uptime_ms: Option<u64>,
     meta_room: u32,
     facts: Option<HostFacts>,
     done: JobBytes,
@@ -130,6 +132,7 @@ impl HostBeat {
             version: beat.version,
             address,
             stopped: beat.stops,
+            uptime_ms: (beat.start != 0).then_some(beat.uptime_ms),
             meta_room,
             facts,
             done,
@@ -163,6 +166,7 @@ impl Beats {
         let now = Instant::now();
         let mut guard = self.table();
         let table = &mut *guard;
+        table.instances.entry(host).or_default().heard(&beat, now);
         let before = table.hosts.get(&host);
         table.stamps.note_host(host.0, before.and_then(|before| before.facts.as_ref()), beat.facts.as_ref());
         let known = HostBeat::follow(before, now, &beat);
@@ -276,10 +280,12 @@ impl Table {
             host: id.0,
             silent_ms: Some(ms(&host.at)),
             stopped: host.stopped,
+            uptime_ms: host.uptime_ms,
             version: host.version,
             meta_room: host.meta_room,
             facts: host.facts.clone(),
             clock_ms: host.clock.map_or(0, |clock| clock.shows(now)),
+            duplicate: self.instances.get(id).and_then(|instances| instances.duplicate(now)),
         });
         let has_stopped = |host| self.hosts.get(host).is_some_and(|host| host.stopped);
         let devices = self.devices.values().map(|(beat, host, at)| DeviceHealth {

@@ -15,6 +15,7 @@ use crate::{
 use crossbeam_channel::{Receiver, RecvTimeoutError, Sender};
 use futures::future::BoxFuture;
 use holdfast_core::{
+    history::LogPosition,
     ids::HostId,
     kv::{Batch, Durability, KvError, Store},
 };
@@ -22,7 +23,8 @@ use holdfast_kv::{Family, durable, fail_stop};
 use holdfast_meta_raft_machine::{
     CLUSTER_VERSION, apply,
     cached_view::CachedView,
-    command::{LogEntry, Outcome, Request},
+    cluster_version::HISTORY,
+    command::{Command, LogEntry, Outcome, Request},
     query,
     time::TrustedTime,
 };
@@ -86,6 +88,7 @@ pub enum Input {
     Raft(Vec<u8>),
     Change(MemberChange, oneshot::Sender<Result<(), MetaError>>),
     TransferLeader(MemberId),
+    Floor(LogPosition, oneshot::Sender<()>),
     /// The snapshot that a message brought was gathered, or could not be.
     Gathered(Vec<u8>, Result<u64, MetaError>),
     /// Makes the thread check whether it should stop.
@@ -104,6 +107,7 @@ pub struct GroupStatus {
     /// Learners that have nearly all of the log.
     pub caught_up: Vec<MemberId>,
     pub applied: u64,
+    pub log_end: LogPosition,
     pub progress: Progress,
     /// On the leader: the voters that do not answer it.
     pub silent: Vec<u64>,
@@ -138,6 +142,8 @@ pub struct Driver {
     /// When an entry was last proposed here, or seen from another leader.
     pub last_entry: Instant,
     pub gathering: bool,
+    /// The term in which this member last began a branch of the history.
+    pub branch_term: u64,
     pub known: Arc<Known>,
     /// In which the pending entries were proposed.
     pub term: u64,
@@ -209,6 +215,15 @@ impl Driver {
                     let _unheard = answer.send(result.map_err(|_| self.not_leader()));
                 }
                 Input::TransferLeader(to) => self.pump.transfer_leader(to),
+                Input::Floor(floor, answer) => {
+                    if let Err(error) =
+                        self.pump.set_floor(floor).map_err(MetaError::from).and_then(|()| self.drain())
+                    {
+                        fail_stop("the metadata log or state", &error);
+                    }
+                    self.publish();
+                    let _unheard = answer.send(());
+                }
                 Input::Gathered(message, result) => self.gathered(message, result),
                 Input::Wake => {}
             }
@@ -216,6 +231,25 @@ impl Driver {
         if submissions.is_empty() {
             return;
         }
+        self.begin_branch();
+        self.propose_all(submissions);
+    }
+
+    /// A leader's first change names its term uniquely. Returns whether that was proposed now.
+    fn begin_branch(&mut self) -> bool {
+        let term = self.pump.term();
+        let is_due = self.pump.leads()
+            && self.branch_term != term
+            && self.known.cluster_version.load(Ordering::Acquire) >= HISTORY;
+        if is_due {
+            self.branch_term = term;
+            let requests = vec![Request::idempotent(Command::BeginBranch { term, branch: rand::random() })];
+            self.propose_all(vec![Submission { requests, answer: oneshot::channel().0 }]);
+        }
+        is_due
+    }
+
+    fn propose_all(&mut self, submissions: Vec<Submission>) {
         for mut entry in pack(submissions) {
             self.marks += 1;
             let requests = std::mem::take(&mut entry.requests);
@@ -311,9 +345,14 @@ impl Driver {
 
     pub fn drain(&mut self) -> Result<(), MetaError> {
         self.ask_for_reads();
-        while let Some(work) = self.poll()? {
-            self.carry_out(work)?;
-            self.ask_for_reads();
+        loop {
+            while let Some(work) = self.poll()? {
+                self.carry_out(work)?;
+                self.ask_for_reads();
+            }
+            if !self.begin_branch() {
+                break;
+            }
         }
         if self.pump.leads_alone() {
             self.reads.release_all();
@@ -480,6 +519,7 @@ impl Driver {
         status.alone = self.pump.leads_alone();
         status.term = self.pump.term();
         status.applied = self.applied;
+        status.log_end = self.pump.log_end();
         status.progress = self.probe.progress;
         let followers =
             Vec::from_iter(log.voters().iter().copied().filter(|id| status.leads && *id != self.me.0));

@@ -17,6 +17,8 @@ mod disk_space;
 mod driver;
 mod gate;
 mod health_delta;
+mod history;
+mod instances;
 mod meta;
 mod metrics;
 mod node;
@@ -43,6 +45,7 @@ pub use changes::BucketChange;
 pub use collector::{Collector, CollectorConfig};
 pub use disk_space::{disk_spaces, disks_of_devices};
 pub use driver::{GroupStatus, NoPeers, Peers};
+pub use history::{Compared, START, Trust};
 pub use meta::Meta;
 pub use metrics::MetaMetrics;
 pub use node::{MetaHandle, MetaNode};
@@ -57,7 +60,7 @@ pub use room::Room;
 pub use service::{MetaService, NetPeers};
 pub use steward::{PartitionSteward, Steward, StewardConfig};
 
-use holdfast_core::kv::KvError;
+use holdfast_core::{history::LogPosition, kv::KvError};
 use holdfast_kv::Tuning;
 pub use holdfast_meta_raft_pump::LoggedEntry;
 pub use holdfast_meta_raft_pump::MemberId;
@@ -77,6 +80,8 @@ pub struct MetaConfig {
     pub founds: bool,
     /// Names this life of the process; random.
     pub boot: [u8; 16],
+    /// See [`MetaHandle::set_floor`].
+    pub floor: LogPosition,
 }
 
 impl MetaConfig {
@@ -91,7 +96,7 @@ impl MetaConfig {
                 .map_or(2, |cores| cores.get() / 4)
                 .clamp(2, 8) as i32,
         };
-        Self { dir, tuning, log_bytes: None, member, founds, boot }
+        Self { dir, tuning, log_bytes: None, member, founds, boot, floor: LogPosition::default() }
     }
 }
 

@@ -19,6 +19,7 @@ use crossbeam_channel::{Sender, TrySendError, bounded};
 use holdfast_boxed::boxed;
 use holdfast_core::{
     codec,
+    history::LogPosition,
     ids::{HostId, PartitionId},
     kv::View,
 };
@@ -181,6 +182,7 @@ impl MetaNode {
             // Each member draws its own sequence of election timeouts.
             seed: me.0,
             applied,
+            floor: config.floor,
         };
         let pump = Pump::new(&pump_config, log)?;
         let keeper = watermark::Keeper::start(&mark_path, mark).map_err(io)?;
@@ -241,6 +243,7 @@ impl MetaNode {
             applied,
             last_entry: Instant::now(),
             gathering: false,
+            branch_term: 0,
             known: handle.inner.known.clone(),
             dir: config.dir.clone(),
         };
@@ -529,6 +532,17 @@ impl MetaHandle {
         let (answer, result) = oneshot::channel();
         self.send(Input::Change(change, answer))?;
         result.await.map_err(|_| MetaError::Stopped)?
+    }
+
+    /// Keeps this member from leading with a log that ends before `floor`, and from voting for one. An only voter whose log
+    /// reaches it leads when this returns.
+    ///
+    /// # Errors
+    /// If the member is overloaded or has stopped.
+    pub async fn set_floor(&self, floor: LogPosition) -> Result<(), MetaError> {
+        let (answer, done) = oneshot::channel();
+        self.send(Input::Floor(floor, answer))?;
+        done.await.map_err(|_| MetaError::Stopped)
     }
 
     /// Hands leadership to another voter.

@@ -86,6 +86,7 @@ pub(crate) fn permitted(command: &Command, caller: Caller) -> bool {
             | BackupChange::SetRestore { .. }
             | BackupChange::ResumeJobs => operator || meta,
             BackupChange::RetireKey => operator,
+            BackupChange::Diverged => meta,
             BackupChange::Restored { .. } | BackupChange::Step { .. } => false,
         },
         Command::Directory(change) => match **change {
@@ -132,6 +133,8 @@ pub(crate) fn permitted(command: &Command, caller: Caller) -> bool {
         | Command::SetMaintenance { .. }
         | Command::Reweigh { .. }
         | Command::AllowReplacement { .. }
+        | Command::CancelReplacement { .. }
+        | Command::ConfirmRecoveryKey { .. }
         | Command::FoundPool { .. }
         | Command::FoundClassPool { .. }
         | Command::ChangePool { .. }
@@ -149,6 +152,8 @@ pub(crate) fn permitted(command: &Command, caller: Caller) -> bool {
         | Command::RestoreDevice { .. }
         | Command::Collect { .. }
         | Command::SettleTime
+        | Command::BeginBranch { .. }
+        | Command::RaiseEpoch { .. }
         | Command::BackfillNodes(_)
         | Command::PutDevice { .. }
         | Command::CreatePool { .. }
@@ -293,6 +298,8 @@ pub(crate) fn may_know(ask: &Ask, caller: Caller) -> bool {
         | Ask::MatchingVersions(_)
         | Ask::TimeNow(_)
         | Ask::IsRotatingKeys(_)
+        | Ask::CompareMarks(_)
+        | Ask::RecoveryKeyNow(_)
         | Ask::VersionsOf(_) => true,
     }
 }

@@ -137,16 +137,16 @@ impl Restore {
     }
 }
 
-/// Makes a member that is left, and does not run, the only one of its group.
+/// Makes a member that is left, and does not run, the only one of its group. Its term passes `seen_term` too.
 ///
 /// # Errors
 /// Where there is no metadata, or it is damaged.
-pub fn survive(config: &MetaConfig) -> Result<(), MetaError> {
+pub fn survive(config: &MetaConfig, seen_term: u64) -> Result<(), MetaError> {
     let path = config.dir.join(DATABASE);
     if !path.join("CURRENT").exists() {
         let source = std::io::Error::other("the directory holds no metadata");
         return Err(MetaError::Io { path, source });
     }
     let store = MetaStore::open(&path, &config.tuning)?;
-    Ok(survive_alone(&store.log, config.member, SKIPPED_TERMS)?)
+    Ok(survive_alone(&store.log, config.member, seen_term, SKIPPED_TERMS)?)
 }

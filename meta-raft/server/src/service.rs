@@ -1,13 +1,13 @@
 //! What a metadata member answers to others: requests and questions, raft, joining, heartbeats.
 
 use crate::{
-    Beats, MetaError, MetaHandle, PartitionMembers, Peers, audit_log,
+    Beats, MetaError, MetaHandle, PartitionMembers, Peers, START, Trust, audit_log,
     callers::check_on_member,
     clocks::wall_ms,
     partitions::wire,
     permissions::{may_know, permitted},
 };
-use arc_swap::ArcSwap;
+use arc_swap::{ArcSwap, ArcSwapOption};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use holdfast_core::{
@@ -16,7 +16,7 @@ use holdfast_core::{
     roles::{Role, Roles},
 };
 use holdfast_meta_raft_machine::{
-    ask::{Ask, AuthorityNow, HostOf, IsToken, Topology, TopologyNow},
+    ask::{Ask, AuthorityNow, CompareMarks, HostOf, IsToken, Topology, TopologyNow},
     cluster_version::TRUSTED_TIME,
     command::{self, Command, Outcome, Rejection, Request},
     records::{AuditClass, Authority, Host},
@@ -24,7 +24,8 @@ use holdfast_meta_raft_machine::{
 use holdfast_meta_raft_pump::MemberId;
 use holdfast_net::{Answer, Caller, Handler, Remote, Target, Tls, at_once, authority};
 use holdfast_proto::{
-    self as proto, Done, Failure, HealthNow, Joined, Message, Renewed, call::Method, failure::Code, reply,
+    self as proto, Done, Failure, HealthNow, HistoryConflict, Joined, Message, Renewed, call::Method,
+    failure::Code, reply,
 };
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -64,6 +65,11 @@ impl NetPeers {
         self.set(&members.map(address).collect());
     }
 
+    /// Where the members are called.
+    pub fn addresses(&self) -> BTreeMap<HostId, String> {
+        self.members.load().iter().map(|(id, remote)| (*id, remote.address().to_owned())).collect()
+    }
+
     fn set(&self, addresses: &BTreeMap<HostId, String>) {
         let known = self.members.load();
         let same = addresses.len() == known.len()
@@ -87,7 +93,10 @@ impl NetPeers {
 impl Peers for NetPeers {
     fn tell(&self, to: MemberId, message: Vec<u8>) {
         if let Some(remote) = self.members.load().get(&HostId(to.0)) {
-            remote.tell(wire::wrap(self.partition, Method::Raft(proto::Raft {})), message.into());
+            remote.tell(
+                wire::wrap(self.partition, Method::Raft(proto::Raft { start: *START })),
+                message.into(),
+            );
         }
     }
 
@@ -114,6 +123,8 @@ impl Peers for NetPeers {
 pub struct MetaService {
     members: PartitionMembers,
     beats: Beats,
+    trust: Arc<Trust>,
+    conflict: Arc<ArcSwapOption<HistoryConflict>>,
 }
 
 impl MetaService {
@@ -133,6 +144,51 @@ impl MetaService {
 
     pub fn beats(&self) -> &Beats {
         &self.beats
+    }
+
+    pub fn trust(&self) -> &Trust {
+        &self.trust
+    }
+
+    /// Sets what health calls say about why no leader is elected.
+    pub fn set_conflict(&self, conflict: Option<HistoryConflict>) {
+        self.conflict.store(conflict.map(Arc::new));
+    }
+
+    /// Passes a Raft message on, once the sender is known to share the member's history. Until then it is lost.
+    fn receive(
+        &self,
+        member: &MetaHandle,
+        (host, start): (HostId, u64),
+        message: &[u8],
+    ) -> Result<(), MetaError> {
+        // A member without a history has nothing to lose, and the sender may run an older release.
+        if self.trust.admits(member.partition(), host, start)
+            || member.glance(&CompareMarks { marks: Vec::new() })?.head.is_none()
+        {
+            return member.receive(message.to_vec());
+        }
+        self.trust.request(host);
+        Ok(())
+    }
+
+    /// The health report without hosts and devices.
+    fn group_health(&self, handle: &MetaHandle) -> HealthNow {
+        let status = handle.status();
+        HealthNow {
+            leader: status.leader.map_or(0, |leader| leader.0),
+            term: status.term,
+            voters: status.voters,
+            learners: status.learners,
+            applied: status.applied,
+            hosts: Vec::new(),
+            devices: Vec::new(),
+            archived_until_ms: handle.known_archived_until(),
+            leads: status.leads,
+            rates: Some(self.beats.rates()),
+            exceptions: None,
+            conflict: self.conflict.load().as_deref().cloned(),
+        }
     }
 
     /// Returns the caller with the roles that it still has, for a request that another service of this member answers.
@@ -203,12 +259,10 @@ impl Handler for MetaService {
         match method {
             Method::Submit(_) => submit(&handle, from, &payload),
             Method::Ask(_) => Box::pin(ask(handle, from, payload)),
-            Method::Raft(_) => {
-                let known = from.has(Role::Meta);
-                let result = if known {
-                    handle.receive(payload.to_vec()).map_err(failure)
-                } else {
-                    Err(denied("metadata members"))
+            Method::Raft(sender) => {
+                let result = match from.host().filter(|_| from.has(Role::Meta)) {
+                    Some(host) => self.receive(&handle, (host, sender.start), &payload).map_err(failure),
+                    None => Err(denied("metadata members")),
                 };
                 at_once(result.map(|()| (reply::Result::Done(Done {}), Bytes::new())))
             }
@@ -247,12 +301,12 @@ impl Handler for MetaService {
             }
             Method::Health(proto::Health { since: Some(since), .. }) => {
                 let delta = Bytes::from(self.beats.delta(since).encode_to_vec());
-                at_once(Ok((reply::Result::Health(group_health(&handle, &self.beats)), delta)))
+                at_once(Ok((reply::Result::Health(self.group_health(&handle)), delta)))
             }
             Method::Health(_) => {
                 let (hosts, devices) = self.beats.report();
                 let answer =
-                    reply::Result::Health(HealthNow { hosts, devices, ..group_health(&handle, &self.beats) });
+                    reply::Result::Health(HealthNow { hosts, devices, ..self.group_health(&handle) });
                 at_once(Ok((answer, Bytes::new())))
             }
             Method::TransferLeader(wanted) => Box::pin(async move {
@@ -282,6 +336,7 @@ impl Handler for MetaService {
             | Method::AcknowledgeReadErrors(_)
             | Method::Admin(_)
             | Method::Inspect(_)
+            | Method::CompareHistory(_)
             | Method::ReplaceIdentity(_)
             | Method::ReadRoot(_) => {
                 let nothing =
@@ -335,24 +390,6 @@ async fn ask(handle: MetaHandle, from: Caller, payload: Bytes) -> Answer {
         return Err(denied("hosts with another role"));
     }
     done(handle.ask_any(&ask).await.map_err(failure)?)
-}
-
-/// The health report without hosts and devices.
-fn group_health(handle: &MetaHandle, beats: &Beats) -> HealthNow {
-    let status = handle.status();
-    HealthNow {
-        leader: status.leader.map_or(0, |leader| leader.0),
-        term: status.term,
-        voters: status.voters,
-        learners: status.learners,
-        applied: status.applied,
-        hosts: Vec::new(),
-        devices: Vec::new(),
-        archived_until_ms: handle.known_archived_until(),
-        leads: status.leads,
-        rates: Some(beats.rates()),
-        exceptions: None,
-    }
 }
 
 async fn authority_of(handle: &MetaHandle) -> Result<Authority, Failure> {

@@ -284,6 +284,14 @@ impl Admin {
             Some(current) if current.target == target && current.phase.ships() => {
                 !self.is_new_disk(current, &location, new.force).await?
             }
+            // A script that runs at every start would run on a clone too, so this alone is no decision.
+            Some(current) if current.target == target && current.phase == BackupPhase::Diverged => {
+                return fail(
+                    Code::Conflict,
+                    "the backup has changes that this site lacks: see \"holdfast status\". To replace them with this \
+                     site's state, run \"holdfast backup disable\" first",
+                );
+            }
             Some(current) if current.target == target => return Err(target::taken(&location)),
             Some(_) | None => false,
         };

@@ -92,7 +92,7 @@ impl Cluster {
 
     /// Changes what becomes of a device.
     pub async fn order_device(&self, id: u32, order: &DeviceOrder) -> Said {
-        let (id, _) = self.device(id)?;
+        let (id, record) = self.device(id)?;
         let leaving = match order.duty {
             Some(DutyOrder::Removed) if order.force => Some(Leaving::Removal),
             _ if order.replaceable => Some(Leaving::Replacement),
@@ -126,6 +126,16 @@ impl Cluster {
             });
             self.order(Command::SetDeviceClass { id, class }).await?;
         }
+        if order.cancel_replacement {
+            if !record.replaceable || order.replaceable {
+                return fail(
+                    Code::Conflict,
+                    format!("device {id} awaits no replacement, or its new disk is in service already"),
+                );
+            }
+            self.order(Command::CancelReplacement { id, incarnation: record.incarnation }).await?;
+            said.push(format!("device {id} accepts only its present disk again"));
+        }
         if order.replaceable {
             self.order(Command::AllowReplacement { id }).await?;
             said.push(format!(
@@ -136,7 +146,7 @@ impl Cluster {
             {
                 said.push(format!(
                     "Its old disk was in service a moment ago: check with \"holdfast device list\" that you named the \
-                     right device. This confirmation expires when the old disk has been in service for {} hours \
+                     right device, or withdraw this with --cancel. This confirmation expires when the old disk has been in service for {} hours \
                      without a restart of its host",
                     REPLACEMENT_PERIOD.as_secs() / 3600
                 ));

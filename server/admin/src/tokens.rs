@@ -2,8 +2,10 @@
 
 use crate::{Admin, AdminError, Code, error::fail, submit};
 use holdfast_gateway_identity::{current, revocation};
+use holdfast_meta_raft_archive::{ArchiveKey, RecoveryKey};
 use holdfast_meta_raft_machine::{
-    ask::{AdminTokenOf, AdminTokens, HeaderNow},
+    ask::{AdminTokenOf, AdminTokens, HeaderNow, RecoveryKeyNow},
+    cluster_version::CHECKED_RECOVERY_KEY,
     command::Command,
     records::{AdminToken, Keyring},
 };
@@ -43,6 +45,13 @@ pub struct AdminTokenInfo {
 pub struct NewKeyring {
     pub archive: String,
     pub wrapped: String,
+}
+
+/// A copy of the recovery key. It is not stored.
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct KeyCopy {
+    pub recovery_key: String,
 }
 
 /// How a caller of the admin API was authenticated.
@@ -144,6 +153,31 @@ impl Admin {
         submit(&self.metadata(), Command::DropAdminToken { hash }).await?;
         revocation::end_issued(&self.metadata(), &format!("token:{}", token.name)).await?;
         Ok(format!("the admin token {id} was revoked"))
+    }
+
+    /// Checks that a copy of the recovery key opens the archive and the backup, and ends the advice to do so.
+    pub(crate) async fn check_recovery_key(&self, copy: KeyCopy) -> Result<String, AdminError> {
+        let key = copy
+            .recovery_key
+            .parse::<RecoveryKey>()
+            .map_err(|error| AdminError::invalid(error.to_string()))?;
+        if !self.metadata().has_version(CHECKED_RECOVERY_KEY).await? {
+            return fail(
+                Code::UpgradeRequired,
+                format!("this needs cluster version {CHECKED_RECOVERY_KEY}: upgrade every host first"),
+            );
+        }
+        let current = self.meta.ask(RecoveryKeyNow {}).await?;
+        let Some((wrapped, _)) = current.filter(|(wrapped, _)| ArchiveKey::unwrap(&key, wrapped).is_ok())
+        else {
+            return fail(
+                Code::Conflict,
+                "this is not the cluster's current recovery key. Copy recovery.key again from where it was made, or create a new \
+                 one with \"holdfast cluster recovery-key\"",
+            );
+        };
+        submit(&self.metadata(), Command::ConfirmRecoveryKey { wrapped }).await?;
+        Ok("this is the cluster's current recovery key".to_owned())
     }
 
     /// Replaces the key of the metadata archive, which is then rewritten.

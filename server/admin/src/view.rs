@@ -153,6 +153,7 @@ impl Cluster {
             }
             .to_owned(),
             version: live.host_facts(*id).map(|facts| facts.release.clone()),
+            uptime_s: live.host(*id).and_then(|beat| beat.uptime_ms).map(|ms| ms / 1000),
             load: live
                 .host_facts(*id)
                 .filter(|_| live.is_host_up(*id))

@@ -140,9 +140,14 @@ pub enum FoundCommand {
     },
     /// Create a new recovery key, for example after the old one is lost; after a leak, use rotate-keys
     ///
-    /// The metadata archive is rewritten under the new key. Keep the old key until "holdfast status" shows a
-    /// new backup.
+    /// The metadata archive is rewritten under the new key. Keep the old key: unplugged backup disks and copies of the
+    /// backup open only with it.
     RecoveryKey,
+    /// Prove that the off-site copy of the recovery key works
+    CheckRecoveryKey {
+        /// The copy, or - for standard input
+        file: PathBuf,
+    },
     /// Lock out a stolen host, data directory or operator identity
     ///
     /// Replaces the certificate authority, the operator identity, and the root, recovery, backup and session keys. Ends all
@@ -435,6 +440,9 @@ pub enum DeviceCommand {
     Replace {
         /// Device ID, from "holdfast device list"
         device: u32,
+        /// Withdraw an earlier "device replace" whose new disk has not arrived
+        #[arg(long, conflicts_with = "skip_checks")]
+        cancel: bool,
         /// Replace the disk even if it has the last copies of some data
         #[arg(long)]
         skip_checks: bool,
@@ -476,6 +484,9 @@ pub enum NodeCommand {
         #[arg(long)]
         skip_checks: bool,
     },
+    /// Restart or upgrade hosts one at a time, each when "holdfast ok-to-stop" agrees
+    #[command(after_help = examples::NODE_RESTART)]
+    Restart(RestartArgs),
     /// Let a stopped host that lost its data directory join again with its disks
     ///
     /// Revokes the host's old certificate and prints the command to run on it. Nothing is rebuilt.
@@ -497,6 +508,18 @@ pub enum NodeCommand {
         #[arg(long, requires = "force")]
         skip_checks: bool,
     },
+}
+
+#[derive(Debug, ClapArgs)]
+pub struct RestartArgs {
+    /// Host names [default: all, the metadata members first]
+    pub nodes: Vec<String>,
+    /// Longest wait until a host may stop, and until it is back
+    #[arg(long, value_name = "DURATION", default_value = "30m", value_parser = holdfast_server_config::values::duration_flag)]
+    pub timeout: Duration,
+    /// Command that restarts one host; {} stands for its name
+    #[arg(last = true, required = true)]
+    pub command: Vec<String>,
 }
 
 #[derive(Debug, Subcommand)]

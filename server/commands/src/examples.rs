@@ -100,6 +100,14 @@ Examples:
   # Remove a host that is lost or stolen
   holdfast node remove storage-1 --force";
 
+pub const NODE_RESTART: &str = "\
+Examples:
+  # Restart every host
+  holdfast node restart -- ssh {} sudo systemctl restart holdfast
+
+  # Continue with the hosts that are left
+  holdfast node restart h2 h3 -- ssh {} sudo systemctl restart holdfast";
+
 pub const POOL_SET: &str = "\
 Examples:
   # Survive the loss of a host, after growing from one host to three

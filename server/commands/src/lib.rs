@@ -71,6 +71,9 @@ pub fn run() -> u8 {
         Command::Cluster(FoundCommand::RecoveryKey) => with(Ok(()), async |()| {
             Connection::open(target, json)?.audited(&matches).rotate_recovery_key().await
         }),
+        Command::Cluster(FoundCommand::CheckRecoveryKey { file }) => with(Ok(()), async |()| {
+            Connection::open(target, json)?.audited(&matches).check_recovery_key(&file).await
+        }),
         Command::Cluster(FoundCommand::RotateKeys { yes, keep }) => {
             with(Ok(()), async |()| operator::rotate_keys(target, json, yes, &keep).await)
         }

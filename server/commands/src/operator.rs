@@ -9,6 +9,7 @@ pub mod protection;
 mod purging;
 mod quotas;
 mod report;
+mod restart;
 mod rotation;
 mod sharing;
 mod show;
@@ -32,14 +33,18 @@ use clap::ArgMatches;
 use holdfast_server_admin::{
     client::{AdminClient, Fallback, Target, TargetOptions, encoded},
     hosts::{JoinOrder, JoinToken, NewDevice, Rejoin},
-    tokens::{AdminTokenSecret, NewAdminToken},
+    tokens::{AdminTokenSecret, KeyCopy, NewAdminToken},
+};
+use holdfast_server_config::{
+    credentials::RECOVERY_FILE, host_identity::HostIdentity, identity::OPERATOR_DIR,
 };
 use holdfast_server_health::model::{DeviceOrder, DutyOrder, PoolOrder, PoolSetOrder, Said};
-use holdfast_server_node::system::SystemError;
+use holdfast_server_node::system::{SystemError, io_at, refuse};
 use hyper::Method;
 use serde::Serialize;
 use serde_json::json;
 use show::{DEVICES, GROUPS, JOBS, say};
+use std::path::{Path, PathBuf};
 
 /// The admin client and the output format of one command.
 pub struct Connection {
@@ -119,6 +124,7 @@ impl Connection {
             replaceable: false,
             force: false,
             skip_checks: false,
+            cancel_replacement: false,
         };
         let duty = |duty| DeviceOrder { duty: Some(duty), ..nothing.clone() };
         let (device, order) = match command {
@@ -136,9 +142,10 @@ impl Connection {
             DeviceCommand::Remove { device, force, skip_checks } => {
                 (device, DeviceOrder { force, skip_checks, ..duty(DutyOrder::Removed) })
             }
-            DeviceCommand::Replace { device, skip_checks } => {
-                (device, DeviceOrder { replaceable: true, skip_checks, ..nothing })
-            }
+            DeviceCommand::Replace { device, cancel, skip_checks } => (
+                device,
+                DeviceOrder { replaceable: !cancel, cancel_replacement: cancel, skip_checks, ..nothing },
+            ),
             DeviceCommand::Class { device, class } => {
                 let class = class.filter(|class| class != "none").unwrap_or_default();
                 (device, DeviceOrder { class: Some(class), ..nothing })
@@ -169,6 +176,7 @@ impl Connection {
                 )
                 .await
             }
+            NodeCommand::Restart(args) => self.restart_nodes(args).await,
             NodeCommand::Rejoin { node, meta } => {
                 let JoinToken { address, token, .. } =
                     self.client.send(Method::POST, &path(&node, "/rejoin"), &Rejoin { meta }).await?;
@@ -271,12 +279,36 @@ impl Connection {
     /// As [`Self::run`].
     pub async fn rotate_recovery_key(&self) -> Result<(), SystemError> {
         let message = format!(
-            "the new recovery key is {}: keep copies of it elsewhere. Keep the old key until \"holdfast status\" shows that \
-             the metadata is archived again. If there is a backup, also keep it until \"holdfast recover --from-backup URL --drill\" \
-             passes with the new key, which takes about a minute",
+            "the new recovery key is {}: copy it off site, and test that copy with \"holdfast cluster check-recovery-key FILE\". \
+             Keep the old key too. The metadata archive and the backup need it for a few more minutes. Unplugged backup disks \
+             and earlier copies of the backup open ONLY with the old key, until the cluster writes to them again",
             self.client.rotate_recovery_key().await?.display()
         );
         self.print_field("message", &message);
         Ok(())
+    }
+
+    /// # Errors
+    /// As [`Self::run`], and if the file is unreadable or is the server's own.
+    pub async fn check_recovery_key(&self, file: &Path) -> Result<(), SystemError> {
+        let own = self.client.require_local("cluster check-recovery-key")?;
+        let path = if file == Path::new("-") { Path::new("/dev/stdin") } else { file };
+        let text = holdfast_core::text::decode(&std::fs::read(path).map_err(io_at(file))?).or_else(refuse)?;
+        // A single host keeps its key in the parent of the operator's directory.
+        let places = own
+            .canonicalize()
+            .map(|dir| [dir.join(OPERATOR_DIR), dir.join(".."), dir])
+            .map_err(io_at(own))?;
+        let is_own = |dir: &PathBuf| {
+            HostIdentity::exists(dir)
+                && dir
+                    .join(RECOVERY_FILE)
+                    .canonicalize()
+                    .is_ok_and(|kept| path.canonicalize().is_ok_and(|given| given == kept))
+        };
+        if places.iter().any(is_own) {
+            return refuse("this file would be lost with the cluster: pass the copy that you keep off site");
+        }
+        self.change(Method::POST, "/v1/keyring/check", &KeyCopy { recovery_key: text.to_string() }).await
     }
 }

@@ -106,18 +106,21 @@ pub struct DevArgs {
 }
 
 /// The recoveries that do not read the backup at a second site.
-const LOCAL_SOURCES: [&str; 2] = ["from_devices", "force_survivor"];
+const LOCAL_SOURCES: [&str; 3] = ["from_devices", "force_survivor", "accept_older"];
 
 /// Arguments of `holdfast recover`.
 #[derive(Debug, ClapArgs)]
-#[command(group = clap::ArgGroup::new("from").required(true).args(["from_devices", "force_survivor", "from_backup"]))]
+#[command(group = clap::ArgGroup::new("from").required(true).args(["from_devices", "force_survivor", "accept_older", "from_backup"]))]
 pub struct RecoverArgs {
     /// Rebuild the metadata from its archive on the devices; use when all members are lost
     #[arg(long)]
     pub from_devices: bool,
-    /// Continue with this member alone; the other members must never be started again
+    /// Continue with this member alone; use when the others are lost
     #[arg(long)]
     pub force_survivor: bool,
+    /// Continue with this member's metadata after a revert to a snapshot, and lose the later changes on the disks
+    #[arg(long)]
+    pub accept_older: bool,
     /// Restore everything from the backup at this URL or directory; needs --key, and the AWS_* variables for S3
     #[arg(long, value_name = "URL", requires = "key", conflicts_with_all = ["device", "storage", "identity_only"])]
     pub from_backup: Option<String>,
@@ -142,8 +145,8 @@ pub struct RecoverArgs {
     /// Restore a copy that only reads the backup; the old site keeps running
     #[arg(long, conflicts_with_all = LOCAL_SOURCES)]
     pub copy: bool,
-    /// Restore what is left of a damaged backup, and list what is lost; with --force-survivor, continue if the archive is unreadable, and lose all changes that this host has missed
-    #[arg(long, conflicts_with = "from_devices")]
+    /// Restore what is left of a damaged backup, and list what is lost; in other recoveries, continue without the changes that an unreadable archive or another member has
+    #[arg(long)]
     pub accept_missing: bool,
     /// After a compromise: replace the keys as "holdfast cluster rotate-keys" does, before the first start
     #[arg(long, conflicts_with_all = LOCAL_SOURCES, conflicts_with = "drill")]

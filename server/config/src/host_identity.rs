@@ -179,10 +179,6 @@ impl HostIdentity {
         Ok(new)
     }
 
-    pub fn was_rotated(&self) -> bool {
-        !self.former_authorities.is_empty()
-    }
-
     /// Whether a join token is from this cluster, but from before its authority was replaced.
     pub fn is_former_token(&self, token: &Secret) -> bool {
         self.former_authorities

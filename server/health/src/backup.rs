@@ -81,6 +81,18 @@ pub(super) fn check(facts: &Facts, live: &Liveness<'_>) -> Vec<Reason> {
             "send clients to the other site and stop this one. If this site must continue, run \
              `holdfast backup disable --force` and enable a backup to another target",
         ));
+    } else if report.phase == BackupPhase::Diverged {
+        reasons.push(Reason::new(
+            Code::BackupDiverged,
+            format!(
+                "nothing is backed up since {}: the backup has changes that this site lacks. This site was reverted to a \
+                 snapshot, or it or a clone of it runs a second time",
+                date(report.changed_ms / 1000)
+            ),
+            "to get those changes, use `holdfast backup restore` or `holdfast recover --from-backup`. To back up this site's \
+             state instead, stop any clone, and run `holdfast backup disable` and `holdfast backup enable`. Restores then \
+             lack those changes, unless they name an earlier time within the retention",
+        ));
     } else if let Some(failure) = failure(report, facts.now_ms).filter(|failure| failure.lasting) {
         reasons.push(Reason::new(
             Code::BackupFailing,

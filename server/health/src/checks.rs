@@ -136,7 +136,8 @@ impl<'a> Checks<'a> {
                 let (name, address) = (&host.name, &host.address);
                 let message =
                     format!("host {name} runs, but {} cannot connect to it at {address}", some_of(callers));
-                let action = "check its firewall and its `advertise` address";
+                let action = "check its firewall and its `advertise` address. If small packets pass and large ones do not, compare the MTU of \
+                              the hosts and their switch ports";
                 self.reasons.push(Reason::new(Code::HostUnreachable, message, action).on_host(name));
             }
         }
@@ -182,6 +183,13 @@ impl<'a> Checks<'a> {
             "to replace the disk, mount a new one, create the device's directory with the server's user as its owner, and \
              run `holdfast device replace {id}`"
         );
+        if let Some((host, path)) = self.live.misplaced(id).filter(|_| !self.live.is_up(id)) {
+            let state =
+                format!("is out of service: its disk is mounted at {}:{path}", self.live.host_name(host));
+            let action =
+                format!("move the disk back to {}, and do not replace it", self.live.host_name(device.host));
+            return reason(Code::DeviceDown, &state, &action);
+        }
         if device.duty == Duty::Out {
             let action = format!("{replace}; or run `holdfast device remove {id}`");
             return reason(Code::DeviceOut, "is out: it was down for longer than out_after", &action);

@@ -13,7 +13,7 @@ use holdfast_gateway_bucket::replication::gaps::{self, GapCounts};
 use holdfast_meta_raft_machine::{
     ask::{
         DegradedPacks, HeaderNow, IsRotatingKeys, MaintenanceNow, PackDamageNow, PackOf, PoolShown,
-        SettingsNow, TimeNow, Topology,
+        RecoveryKeyNow, SettingsNow, TimeNow, Topology,
     },
     backup_report::BackupReport,
     cluster_version,
@@ -83,6 +83,8 @@ pub struct Facts {
     pub lost_archive_pieces: u64,
     pub delivery: DeliveryReport,
     pub is_rotating_keys: bool,
+    /// The operator has not shown a copy of the current recovery key.
+    pub is_key_unchecked: bool,
     pub replication_gaps: Vec<GapCounts>,
     /// From the gateways that use ACME.
     pub acme: Vec<(HostId, Report)>,
@@ -133,6 +135,7 @@ impl Facts {
             gaps::reported(meta, &|bucket| !partitions.silent.contains(&bucket.partition())).await,
         )?;
         let is_rotating_keys = unless_refused(meta.ask(IsRotatingKeys {}).await)?;
+        let recovery_key = unless_refused(meta.ask(RecoveryKeyNow {}).await)?;
         let acme = unless_refused(read_reports(meta).await)?;
         let mut maintenance = unless_refused(maintenance)?;
         maintenance.retain(|(id, window)| {
@@ -145,6 +148,8 @@ impl Facts {
         let (header, settings) =
             (headers?.into_iter().flatten().reduce(merge).unwrap_or_default(), unless_refused(settings)?);
         let (packs, lost_archive_pieces) = packs?;
+        let is_key_unchecked = recovery_key.is_some_and(|(_, is_checked)| !is_checked)
+            && header.cluster_version >= cluster_version::CHECKED_RECOVERY_KEY;
         Ok(Self {
             topology,
             partitions,
@@ -156,6 +161,7 @@ impl Facts {
             lost_archive_pieces,
             delivery,
             is_rotating_keys,
+            is_key_unchecked,
             replication_gaps,
             acme,
             backup,
@@ -331,6 +337,12 @@ impl<'a> Liveness<'a> {
         self.is_host_up(from) && self.host_facts(from).is_some_and(|facts| facts.unreachable.contains(&to.0))
     }
 
+    /// Whether one of the voters that are `up` has links in both directions to a majority of `all` voters.
+    pub fn can_elect(&self, up: &[HostId], all: usize) -> bool {
+        let is_linked = |a: HostId, b: HostId| !self.cannot_reach(a, b) && !self.cannot_reach(b, a);
+        up.iter().any(|leader| 2 * up.iter().filter(|other| is_linked(*leader, **other)).count() > all)
+    }
+
     /// The host's last heartbeat.
     pub fn host(&self, id: HostId) -> Option<&'a HostHealth> {
         self.hosts.get(&id).copied()
@@ -419,6 +431,14 @@ impl<'a> Liveness<'a> {
     pub fn path(&self, host: HostId, id: DeviceId) -> Option<&'a str> {
         let found = self.host_facts(host)?.paths.iter().find(|path| path.device == id.0);
         found.map(|path| path.path.as_str())
+    }
+
+    /// The other host that has found a device's disk, and where.
+    pub fn misplaced(&self, id: DeviceId) -> Option<(HostId, &'a str)> {
+        self.hosts_up().find_map(|(host, _)| {
+            let found = self.host_facts(*host)?.paths.iter().find(|path| path.misplaced == Some(id.0))?;
+            Some((*host, found.path.as_str()))
+        })
     }
 
     /// Why its host cannot open a device.

@@ -139,8 +139,14 @@ impl Impact {
         let voters = &facts.heartbeats.voters;
         let down = voters.iter().map(|id| HostId(*id)).filter(|id| !live.is_member_up(*id));
         let down: Vec<String> = down.map(|id| live.host_name(id)).collect();
-        let quorum = 2 * down.len() < voters.len();
-        if !quorum {
+        let up = Vec::from_iter(voters.iter().map(|id| HostId(*id)).filter(|id| live.is_member_up(*id)));
+        let quorum = live.can_elect(&up, voters.len());
+        if !quorum && 2 * up.len() > voters.len() {
+            let names = some_of(up.iter().map(|id| live.host_name(*id)));
+            let message =
+                format!("no quorum: the metadata voters that are up cannot reach each other: {names}");
+            reasons.insert(0, Reason::new(Code::NoQuorum, message, "check the network between them"));
+        } else if !quorum {
             let (up, all) = (voters.len() - down.len(), voters.len());
             let message = format!("no quorum: {up} of {all} metadata voters are up; down: {}", some_of(down));
             reasons.insert(0, Reason::new(Code::NoQuorum, message, "see `holdfast meta members`"));

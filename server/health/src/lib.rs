@@ -13,6 +13,7 @@ mod delivery;
 pub mod disk_faults;
 mod facts;
 pub mod figures;
+pub mod history;
 pub mod impact;
 mod key_service;
 mod layout;
@@ -93,12 +94,15 @@ codes! {
     NoGateway "no_gateway" Critical,
     CertificateExpired "certificate_expired" Critical,
     AcmeOverdue "acme_overdue" Critical,
+    HistoryConflict "history_conflict" Warning,
+    HostDuplicated "host_duplicated" Warning,
     HostDown "host_down" Warning,
     HostUnreachable "host_unreachable" Warning,
     KeyServiceFailing "key_service_failing" Warning,
     MemberStopped "member_stopped" Warning,
     MemberStalled "member_stalled" Warning,
     MemberJoining "member_joining" Warning,
+    TwoVoters "two_voters" Warning,
     MetadataDiskSlow "metadata_disk_slow" Warning,
     PartitionDegraded "partition_degraded" Warning,
     ClockSkew "clock_skew" Warning,
@@ -122,6 +126,7 @@ codes! {
     PacksDegraded "packs_degraded" Warning,
     PlacementStuck "placement_stuck" Warning,
     ArchiveBehind "archive_behind" Warning,
+    BackupDiverged "backup_diverged" Warning,
     BackupFailing "backup_failing" Warning,
     BackupBehind "backup_behind" Warning,
     BackupReseeding "backup_reseeding" Warning,
@@ -160,6 +165,7 @@ codes! {
     ClockGap "clock_gap" Warning,
     SpacesUnprotected "spaces_unprotected" Warning,
     ProtectionFull "protection_full" Warning,
+    RecoveryKeyUnchecked "recovery_key_unchecked" Warning,
 }
 
 impl Serialize for Code {
@@ -210,6 +216,7 @@ impl Reason {
                 | Code::ClockGap
                 | Code::SpacesUnprotected
                 | Code::ProtectionFull
+                | Code::RecoveryKeyUnchecked
         );
         // Rolling restarts wait for `healthy`, so it must not depend on what costs no redundancy.
         let costs_no_redundancy = matches!(
@@ -222,6 +229,8 @@ impl Reason {
                 | Code::ClockJump
                 | Code::SyncConnectionsNearLimit
                 | Code::ArchiveBehind
+                | Code::TwoVoters
+                | Code::BackupDiverged
                 | Code::BackupFailing
                 | Code::BackupBehind
                 | Code::BackupReseeding
@@ -302,6 +311,7 @@ pub fn assess(facts: &Facts) -> Health {
     reasons.extend(clocks::check(&live));
     reasons.extend(clocks::check_jump(facts, &live));
     reasons.extend(members::check(facts, &live));
+    reasons.extend(history::check(facts, &live));
     reasons.extend(limits::check(facts, &live));
     reasons.extend(partitions::check(facts, &live));
     reasons.extend(key_service::check(&live));
@@ -310,6 +320,13 @@ pub fn assess(facts: &Facts) -> Health {
             Code::KeyRotationUnfinished,
             "the keys are not fully replaced: old ones may still work, and running hosts may show as down",
             "run `holdfast cluster rotate-keys --yes` again, with the same operator directory",
+        )
+    }));
+    reasons.extend(facts.is_key_unchecked.then(|| {
+        Reason::new(
+            Code::RecoveryKeyUnchecked,
+            "no off-site copy of the recovery key has been tested. Without one, lost metadata and the backup cannot be restored",
+            "copy recovery.key off site, and run `holdfast cluster check-recovery-key FILE` with that copy",
         )
     }));
     reasons.extend(delivery::check(facts));

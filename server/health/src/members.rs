@@ -21,6 +21,14 @@ pub(super) fn check(facts: &Facts, live: &Liveness<'_>) -> Vec<Reason> {
         );
         reasons.push(Reason::new(Code::MemberJoining, message, action).on_host(&name));
     }
+    // A third member that is joining has its own reason.
+    if voters.len() == 2 && facts.topology.members().count() == 2 {
+        let names = some_of(voters.iter().map(|id| live.host_name(HostId(*id))));
+        let message = format!("the metadata has 2 voters ({names}): if either stops, all requests fail");
+        let action = "give a third host the role meta: stop it, run `holdfast node rejoin NAME --meta`, and start it with the printed \
+                      options. For a new host, run `holdfast meta add`";
+        reasons.push(Reason::new(Code::TwoVoters, message, action));
+    }
     // A sole voter answers reads from memory while its disk hangs.
     if let [only] = facts.heartbeats.voters[..]
         && live.is_stalled(HostId(only), PartitionId::ROOT)

@@ -130,6 +130,9 @@ pub struct Node {
     pub version: Option<String>,
     /// The newest cluster version that its binary supports.
     pub cluster_version: Option<u32>,
+    /// Seconds from its start to its last heartbeat. Null on a host of an older release.
+    #[serde(default)]
+    pub uptime_s: Option<u64>,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
@@ -329,6 +332,9 @@ pub struct DeviceOrder {
     /// An empty disk may take its place.
     #[serde(default)]
     pub replaceable: bool,
+    /// Withdraws `replaceable`, unless a new disk has taken the place already.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub cancel_replacement: bool,
     /// Removes it though shards are on it.
     #[serde(default)]
     pub force: bool,

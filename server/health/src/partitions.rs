@@ -93,13 +93,14 @@ pub fn list(survey: &Survey, heartbeats: &HealthNow, live: &Liveness<'_>) -> Vec
         let voters = voters(*id, record, heartbeats, live);
         let down: Vec<String> =
             voters.iter().filter(|(_, runs)| !**runs).map(|(host, _)| live.host_name(*host)).collect();
+        let up = Vec::from_iter(voters.iter().filter(|(_, runs)| **runs).map(|(host, _)| *host));
         let leader =
             newest(heartbeats, *id).filter(|(host, member)| member.leads && live.counts_in(*host, *id));
         let state = match record.phase {
             PartitionPhase::Planned | PartitionPhase::Founding | PartitionPhase::Joining => "starting",
             PartitionPhase::Abandoned => "abandoned",
             PartitionPhase::Ready
-                if !id.is_root() && (survey.silent.contains(id) || 2 * down.len() >= voters.len()) =>
+                if !id.is_root() && (survey.silent.contains(id) || !live.can_elect(&up, voters.len())) =>
             {
                 "unavailable"
             }

@@ -76,6 +76,21 @@ pub async fn reaches_leader(tls: &Tls, addresses: &[String]) -> bool {
     futures::future::join_all(probes).await.iter().flatten().any(|view| view.leads)
 }
 
+/// How long a member can still believe in a leader that has stopped.
+const STALE_LEADER: Duration = Duration::from_secs(3);
+
+/// The address of a member that keeps having a leader, if one is among `addresses`.
+pub async fn find_working(tls: &Tls, addresses: &[String]) -> Option<String> {
+    let led = async || {
+        let probes: Vec<_> = addresses.iter().map(|address| probe(tls, address)).collect();
+        let views = futures::future::join_all(probes).await;
+        views.iter().position(|view| view.as_ref().is_ok_and(|view| view.leader != 0))
+    };
+    led().await?;
+    sleep(STALE_LEADER).await;
+    led().await.map(|at| addresses[at].clone())
+}
+
 /// A member's view, or why there is none.
 async fn probe(tls: &Tls, address: &str) -> Result<HealthNow, String> {
     let remote = Remote::new(tls.clone(), Target::Any(Role::Meta), address.to_owned(), BufferPool::new(0));
@@ -142,5 +157,10 @@ pub(super) fn explain(
         message += &format!("; down: {}", some_of(down));
     }
     let heartbeats = views.first().map(|view| (*view).clone()).unwrap_or_default();
+    if let Some(conflict) = views.iter().find_map(|view| view.conflict.as_ref()) {
+        let reason =
+            Reason::new(Code::NoQuorum, format!("{message}; {}", conflict.message), &conflict.action);
+        return Some((Outage { reason, heartbeats, members_down }, MINORITY_WAIT));
+    }
     Some((Outage { reason: Reason::new(Code::NoQuorum, message, action), heartbeats, members_down }, wait))
 }

@@ -3,6 +3,7 @@
 pub mod disk_map;
 pub mod formation;
 pub mod found;
+pub mod history;
 mod opener;
 mod ports;
 mod renewal;

@@ -17,10 +17,10 @@ use holdfast_gateway_sync::ConnectionLimit;
 use holdfast_kv::durable;
 use holdfast_meta_raft_machine::records::Duty;
 use holdfast_meta_raft_planner::stuck;
-use holdfast_meta_raft_server::{Meta, MetaError, MetaHandle, RemoteMeta};
+use holdfast_meta_raft_server::{Meta, MetaError, MetaHandle, RemoteMeta, START};
 use holdfast_net::{Tls, authority};
 use holdfast_net_timers::next_tick;
-use holdfast_proto::{CertificateLife, HealthNow, HostFacts, PartitionMember};
+use holdfast_proto::{CertificateLife, HealthNow, HistoryConflict, HostFacts, PartitionMember};
 use holdfast_server_admin::http::HealthSource;
 use holdfast_server_config::{
     host::HostConfig,
@@ -33,6 +33,7 @@ use holdfast_server_health::{
 use prometheus::Registry;
 use serde_json::json;
 use std::{
+    collections::BTreeSet,
     path::PathBuf,
     sync::{Arc, Mutex, OnceLock, PoisonError},
     time::{Duration, Instant},
@@ -156,6 +157,19 @@ impl Monitor {
         self.own.rcu(|own| HostFacts { partitions: partitions.to_vec(), ..HostFacts::clone(own) });
     }
 
+    /// Sets what the host's heartbeats say about its history.
+    pub fn report_conflict(&self, conflict: Option<HistoryConflict>) {
+        self.own.rcu(|own| HostFacts { conflict: conflict.clone(), ..HostFacts::clone(own) });
+    }
+
+    /// Sets the voters that the host's heartbeats name as unreachable.
+    pub fn report_unreachable_voters(&self, voters: BTreeSet<HostId>) {
+        let unreachable = Vec::from_iter(voters.into_iter().map(|id| id.0));
+        if self.own.load().unreachable != unreachable {
+            self.own.rcu(|own| HostFacts { unreachable: unreachable.clone(), ..HostFacts::clone(own) });
+        }
+    }
+
     /// Adds the gateway's ACME certificate to the host's heartbeats and metrics.
     pub fn report_acme(&self, acme: Acme) {
         self.acme.get_or_init(|| acme);
@@ -206,6 +220,9 @@ impl Monitor {
         let phase = self.phase();
         if phase == Phase::Stopping {
             return Some(("shutting_down", "this host is shutting down".to_owned()));
+        }
+        if let Some(conflict) = self.own.load().conflict.as_ref().filter(|_| phase == Phase::Starting) {
+            return Some((Code::HistoryConflict.name(), conflict.message.clone()));
         }
         let blocking = [Code::NoQuorum, Code::MetadataUnavailable, Code::NoPool, Code::BackupSuperseded];
         if let Some(reason) = blocking.into_iter().find_map(|code| snapshot?.health.find(code)) {
@@ -301,6 +318,14 @@ impl Monitor {
                 }
             };
             if let Some(facts) = &snapshot.facts {
+                let heard = facts.heartbeats.hosts.iter().find(|heard| heard.host == self.host.0);
+                if heard.and_then(|heard| heard.duplicate.as_ref()).is_some_and(|later| later.start == *START)
+                {
+                    return crate::system::refuse(
+                        "an earlier instance of this host still runs, so this one is a clone and stops. To make it a new host, \
+                         empty its data directory and its disks, give it another `name`, and let it join",
+                    );
+                }
                 has_settled |= !snapshot.is_premature;
                 self.jump.follow(facts, &snapshot.health);
             }

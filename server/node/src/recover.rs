@@ -8,6 +8,7 @@ pub(crate) mod pools;
 mod settle;
 mod source;
 mod survivor;
+mod witnesses;
 
 use crate::{
     cluster::{
@@ -19,7 +20,7 @@ use crate::{
 use archive::{Found, Sources};
 use holdfast_boxed::boxed;
 use holdfast_core::{
-    ids::HostId,
+    ids::{HostId, PartitionId},
     roles::{Role, Roles},
     text,
 };
@@ -49,6 +50,7 @@ use std::{
     path::{Path, PathBuf},
     sync::Arc,
 };
+use witnesses::Witnesses;
 
 /// Numbers of hosts that are skipped.
 const SKIPPED_HOSTS: u64 = 1000;
@@ -89,25 +91,25 @@ pub async fn run(args: RecoverArgs, operator: &Path) -> Result<(), SystemError> 
         (None, Some(_)) if args.force_survivor => {
             return refuse("--force-survivor needs the host's configuration file: pass --config FILE");
         }
+        (None, Some(data)) if args.accept_older => {
+            return survivor::run(data, &dirs_in(data, &args)?, other, &args).await;
+        }
         (None, Some(data)) => {
             let mut key =
                 recovery_key(&args.key.clone().unwrap_or_else(|| data.join(credentials::RECOVERY_FILE)))?;
             let _lock = lock(data)?;
-            let below = match devices_below(data) {
-                Err(_) if !args.device.is_empty() => Vec::new(),
-                below => below?,
-            };
-            let dirs = [below, added_dirs(data)?, args.device.clone()].concat();
-            let found = Sources::open(&dirs, &[], None).await?.find(&mut key, &mut other).await?;
+            let sources = Sources::open(&dirs_in(data, &args)?, &[], None).await?;
+            let found = sources.find(&mut key, &mut other).await?;
+            let witnesses = sources.witnesses(Some(&found.contents), args.accept_missing).await?;
             warn_of_stale_key(&data.join(credentials::RECOVERY_FILE), &key);
-            return recover_single(data, &found, &key, other).await;
+            return recover_single(data, &found, witnesses, &key, other).await;
         }
         (None, None) => {
             return refuse("choose what to recover: pass --config FILE, or --data DIR for a single host");
         }
     };
-    if args.force_survivor {
-        return survivor::run(&config, other, args.accept_missing).await;
+    if args.force_survivor || args.accept_older {
+        return survivor::run(&config.data, &dirs_of(&config)?, other, &args).await;
     }
     let places = [operator, &config.data].map(|dir| dir.join(credentials::RECOVERY_FILE));
     let kept = places.iter().find(|path| path.exists()).unwrap_or(&places[0]);
@@ -120,11 +122,12 @@ pub async fn run(args: RecoverArgs, operator: &Path) -> Result<(), SystemError> 
         return recover_identity(&config, sources, &key);
     }
     let found = sources.find(&mut key, &mut other).await?;
+    let witnesses = sources.witnesses(Some(&found.contents), args.accept_missing).await?;
     warn_of_stale_key(kept, &key);
     if single && single_host_id(&found.contents.hosts).is_some() {
-        return recover_single(&config.data, &found, &key, other).await;
+        return recover_single(&config.data, &found, witnesses, &key, other).await;
     }
-    recover_host(&config, &found, operator, single, other).await?;
+    recover_host(&config, &found, witnesses, operator, single, other).await?;
     if single {
         restore_single_files(&config.data, &found, &key, HostId::LOCAL)?;
     }
@@ -209,12 +212,15 @@ fn single_host_record() -> Result<Host, SystemError> {
 async fn recover_single(
     data: &Path,
     found: &Found,
+    mut witnesses: Witnesses,
     key: &RecoveryKey,
     other: Option<RecoveryKey>,
 ) -> Result<(), SystemError> {
     check_same_cluster(data, found)?;
     let mut recovering = Recovering::begin(data)?;
-    let restored = archive::restore(found, &recovering.meta).await?;
+    let mut restored = archive::restore(found, &recovering.meta).await?;
+    witnesses.compare(PartitionId::ROOT, restored.state())?;
+    restored.saw_term(witnesses.term(PartitionId::ROOT));
     let hosts = query::hosts(restored.state()).map_err(MetaError::from)?;
     let Some(id) = single_host_id(&hosts) else {
         return refuse("these devices belong to a cluster of several hosts: recover it with --config FILE");
@@ -225,9 +231,9 @@ async fn recover_single(
     // Version 0.1.0 kept no record of a single host. The next start fills it in.
     let unrecorded = Host { roles: Roles::NONE, ..single_host_record()? };
     let host = hosts.into_iter().find(|(known, _)| *known == id).map_or(unrecorded, |(_, host)| host);
-    take_over_with(&node, Command::TakeOver { id, host, skip_epochs: SKIPPED_EPOCHS }).await?;
+    take_over(&node, id, host, witnesses.recoveries()).await?;
     settle::compare(&node.handle(), &found.devices).await?;
-    partitions::recover(&node, &recovering.meta, found, other).await?;
+    partitions::recover(&node, &recovering.meta, found, other, &mut witnesses).await?;
     let has_root_key = restore_root_key(data, &node)?;
     drop(node);
     restore_single_files(data, found, key, id)?;
@@ -242,6 +248,7 @@ async fn recover_single(
             "This archive has no root key. Pass the old keys at the next start, or the server generates new ones."
         );
     }
+    witnesses.conclude();
     Ok(())
 }
 
@@ -307,6 +314,15 @@ fn recover_identity(config: &HostConfig, sources: Sources, key: &RecoveryKey) ->
     Ok(())
 }
 
+/// The device directories of a single host that has no configuration file.
+fn dirs_in(data: &Path, args: &RecoverArgs) -> Result<Vec<PathBuf>, SystemError> {
+    let below = match devices_below(data) {
+        Err(_) if !args.device.is_empty() => Vec::new(),
+        below => below?,
+    };
+    Ok([below, added_dirs(data)?, args.device.clone()].concat())
+}
+
 fn devices_below(data: &Path) -> Result<Vec<PathBuf>, SystemError> {
     let dir = data.join("devices");
     let entries = std::fs::read_dir(&dir).map_err(io_at(&dir))?;
@@ -315,11 +331,14 @@ fn devices_below(data: &Path) -> Result<Vec<PathBuf>, SystemError> {
     Ok(dirs)
 }
 
-/// The lost members may not have agreed on the version that knows the command: this one is all that there is.
-async fn take_over_with(node: &MetaNode, take_over: Command) -> Result<(), SystemError> {
+/// Makes a host the only member. `recoveries` counts this one, and the earlier ones that the state has missed.
+async fn take_over(node: &MetaNode, id: HostId, host: Host, recoveries: u64) -> Result<(), SystemError> {
+    // The lost members may not have agreed on the version that knows the commands.
     let raise = Command::RaiseClusterVersion { version: CLUSTER_VERSION };
     settle::submit(&node.handle(), vec![Request::idempotent(raise)]).await?;
-    settle::submit(&node.handle(), vec![Request::idempotent(take_over)]).await?;
+    let skip_epochs = SKIPPED_EPOCHS.saturating_mul(recoveries);
+    let commands = [Command::TakeOver { id, host, skip_epochs }, Command::RaiseEpoch { by: recoveries }];
+    settle::submit(&node.handle(), commands.map(Request::idempotent).into()).await?;
     // A search index can be ahead of the recovered journals, and would skip their next records.
     if let Err(error) = request_rebuild(&Meta::Local(node.handle())).await {
         tracing::warn!(%error, "cannot reset the search index: run \"holdfast search rebuild\" after the start");
@@ -337,6 +356,7 @@ fn start(config: &MetaConfig) -> Result<MetaNode, SystemError> {
 async fn recover_host(
     config: &HostConfig,
     found: &Found,
+    mut witnesses: Witnesses,
     operator: &Path,
     single: bool,
     other: Option<RecoveryKey>,
@@ -350,17 +370,18 @@ async fn recover_host(
     };
     // The member's number is known when the state is: it is a new one, since raft remembers the old.
     let mut recovering = Recovering::begin(&config.data)?;
-    let restored = archive::restore(found, &recovering.meta).await?;
+    let mut restored = archive::restore(found, &recovering.meta).await?;
+    witnesses.compare(PartitionId::ROOT, restored.state())?;
+    restored.saw_term(witnesses.term(PartitionId::ROOT));
     let hosts = query::hosts(restored.state()).map_err(MetaError::from)?;
     // Hosts that joined behind the archive's end have certificates for the numbers that follow.
     let id = HostId(hosts.last().map_or(HostId::LOCAL.0, |(id, _)| id.0) + SKIPPED_HOSTS);
     restored.finish(MemberId(id.0))?;
     recovering.meta.member = MemberId(id.0);
     let node = start(&recovering.meta)?;
-    let take_over = Command::TakeOver { id, host: config.record(), skip_epochs: SKIPPED_EPOCHS };
-    take_over_with(&node, take_over).await?;
+    take_over(&node, id, config.record(), witnesses.recoveries()).await?;
     settle::compare(&node.handle(), &found.devices).await?;
-    partitions::recover(&node, &recovering.meta, found, other).await?;
+    partitions::recover(&node, &recovering.meta, found, other, &mut witnesses).await?;
     if single {
         restore_root_key(&config.data, &node)?;
     }
@@ -384,6 +405,7 @@ async fn recover_host(
         "If other hosts do not find this host, set members = [\"{}\"] in their configuration.",
         config.advertise
     );
+    witnesses.conclude();
     Ok(())
 }
 

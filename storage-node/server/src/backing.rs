@@ -27,7 +27,7 @@ pub struct Backing {
 }
 
 impl Backing {
-    pub(crate) fn of(dir: &Path) -> Self {
+    pub fn of(dir: &Path) -> Self {
         let Ok(metadata) = fs::metadata(dir) else { return Self::default() };
         Self::find(Path::new("/sys"), metadata.dev(), mount_of(dir).as_ref())
     }

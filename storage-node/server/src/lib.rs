@@ -8,6 +8,7 @@ mod access;
 mod backing;
 mod faults;
 mod foreground;
+mod history;
 mod index;
 mod linger;
 mod load;
@@ -36,6 +37,7 @@ pub use writer::Flush;
 use bytes::Bytes;
 use crossbeam_channel::{Sender, bounded};
 use holdfast_core::{
+    history::Marks,
     ids::{DeviceId, Incarnation, PartitionId},
     kv::KvError,
 };
@@ -104,6 +106,13 @@ pub enum DeviceError {
          \"holdfast device replace {slot}\""
     )]
     Another { path: PathBuf, slot: DeviceId },
+    #[error("{path} holds the disk of device {slot}, which belongs in host {host}. Move it back there")]
+    Misplaced { path: PathBuf, slot: DeviceId, host: String },
+    #[error(
+        "{path} is on the system disk, but device {slot} had a disk of its own. Mount the new disk there. To store data on \
+         the system disk, use \"holdfast device add\" with another directory"
+    )]
+    OnSystemDisk { path: PathBuf, slot: DeviceId },
 }
 
 type FsStore = ShardStore<FsDisk, Family>;
@@ -120,9 +129,11 @@ pub struct Device {
     /// Dropped after `store`, so that its thread has the last reference.
     writer: Arc<Writer>,
     health: Arc<Health>,
-    /// Held while a root or the count of read errors is replaced.
+    /// Held while a root, the marks or the count of read errors are replaced.
     rooting: Arc<Mutex<()>>,
     scrub: Arc<Mutex<ScrubProgress>>,
+    /// As they are on the disk.
+    marks: Arc<Mutex<Marks>>,
     waiting: Arc<Semaphore>,
     seeks: Arc<SeekDetector>,
     /// Something takes longer than anybody waits.
@@ -232,6 +243,7 @@ impl Device {
             health,
             rooting: Arc::default(),
             scrub: Arc::default(),
+            marks: Arc::new(Mutex::new(Self::marks_in(dir))),
             waiting: Arc::new(Semaphore::new(WAITING_MAX)),
             seeks: Arc::default(),
             hangs: Arc::default(),

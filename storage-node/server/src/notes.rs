@@ -14,6 +14,7 @@ const ROOT: &str = "root";
 pub const SCRUB: &str = "scrub";
 pub const READ_ERRORS: &str = "read-errors";
 pub const PROBE: &str = "probe";
+pub const HISTORY: &str = "history";
 
 /// The name of the note with a partition's root record.
 pub fn root_of(partition: PartitionId) -> String {
@@ -21,7 +22,7 @@ pub fn root_of(partition: PartitionId) -> String {
 }
 
 pub fn all() -> impl Iterator<Item = String> {
-    PartitionId::all().map(root_of).chain([SCRUB, READ_ERRORS, PROBE].map(str::to_owned))
+    PartitionId::all().map(root_of).chain([SCRUB, READ_ERRORS, PROBE, HISTORY].map(str::to_owned))
 }
 
 /// Where a device's scrub is.

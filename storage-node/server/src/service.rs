@@ -39,9 +39,18 @@ impl ShardService {
         Self { devices, foreground }
     }
 
-    fn device(&self, id: u32, from: Caller) -> Result<Arc<Device>, Failure> {
+    fn readable(&self, id: u32, from: Caller) -> Result<Arc<Device>, Failure> {
+        self.find(id, from.has(Role::Meta))
+    }
+
+    /// A device that is not in service may belong to a newer history than the caller's.
+    fn writable(&self, id: u32) -> Result<Arc<Device>, Failure> {
+        self.find(id, false)
+    }
+
+    fn find(&self, id: u32, for_member: bool) -> Result<Arc<Device>, Failure> {
         let absent = || Failure::new(Code::NoDevice, format!("device {id} is not in service on this host"));
-        self.devices.find(DeviceId(id), from.has(Role::Meta)).ok_or_else(absent)
+        self.devices.find(DeviceId(id), for_member).ok_or_else(absent)
     }
 
     fn check(from: Caller, method: &Method) -> Result<(), Failure> {
@@ -60,6 +69,7 @@ impl ShardService {
             Method::AddDisk(_)
             | Method::Admin(_)
             | Method::Inspect(_)
+            | Method::CompareHistory(_)
             | Method::ReplaceIdentity(_)
             | Method::Submit(_)
             | Method::Ask(_)
@@ -93,7 +103,7 @@ impl ShardService {
         };
         match method {
             Method::PutShard(put) => {
-                let device = self.device(put.device, from)?;
+                let device = self.writable(put.device)?;
                 if !put.maintenance {
                     self.foreground.served();
                 }
@@ -111,7 +121,7 @@ impl ShardService {
                 }))
             }
             Method::ReadShard(read) => {
-                let device = self.device(read.device, from)?;
+                let device = self.readable(read.device, from)?;
                 let id = name(&read.pack, read.index)?;
                 // A host that keeps shards too reads them for its own work as well.
                 if from.has(Role::Gateway) && !from.has(Role::Storage) {
@@ -122,13 +132,13 @@ impl ShardService {
                 Ok(blocking(device, move |device| device.read(id, read.offset, read.len, options)))
             }
             Method::DeleteShards(delete) => {
-                let device = self.device(delete.device, from)?;
+                let device = self.writable(delete.device)?;
                 let parse = |shard: &Vec<u8>| parse_name(shard).ok_or_else(bad);
                 let shards = delete.shards.iter().map(parse).collect::<Result<Vec<_>, _>>()?;
                 Ok(blocking(device, move |device| device.delete(&shards).map(|()| Bytes::new())))
             }
             Method::AcknowledgeReadErrors(order) => {
-                let device = self.device(order.device, from)?;
+                let device = self.writable(order.device)?;
                 Ok(blocking(device, |device| device.acknowledge_read_errors().map(|()| Bytes::new())))
             }
             Method::ListDevices(_) => {
@@ -137,7 +147,7 @@ impl ShardService {
                 Ok(at_once(Ok((list, Bytes::new()))))
             }
             Method::ListShards(list) => {
-                let device = self.device(list.device, from)?;
+                let device = self.readable(list.device, from)?;
                 let after = match list.after.as_slice() {
                     [] => None,
                     name => Some(parse_name(name).ok_or_else(bad)?),
@@ -149,7 +159,7 @@ impl ShardService {
             }
             Method::WriteRoot(write) | Method::WritePartitionRoot(write) => {
                 let partition = partition_of(write.partition)?;
-                let device = self.device(write.device, from)?;
+                let device = self.writable(write.device)?;
                 let version = (write.term, write.counter);
                 Ok(blocking(device, move |device| {
                     device.write_root(partition, version, &payload).map(|()| Bytes::new())
@@ -174,6 +184,7 @@ impl ShardService {
             Method::AddDisk(_)
             | Method::Admin(_)
             | Method::Inspect(_)
+            | Method::CompareHistory(_)
             | Method::ReplaceIdentity(_)
             | Method::Submit(_)
             | Method::Ask(_)

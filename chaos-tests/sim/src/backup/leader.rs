@@ -159,6 +159,7 @@ impl Leader {
             | BackupPhase::Off
             | BackupPhase::Following { .. }
             | BackupPhase::ReadOnly
+            | BackupPhase::Diverged
             | BackupPhase::Superseded => return,
         };
         let _tried_again_later = Session::of(self.term, &state).submit(step, site, env);

@@ -167,12 +167,15 @@ impl Following {
         if checkpoints.is_empty() {
             return Ok(());
         }
-        self.steps.check_generation().await?;
+        let marks = self.steps.check_generation().await?;
         if let Some(previous) = previous
             && !self.steps.repository.exists(Name::Checkpoint(CheckpointName::of(previous))).await?
         {
             return self.steps.restart().await;
         }
+        self.steps
+            .advance_mark(checkpoints.iter().map(|of| of.mark.index).max().unwrap_or(0), &marks)
+            .await?;
         for checkpoint in &checkpoints {
             assert!(
                 (checkpoint.snapshot.index..=self.tracker.shipped()).contains(&checkpoint.mark.index),

@@ -6,11 +6,11 @@ use holdfast_boxed::boxed;
 use holdfast_meta_raft_archive::backup::{CheckpointName, Name, OpenedKeys};
 use holdfast_meta_raft_machine::{
     ask::{BackupHistoryNow, BackupNow, HeaderNow, KeyringNow},
-    cluster_version::BACKUP_HISTORY,
+    cluster_version::{BACKUP_HISTORY, HISTORY},
     command::{BackupChange, BackupStep, Finding, Rejection, Request},
     records::{Backup, Checkpoint, Generation},
 };
-use holdfast_meta_raft_server::MetaHandle;
+use holdfast_meta_raft_server::{Meta, MetaHandle};
 use std::path::PathBuf;
 
 /// A check writes the newest checkpoint again if it is this old. It is more than the time between an idle cluster's checkpoints.
@@ -21,6 +21,8 @@ const DELETIONS_AT_ONCE: usize = 16;
 #[derive(Clone)]
 pub(crate) struct Steps {
     pub meta: MetaHandle,
+    /// Reaches the leaders of all partitions.
+    pub cluster_meta: Meta,
     /// This partition's part of the target.
     pub repository: Repository,
     /// The target's root, which only the root partition can decrypt.
@@ -127,38 +129,45 @@ impl Steps {
         Ok(generations)
     }
 
-    /// Fails unless this run may still write to the target.
-    pub async fn check_generation(&self) -> Result<(), BackupError> {
+    /// Fails unless this run may still write to the target. Returns the marks there.
+    pub async fn check_generation(&self) -> Result<Vec<Name>, BackupError> {
         let generations = self.check_not_superseded(self.repository.generations().await?).await?;
+        let marks = self.check_history().await?;
         if generations.iter().rfind(|own| own.site == self.backup.generation.site)
             == Some(&self.backup.generation)
         {
-            return Ok(());
+            return Ok(marks);
         }
         self.restart().await
     }
 
-    /// Restarts the backup if this generation has a checkpoint that is ahead of the log: the cluster's disks were reverted to a
-    /// snapshot, and a restore would choose the abandoned history. `listed` was read before the call.
+    /// Covers checkpoints from before there were marks: if one of this generation is ahead of the log, the site was reverted.
+    /// `listed` was read before the call.
     pub async fn check_not_rolled_back(&self, listed: &[CheckpointName]) -> Result<(), BackupError> {
         let applied = self.meta.ask(HeaderNow {}).await?.map_or(u64::MAX, |header| header.applied_index);
         if listed.iter().any(|name| name.generation == self.backup.generation && name.index > applied) {
-            return self.restart().await;
+            return if self.meta.cluster_version() >= HISTORY {
+                self.diverge().await
+            } else {
+                self.restart().await
+            };
         }
         Ok(())
     }
 
     /// Shows a restore that this site is running, although its recovery point does not advance.
     pub(super) async fn rewrite_checkpoint(&self, last: &Checkpoint, now_ms: u64) -> Result<(), BackupError> {
-        if now_ms.abs_diff(last.written_ms) > REWRITE_AFTER_MS
-            && self.repository.exists(Name::Checkpoint(CheckpointName::of(last))).await?
-        {
-            self.repository.put_checkpoint(&Checkpoint { written_ms: now_ms, ..last.clone() }).await?;
+        if now_ms.abs_diff(last.written_ms) <= REWRITE_AFTER_MS {
+            return Ok(());
         }
-        Ok(())
+        // Shippers wait for it, so no later checkpoint would notice that it is gone.
+        if !self.repository.exists(Name::Checkpoint(CheckpointName::of(last))).await? {
+            return self.restart().await;
+        }
+        self.repository.put_checkpoint(&Checkpoint { written_ms: now_ms, ..last.clone() }).await
     }
 
-    /// The target was emptied, exchanged or rolled back, or this cluster was.
+    /// The target was emptied, exchanged or rolled back.
     pub(super) async fn restart<T>(&self) -> Result<T, BackupError> {
         tracing::warn!(
             "the backup's target does not match what this cluster wrote to it last; checking every pack again"

@@ -9,7 +9,7 @@ use super::{
 use futures::{StreamExt, stream::FuturesUnordered};
 use holdfast_gateway_common::{s3_client::QUERY, text::PATH};
 use holdfast_meta_raft_archive::backup::{
-    CHECKPOINTS, COPIES, FLOORS, GENERATIONS, KEYS, METADATA, Name, PACKS,
+    CHECKPOINTS, COPIES, FLOORS, GENERATIONS, HISTORY, KEYS, METADATA, Name, PACKS,
 };
 use percent_encoding::utf8_percent_encode;
 use reqwest::Method;
@@ -20,8 +20,8 @@ use xmltree::Element;
 const CONCURRENCY: usize = 16;
 
 /// Checkpoints come last, so that an interrupted run restores none whose objects are still missing.
-const PREFIXES: [&str; 9] =
-    [MARKER, PARTITIONS, KEYS, GENERATIONS, PACKS, METADATA, FLOORS, COPIES, CHECKPOINTS];
+const PREFIXES: [&str; 10] =
+    [MARKER, PARTITIONS, KEYS, GENERATIONS, PACKS, METADATA, FLOORS, HISTORY, COPIES, CHECKPOINTS];
 
 #[derive(Clone)]
 struct Version {

@@ -1,6 +1,6 @@
 //! The names of a backup's objects. Numbers are fixed-width hexadecimal, so names sort as their values do.
 
-use holdfast_core::ids::PackId;
+use holdfast_core::{history::LogPosition, ids::PackId};
 use holdfast_meta_raft_machine::records::{BackupStream, Checkpoint, Generation};
 use std::fmt;
 
@@ -10,8 +10,9 @@ pub const CHECKPOINTS: &str = "checkpoints/";
 pub const METADATA: &str = "metadata/";
 pub const PACKS: &str = "packs/";
 pub const FLOORS: &str = "floors/";
+pub const HISTORY: &str = "history/";
 
-/// Every object except packs has a second copy, with this before its name.
+/// Every object except packs and marks has a second copy, with this before its name.
 pub const COPIES: &str = "copies/";
 
 /// A checkpoint's name has all that retention needs.
@@ -51,6 +52,8 @@ pub enum Name {
     Pack(PackId),
     /// The mark before which a generation's times have expired.
     Floor(Generation),
+    /// The newest change that a generation has backed up, with its [branch](holdfast_core::history::Mark).
+    Mark(Generation, LogPosition, u64),
 }
 
 struct Directory(Generation);
@@ -67,6 +70,9 @@ impl fmt::Display for Name {
             Self::Keys(id) => write!(f, "{KEYS}{id:016x}"),
             Self::Generation(generation) => write!(f, "{GENERATIONS}{}", Directory(generation)),
             Self::Floor(generation) => write!(f, "{FLOORS}{}", Directory(generation)),
+            Self::Mark(generation, LogPosition { term, index }, branch) => {
+                write!(f, "{HISTORY}{}-{term:016x}-{index:016x}-{branch:016x}", Directory(generation))
+            }
             Self::Checkpoint(CheckpointName { generation, snapshot_index, index, clock_ms }) => write!(
                 f,
                 "{CHECKPOINTS}{}/{snapshot_index:016x}-{index:016x}-{clock_ms:016x}",
@@ -95,6 +101,9 @@ impl Name {
                 (KEYS, &[id]) => Self::Keys(id),
                 (GENERATIONS, &[number, site]) => Self::Generation(generation(number, site)?),
                 (FLOORS, &[number, site]) => Self::Floor(generation(number, site)?),
+                (HISTORY, &[number, site, term, index, branch]) => {
+                    Self::Mark(generation(number, site)?, LogPosition { term, index }, branch)
+                }
                 (CHECKPOINTS, &[number, site, snapshot_index, index, clock_ms]) => {
                     let generation = generation(number, site)?;
                     Self::Checkpoint(CheckpointName { generation, snapshot_index, index, clock_ms })

@@ -162,6 +162,12 @@ impl<V: View + ?Sized> Tx<'_, V> {
             }
             BackupChange::RetireKey if known.is_none() => return Ok(Outcome::Done),
             BackupChange::RetireKey => self.retire_key(existing()?)?,
+            BackupChange::Diverged => {
+                let mut backup = existing()?;
+                require(backup.phase.ships())?;
+                self.begin_run(&mut backup, BackupPhase::Diverged)?;
+                backup
+            }
             BackupChange::History(change) => self.order_history(existing()?, change)?,
             BackupChange::SetRestore { id, was, now } => {
                 let key = backup::restore_key(id);

@@ -4,7 +4,7 @@ use super::{Step, Tx};
 use crate::{
     command::{Outcome, Rejection},
     keys::{self, Table},
-    records::{AccessKey, Authority, Device, Host, Maintenance, Record, Token, UsedToken},
+    records::{AccessKey, Authority, Device, Host, Keyring, Maintenance, Record, Token, UsedToken},
 };
 use holdfast_core::{
     ids::HostId,
@@ -45,6 +45,13 @@ impl<V: View + ?Sized> Tx<'_, V> {
                 self.kv.delete(key);
             }
         }
+        Ok(Outcome::Done)
+    }
+
+    pub(super) fn confirm_recovery_key(&mut self, wrapped: Vec<u8>) -> Step<Outcome> {
+        let keyring = self.read::<Keyring>(&keys::keyring())?;
+        keyring.filter(|keyring| keyring.wrapped == wrapped).ok_or(Rejection::PreconditionFailed)?;
+        self.kv.put(keys::checked_keyring(), wrapped);
         Ok(Outcome::Done)
     }
 

@@ -125,6 +125,12 @@ impl<V: View + ?Sized> Tx<'_, V> {
         Ok(Outcome::Done)
     }
 
+    pub(super) fn cancel_replacement(&mut self, id: DeviceId, incarnation: Incarnation) -> Step<Outcome> {
+        let known = self.read::<Device>(&keys::device(id))?;
+        known.filter(|device| device.incarnation == incarnation).ok_or(Rejection::PreconditionFailed)?;
+        self.change_device(id, |device| device.replaceable = false)
+    }
+
     /// Makes the packs fail to register that were being written to a disk when it was replaced.
     pub(super) fn raise_epochs_on(&mut self, id: DeviceId) -> Step<()> {
         for (key, value) in scan_prefix(&self.kv, &keys::table(Table::Pg), usize::MAX)? {

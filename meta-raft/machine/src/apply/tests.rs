@@ -39,6 +39,7 @@ mod backup;
 mod counters;
 mod damaged_queue;
 mod file_log;
+mod history;
 mod identities;
 mod imports;
 mod indexes;

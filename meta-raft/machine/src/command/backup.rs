@@ -57,10 +57,15 @@ pub enum BackupChange {
     },
     /// Nothing is written under the current key any more. The target stays readable.
     RetireKey,
+    /// See [`crate::records::BackupPhase::Diverged`].
+    Diverged,
 }
 
 impl BackupChange {
     pub(super) fn since_version(&self) -> u32 {
+        if *self == Self::Diverged {
+            return cluster_version::HISTORY;
+        }
         let is_new = matches!(
             self,
             Self::History(_)

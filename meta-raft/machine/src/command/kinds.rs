@@ -194,6 +194,9 @@ impl Command {
             Self::ConfirmTime { .. } | Self::SettleTime => cluster_version::TRUSTED_TIME,
             Self::BeginKeyRotation | Self::ReplaceAuthority(_) => cluster_version::KEY_ROTATION,
             Self::Protection { .. } => cluster_version::PROTECTION_PERIOD,
+            Self::BeginBranch { .. } | Self::RaiseEpoch { .. } => cluster_version::HISTORY,
+            Self::CancelReplacement { .. } => cluster_version::CANCELLED_REPLACEMENTS,
+            Self::ConfirmRecoveryKey { .. } => cluster_version::CHECKED_RECOVERY_KEY,
             Self::BackfillNodes(_) => cluster_version::NODE_INDEX,
             Self::SetCaps { .. } => cluster_version::BUCKET_QUOTAS,
             Self::ConfigureBucket { change: ConfigChange::Document(name, Some(_)), .. } if name == QUOTA => {

@@ -382,6 +382,10 @@ fn a_removal_takes_only_what_it_demands() {
         | other @ Command::BeginKeyRotation
         | other @ Command::ReplaceAuthority(_)
         | other @ Command::SettleTime
+        | other @ Command::BeginBranch { .. }
+        | other @ Command::RaiseEpoch { .. }
+        | other @ Command::CancelReplacement { .. }
+        | other @ Command::ConfirmRecoveryKey { .. }
         | other @ Command::Backup(_)
         | other @ Command::Audited(_)
         | other @ Command::FileLog(_)

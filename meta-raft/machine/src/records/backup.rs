@@ -80,6 +80,8 @@ pub enum BackupPhase {
     ReadOnly,
     /// Another site has taken the backup over. This one refuses changes of objects.
     Superseded,
+    /// The target has changes that this site lacks. The site serves, and only reads the backup until the operator decides.
+    Diverged,
 }
 
 impl BackupPhase {

@@ -4,7 +4,7 @@ use super::{Answer, problem, recording};
 use crate::{
     Admin,
     audit::Origin,
-    tokens::{AdminTokenInfo, AdminTokenSecret, NewAdminToken, NewKeyring},
+    tokens::{AdminTokenInfo, AdminTokenSecret, KeyCopy, NewAdminToken, NewKeyring},
 };
 use axum::{
     Extension, Json, Router,
@@ -37,6 +37,7 @@ pub fn router(admin: Admin) -> Router {
         .route("/v1/admin-tokens", get(admin_tokens).post(create_admin_token))
         .route("/v1/admin-tokens/{id}", delete(revoke_admin_token))
         .route("/v1/keyring", put(set_keyring))
+        .route("/v1/keyring/check", axum::routing::post(check_recovery_key))
         .layer(middleware::from_fn_with_state(admin.metadata(), recording::layer))
         .layer(middleware::map_response(problem::ensure))
         .with_state(admin)
@@ -62,6 +63,10 @@ async fn revoke_admin_token(
 
 async fn set_keyring(State(admin): State<Admin>, Json(new): Json<NewKeyring>) -> Answer<()> {
     admin.set_keyring(new).await.map(Json)
+}
+
+async fn check_recovery_key(State(admin): State<Admin>, Json(copy): Json<KeyCopy>) -> Answer<Said> {
+    Ok(Json(Said { message: admin.check_recovery_key(copy).await? }))
 }
 
 /// Whether a directory is that of a system which this user has started: nobody else's is given a password unasked.

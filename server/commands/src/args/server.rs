@@ -35,7 +35,8 @@ pub struct ServerOptions {
 fn calls_server(words: &[&str]) -> bool {
     match words {
         ["backup", command] => *command != "rollback",
-        ["apply" | "migrate", ..] | ["cluster", "token" | "recovery-key" | "rotate-keys", ..] => true,
+        ["apply" | "migrate", ..]
+        | ["cluster", "token" | "recovery-key" | "check-recovery-key" | "rotate-keys", ..] => true,
         [first, ..] => OperatorCommand::has_subcommand(first) || UsersCommand::has_subcommand(first),
         [] => false,
     }

@@ -13,6 +13,9 @@ fn state(state: BackupState) -> &'static str {
         BackupState::Following => "following",
         BackupState::ReadOnly => "read-only copy",
         BackupState::Superseded => "superseded",
+        BackupState::Diverged => {
+            "stopped, because it has changes that this site lacks: see \"holdfast status\""
+        }
         BackupState::Stopped => {
             "stopped, because the keys were replaced: run \"holdfast backup enable\" with an empty target"
         }
@@ -37,7 +40,7 @@ pub(super) fn recovery_point(status: &BackupStatus) -> String {
 pub fn line(status: &BackupStatus) -> String {
     match status.state {
         BackupState::Off => NO_BACKUP.to_owned(),
-        BackupState::ReadOnly | BackupState::Superseded | BackupState::Stopped => {
+        BackupState::ReadOnly | BackupState::Superseded | BackupState::Stopped | BackupState::Diverged => {
             state(status.state).to_owned()
         }
         BackupState::Seeding | BackupState::Following => {
@@ -148,7 +151,11 @@ pub(super) fn status(status: &BackupStatus) -> String {
         .map(|refill| format!("{} of {} placement groups left", refill.groups_left, refill.groups));
     let paused = match status.state {
         BackupState::ReadOnly | BackupState::Superseded => "lifecycle rules, events, replication and mail",
-        BackupState::Off | BackupState::Seeding | BackupState::Following | BackupState::Stopped => {
+        BackupState::Off
+        | BackupState::Seeding
+        | BackupState::Following
+        | BackupState::Stopped
+        | BackupState::Diverged => {
             "lifecycle rules, events, replication and mail: run \"holdfast backup resume-jobs\""
         }
     };

@@ -25,11 +25,20 @@ pub enum BackupState {
     Superseded,
     /// The keys were replaced. The target is only read, and a new backup needs an empty one.
     Stopped,
+    /// The backup has changes that this site lacks. It is only read, until it is disabled and enabled again.
+    Diverged,
 }
 
 impl BackupState {
-    pub const ALL: [Self; 6] =
-        [Self::Off, Self::Seeding, Self::Following, Self::ReadOnly, Self::Superseded, Self::Stopped];
+    pub const ALL: [Self; 7] = [
+        Self::Off,
+        Self::Seeding,
+        Self::Following,
+        Self::ReadOnly,
+        Self::Superseded,
+        Self::Stopped,
+        Self::Diverged,
+    ];
 
     pub fn name(self) -> &'static str {
         match self {
@@ -39,6 +48,7 @@ impl BackupState {
             Self::ReadOnly => "read_only",
             Self::Superseded => "superseded",
             Self::Stopped => "stopped",
+            Self::Diverged => "diverged",
         }
     }
 
@@ -56,6 +66,7 @@ impl From<BackupPhase> for BackupState {
             BackupPhase::Following { .. } => Self::Following,
             BackupPhase::ReadOnly => Self::ReadOnly,
             BackupPhase::Superseded => Self::Superseded,
+            BackupPhase::Diverged => Self::Diverged,
         }
     }
 }

@@ -94,6 +94,7 @@ fn obstacle(state: &BackupState, now_ms: u64) -> Option<String> {
         BackupPhase::Following { .. } => None,
         BackupPhase::Scanning { .. } | BackupPhase::Seeding => Some("it is still copying existing data"),
         BackupPhase::Off | BackupPhase::ReadOnly => Some("this cluster does not write to it"),
+        BackupPhase::Diverged => Some("it has changes that this site lacks"),
         BackupPhase::Superseded => Some("another site has taken it over"),
     };
     if let Some(text) = phase {

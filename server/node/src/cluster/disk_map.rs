@@ -11,10 +11,10 @@ use holdfast_meta_raft_machine::{
     records::{Device, Duty},
 };
 use holdfast_server_config::host::HostConfig;
-use holdfast_storage_node_server::{Superblock, ask_disks};
+use holdfast_storage_node_server::{self as storage, Backing, Superblock, ask_disks};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     io,
     path::{Path, PathBuf},
 };
@@ -82,6 +82,9 @@ pub fn absolute(dir: &Path) -> PathBuf {
 #[derive(Default, Clone, PartialEq, Serialize, Deserialize)]
 pub struct DiskMap {
     devices: BTreeMap<String, u32>,
+    /// The directories whose device was last open on another file system than the system's.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    mounted: BTreeSet<String>,
 }
 
 impl DiskMap {
@@ -99,13 +102,45 @@ impl DiskMap {
         self.devices.get(&Self::key(dir)).copied().map(DeviceId)
     }
 
-    /// Adds these directories to the map in `data`.
-    pub fn record(data: &Path, dirs: &BTreeMap<DeviceId, PathBuf>) -> Result<(), SystemError> {
+    /// Whether a directory had a disk of its own, and would now fill the system disk.
+    pub fn is_unmounted(&self, data: &Path, dir: &Path) -> bool {
+        let existing = absolute(dir).ancestors().find(|path| path.exists()).map(Backing::of);
+        self.mounted.contains(&Self::key(dir))
+            && existing.is_some_and(|backing| is_system_disk(data, &backing))
+    }
+
+    /// Adds these directories to the map in `data`, with the file systems of the `open` devices.
+    pub fn record<'a>(
+        data: &Path,
+        dirs: &BTreeMap<DeviceId, PathBuf>,
+        open: impl IntoIterator<Item = &'a storage::Device>,
+    ) -> Result<(), SystemError> {
         let before = Self::read(data)?;
         let mut map = before.clone();
         map.devices.extend(dirs.iter().map(|(id, dir)| (Self::key(dir), id.0)));
+        for device in open {
+            let Some(key) = dirs.get(&device.slot()).map(|dir| Self::key(dir)) else { continue };
+            match is_system_disk(data, device.backing()) {
+                true => map.mounted.remove(&key),
+                false => map.mounted.insert(key),
+            };
+        }
         if map == before { Ok(()) } else { write(&data.join(Self::FILE), &map) }
     }
+}
+
+fn is_system_disk(data: &Path, backing: &Backing) -> bool {
+    [data, Path::new("/")].iter().any(|system| Backing::of(system).file_system == backing.file_system)
+}
+
+/// The name of the other host in which a disk belongs.
+pub fn owner_elsewhere(host: HostId, topology: &Topology, disk: &Superblock) -> Option<String> {
+    let (_, device) = topology
+        .devices
+        .iter()
+        .find(|(id, device)| *id == disk.slot && device.incarnation == disk.incarnation)?;
+    let owner = topology.host(device.host).filter(|owner| device.host != host && !owner.revoked)?;
+    (device.duty != Duty::Removed).then(|| owner.name.clone())
 }
 
 /// The devices of `host`, and those of a removed host with the same name: the same machine, reinstalled.
@@ -139,6 +174,10 @@ pub fn assign(
             continue;
         };
         match superblock {
+            Ok(Some(found)) if let Some(owner) = owner_elsewhere(host, topology, &found) => {
+                tracing::error!(device = %found.slot, path = %dir.display(), owner, "ignoring a disk of another host: move it back");
+                others.push((dir, false));
+            }
             Ok(Some(found)) if found.cluster == cluster => {
                 let known =
                     |(id, device): &(_, Device)| *id == found.slot && device.incarnation == found.incarnation;

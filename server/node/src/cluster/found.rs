@@ -10,7 +10,7 @@ use holdfast_core::{
 use holdfast_kv::durable;
 use holdfast_meta_raft_machine::{
     CLUSTER_VERSION,
-    command::{Command, Outcome, Request},
+    command::{Command, Outcome, Rejection, Request},
     records::{AccessKey, Authority},
 };
 use holdfast_meta_raft_server::{MemberId, MetaConfig, MetaMetrics, MetaNode, NoPeers};
@@ -244,7 +244,22 @@ pub(super) async fn create(config: &HostConfig, operator: &Path, keys: &Keys) ->
 pub async fn join(config: &HostConfig, seed: &str, token: &str) -> Result<(), SystemError> {
     let Some(known) = HostIdentity::read(&config.data)? else {
         check_unused(config)?;
-        return join_as_new_host(config, seed, &token.parse()?).await;
+        let secret = token.parse()?;
+        // All hosts may share one file with the role meta, which the token of a host outside `members` need not allow.
+        let may_drop_meta = config.formation.is_some() && !config.members.contains(&config.advertise);
+        return match join_as_new_host(config, seed, &secret).await {
+            Err(error)
+                if may_drop_meta && error.to_string().ends_with(&Rejection::RolesNotAllowed.to_string()) =>
+            {
+                join_as_new_host(
+                    &HostConfig { roles: config.roles.without(Role::Meta), ..config.clone() },
+                    seed,
+                    &secret,
+                )
+                .await
+            }
+            joined => joined,
+        };
     };
     let secret = token.parse::<Secret>().ok();
     let authority = known.authority()?;
@@ -256,7 +271,9 @@ pub async fn join(config: &HostConfig, seed: &str, token: &str) -> Result<(), Sy
             config.data.display()
         ));
     }
-    match secret.filter(|_| lost_metadata(config, &known)) {
+    let was_member = known.roles.parse().is_ok_and(|roles: Roles| roles.has(Role::Meta));
+    let becomes_member = config.roles.has(Role::Meta) && !was_member && !has_metadata(&config.data);
+    match secret.filter(|_| lost_metadata(config, &known) || becomes_member) {
         // The token may be an old one that is still in the service's options.
         Some(secret) => {
             if let Err(error) = join_as_new_host(config, seed, &secret).await {

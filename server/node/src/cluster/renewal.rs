@@ -22,6 +22,7 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
+use tokio::time::timeout;
 
 /// How often a host looks at the age of its certificate, and at the members.
 const RENEW_PACE: Duration = Duration::from_secs(2);
@@ -71,19 +72,45 @@ impl OwnIdentity {
         seen: Seen,
         member: Option<MetaHandle>,
     ) -> Result<(), SystemError> {
-        let (mut ticks, mut operator_authority) = (Ticker::new(RENEW_PACE), Vec::new());
+        let (mut ticks, mut operator_authority, mut shared) =
+            (Ticker::new(RENEW_PACE), Vec::new(), Vec::new());
+        let mut wrapped = Vec::new();
         loop {
             ticks.tick().await;
-            self.save_members(members_of(&seen.load()));
+            let members = members_of(&seen.load());
+            if members != shared {
+                self.share_members(&members);
+                shared.clone_from(&members);
+            }
+            self.save_members(members);
             if let Some(member) = &member
                 && let Err(error) = self.renew_operator(member, &mut operator_authority)
             {
                 tracing::warn!(%error, "cannot renew the operator identity in the data directory: correct that and restart");
             }
+            if let Some(member) = &member
+                && let Err(error) = self.retire_recovery_keys(member, &mut wrapped).await
+            {
+                tracing::warn!(%error, "cannot rename the outdated recovery key in the data directory; will retry");
+            }
             // A certificate from the future was issued with a wrong clock.
             let is_due = now().abs_diff(self.saved().issued) >= authority::RENEWED_AFTER.as_secs();
             if is_due && let Err(error) = self.renew(&remote).await {
                 tracing::warn!(%error, "cannot renew the host certificate; will retry");
+            }
+        }
+    }
+
+    /// Tells the operator identity in the data directory of all members, so that commands find them while this host is stopped.
+    fn share_members(&self, members: &[String]) {
+        let dir = self.config.data.join(OPERATOR_DIR);
+        let Ok(Some(mut operator)) = HostIdentity::read(&dir) else { return };
+        if members.iter().any(|member| !operator.members.contains(member))
+            && operator.cluster == self.saved().cluster
+        {
+            operator.members = members.to_vec();
+            if let Err(error) = operator.write(&dir) {
+                tracing::warn!(%error, "cannot save the members' addresses in the operator identity");
             }
         }
     }
@@ -111,6 +138,34 @@ impl OwnIdentity {
         )
     }
 
+    /// A new recovery key is only where it was made. An old one on this host must not pass for it, so it is renamed.
+    async fn retire_recovery_keys(
+        &self,
+        member: &MetaHandle,
+        checked: &mut Vec<u8>,
+    ) -> Result<(), SystemError> {
+        let Some(known) = member.glance(&KeyringNow {})?.filter(|keyring| keyring.wrapped != *checked) else {
+            return Ok(());
+        };
+        for dir in [self.config.data.join(OPERATOR_DIR), self.config.data.clone()] {
+            let path = dir.join(credentials::RECOVERY_FILE);
+            let Ok(kept) = recovery_key(&path) else { continue };
+            // This member's copy may be older than the file.
+            let Ok(Ok(Some(keyring))) = timeout(RENEW_PACE, member.ask(KeyringNow {})).await else {
+                return Ok(());
+            };
+            // The command that replaces the key here moves the files itself.
+            let is_replaced_here =
+                path.with_added_extension("new").exists() || recovery_key(&path).ok() != Some(kept.clone());
+            if ArchiveKey::unwrap(&kept, &keyring.wrapped).is_err() && !is_replaced_here {
+                tracing::warn!(path = %path.display(), "the recovery key was replaced: keeping the old one as recovery.key.old-N");
+                credentials::set_aside(&path).map_err(io_at(&path))?;
+            }
+        }
+        *checked = known.wrapped;
+        Ok(())
+    }
+
     /// Replaces the operator identity in the data directory, once for each authority after the `checked` one.
     fn renew_operator(&self, member: &MetaHandle, checked: &mut Vec<u8>) -> Result<(), SystemError> {
         let trusted = self.authority();
@@ -123,15 +178,6 @@ impl OwnIdentity {
         };
         *checked = trusted;
         let dir = self.config.data.join(OPERATOR_DIR);
-        // The new recovery key is only where the rotation was run. An old one must not pass for it.
-        let was_rotated = self.saved().was_rotated();
-        if let Some(keyring) = member.glance(&KeyringNow {})?.filter(|_| was_rotated) {
-            for path in [&dir, &self.config.data].map(|dir| dir.join(credentials::RECOVERY_FILE)) {
-                if recovery_key(&path).is_ok_and(|key| ArchiveKey::unwrap(&key, &keyring.wrapped).is_err()) {
-                    credentials::set_aside(&path).map_err(io_at(&path))?;
-                }
-            }
-        }
         match HostIdentity::read(&dir)? {
             Some(old) if old.cluster == signer.cluster && old.authority()? != *checked => {
                 issue_operator(&signer, &self.config, &dir)

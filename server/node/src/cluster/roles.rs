@@ -14,6 +14,7 @@ mod storage;
 use super::{
     formation::Admission,
     found,
+    history::{History, Survey},
     opener::Opener,
     ports::{Ports, listening},
     renewal::OwnIdentity,
@@ -27,7 +28,7 @@ use crate::{
 };
 use futures::FutureExt;
 use holdfast_boxed::boxed;
-use holdfast_core::{buffer::BufferPool, ids::HostId, roles::Role, simd, size::MIB};
+use holdfast_core::{buffer::BufferPool, history::Marks, ids::HostId, roles::Role, simd, size::MIB};
 use holdfast_gateway_backup::{Fallback, SCRATCH_DIR, Scratch, Shipper, restore::Browser};
 use holdfast_gateway_bucket::Gateway;
 use holdfast_gateway_identity::{Credentials, root_key};
@@ -42,7 +43,7 @@ use holdfast_meta_raft_machine::{
 use holdfast_meta_raft_server::{
     Beats, Meta, MetaError, MetaNode, MetaService, NetPeers, RemoteMeta, in_background,
 };
-use holdfast_net::Listener;
+use holdfast_net::{Listener, Remote, Target};
 use holdfast_net_timers::Ticker;
 use holdfast_server_admin::{Admin, apply, http as admin, http::local, inspect::Inspector};
 use holdfast_server_config::{host::HostConfig, host_identity::HostIdentity, resources::Budgets};
@@ -110,6 +111,9 @@ struct Host {
     /// What this node does for clients.
     foreground: Foreground,
     watch: Arc<Watch>,
+    history: Arc<History>,
+    /// The newest marks that any host had at the start.
+    first_marks: Arc<Marks>,
     /// The admin API, on a metadata member.
     admin: Arc<OnceLock<axum::Router>>,
     local_s3: Arc<OnceLock<LocalS3>>,
@@ -162,7 +166,11 @@ pub async fn run(
         Some(result) = running.duties.join_next() => return flatten(result),
     };
     let Assembled { engine, opener } = assembled;
-    let shipper = Shipper::new(engine.clone());
+    let is_witness = running.node.is_some() || opener.is_some();
+    if is_witness {
+        running.duties.spawn(host.history.clone().follow(host.watch.clone()));
+    }
+    let shipper = Shipper::new(engine.clone(), host.config.name.clone());
     if let Some(open_device) = opener {
         running.duties.spawn(host.clone().maintain(engine.clone(), open_device));
         running.duties.spawn(shipper.clone().run().map(Ok));
@@ -226,6 +234,9 @@ pub async fn run(
         Some(serving) if !serving.is_finished() => serving.await.map_err(panicked),
         Some(_) | None => Ok(()),
     };
+    if is_witness {
+        host.history.finish(&host.watch).await;
+    }
     running.duties.0.shutdown().await;
     drop(running.node.take());
     result.and(drained)
@@ -258,6 +269,7 @@ async fn start(
         config.listen = listener.address().map_err(io_at("the cluster port"))?;
         config.advertise = config.listen.to_string();
     }
+    let config = Arc::new(config);
     found::update_local_operator(&config);
     let registry = Registry::new();
     let mut duties = Duties::default();
@@ -276,10 +288,13 @@ async fn start(
     let beats = meta_service.as_ref().map(|service| service.beats().clone());
     let callers = Seen::default();
     let shelf = Arc::new(Shelf::new(Opener::new(&config, &budgets, &identity.cluster, &registry)?));
+    let (host, cluster) = (identity.host(), identity.cluster.clone());
+    let history =
+        Arc::new(History::new(host, cluster, config.clone(), meta_service.clone(), monitor.clone()));
     // A host without others is never read by a recovery while it runs.
-    if config.roles.has(Role::Storage) && !any_port {
-        shelf.opener.open_early(&config).await?;
-    }
+    let opens_early = config.roles.has(Role::Storage) && !any_port;
+    let open_early = async { if opens_early { shelf.opener.open_early(&config).await } else { Ok(()) } };
+    tokio::try_join!(open_early, history.read_disks())?;
     let foreground = Foreground::default();
     let shards =
         config.roles.has(Role::Storage).then(|| ShardService::new(shelf.clone(), foreground.clone()));
@@ -293,6 +308,7 @@ async fn start(
         shelf: shelf.clone(),
         admission: admission.clone(),
         admin: admin.clone(),
+        history: history.clone(),
         inspector: Arc::new(Inspector::new(registry.clone(), config.summary())),
     });
     let served = holdfast_net::serve(listener, handler.clone(), BufferPool::for_shards(IDLE_BUFFERS));
@@ -301,16 +317,32 @@ async fn start(
         Ok(())
     });
     let (mut peers, mut node) = (None, None);
-    let mut identity = identity;
+    let (mut identity, mut first_marks) = (identity, Arc::default());
+    let mut members = [identity.members.clone(), config.members.clone()].concat();
     if let Some(service) = meta_service.clone() {
         let known = Arc::new(NetPeers::new(tls.clone(), pool.clone()));
-        let member =
-            member::start(&config, &budgets, &identity, known.clone(), service, &registry, &mut duties)?;
+        let member = member::start(
+            &config,
+            &budgets,
+            &identity,
+            known.clone(),
+            service.clone(),
+            &registry,
+            &mut duties,
+        )?;
+        let mut survey = Survey::new(
+            history.clone(),
+            (service, member.handle()),
+            known.clone(),
+            tls.clone(),
+            members.clone(),
+        );
+        first_marks = Arc::new(survey.start().await?);
+        duties.spawn(survey.run());
         member::prepare(&member, &config.data, &mut identity, any_port).await?;
         node = Some(member);
         peers = Some(known);
     }
-    let mut members = [identity.members.clone(), config.members.clone()].concat();
     if keeps_metadata {
         // It may be the only one that is left.
         members.push(config.advertise.clone());
@@ -355,11 +387,14 @@ async fn start(
         member: node.as_ref().map(MetaNode::handle),
         upkeep: OnceLock::new(),
         monitor,
+        started,
         stopping: AtomicBool::new(false),
         hosts: Mutex::new(BTreeMap::new()),
     });
     let host = Host {
-        config: Arc::new(config),
+        config,
+        history,
+        first_marks,
         backup_browser,
         budgets,
         single: single.map(Arc::new),
@@ -435,8 +470,11 @@ impl Host {
         self.introduce().await?;
         let mut opener = None;
         if self.config.roles.has(Role::Storage) {
+            self.history.until_agreed(&self.watch).await?;
             opener = Some(self.open_disks().await?);
         }
+        // This includes the disks that were slow to answer.
+        self.history.until_agreed(&self.watch).await?;
         if let Some(single) = &self.single {
             single.apply(&Meta::Remote(self.remote.clone())).await?;
         }
@@ -496,6 +534,7 @@ impl Host {
         loop {
             let topology = self.look().await?;
             let record = topology.host(self.id).cloned();
+            let has_others = topology.hosts.iter().any(|(id, host)| *id != self.id && !host.revoked);
             self.watch.take(topology);
             let Some(record) = record else {
                 return Err(SystemError::Cluster(
@@ -511,6 +550,11 @@ impl Host {
                 return Err(SystemError::Cluster(
                     "this host is no longer a metadata member: remove \"meta\" from `roles` in its configuration".to_owned(),
                 ));
+            }
+            if record.address != self.config.advertise && has_others {
+                let (tls, pool) = (self.watch.tls.clone(), self.watch.pool.clone());
+                let remote = Remote::new(tls, Target::Host(self.id), record.address.clone(), pool);
+                self.history.check_not_running_at(&remote).await?;
             }
             // A single host's file has no name or place.
             let named = self.single.is_none()

@@ -1,7 +1,7 @@
 //! Opening, adding and adopting the devices of a storage node.
 
 use super::{
-    disk_map::{Added, DiskMap, absolute, assign, dirs_of, numbers_of, owned_by},
+    disk_map::{Added, DiskMap, absolute, assign, dirs_of, numbers_of, owned_by, owner_elsewhere},
     opener::Opener,
 };
 use crate::system::{SystemError, io_at, panicked, refuse};
@@ -15,6 +15,7 @@ use holdfast_meta_raft_machine::{
     records::{DeviceSpec, Duty},
 };
 use holdfast_meta_raft_server::{Meta, RemoteMeta};
+use holdfast_proto::DevicePath;
 use holdfast_server_admin::submit;
 use holdfast_server_config::host::HostConfig;
 use holdfast_storage_node_server::{Device, DeviceError, DeviceSet, Superblock, ask_disks};
@@ -61,8 +62,8 @@ impl Shelf {
         self.opener.monitor(id).is_hung() || self.find(id, false).is_some_and(|device| device.hangs())
     }
 
-    /// Why the last attempt to open a device failed.
-    pub fn open_error(&self, id: DeviceId) -> Option<String> {
+    /// Why the last attempt to open a device failed, as heartbeats report it.
+    pub fn open_error(&self, id: DeviceId) -> Option<DevicePath> {
         self.disks.get()?.open_errors().get(&id).cloned()
     }
 
@@ -116,7 +117,7 @@ pub struct Disks {
     seen: Seen,
     opener: Arc<Opener>,
     dirs: Mutex<BTreeMap<DeviceId, PathBuf>>,
-    open_errors: Mutex<BTreeMap<DeviceId, String>>,
+    open_errors: Mutex<BTreeMap<DeviceId, DevicePath>>,
     /// Held while a disk is added.
     adding: tokio::sync::Mutex<()>,
 }
@@ -138,7 +139,7 @@ impl Disks {
         Ok(Self { config, host, meta, seen, opener, dirs, open_errors, adding })
     }
 
-    fn open_errors(&self) -> MutexGuard<'_, BTreeMap<DeviceId, String>> {
+    fn open_errors(&self) -> MutexGuard<'_, BTreeMap<DeviceId, DevicePath>> {
         self.open_errors.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -158,7 +159,9 @@ impl Disks {
 
     /// Keeps the error for the status. Opening is tried every second, so only a new error is logged.
     fn report(&self, slot: DeviceId, error: &DeviceError) {
-        if self.open_errors().insert(slot, error.to_string()) != Some(error.to_string()) {
+        let misplaced = if let DeviceError::Misplaced { slot, .. } = error { Some(slot.0) } else { None };
+        let report = DevicePath { error: error.to_string(), misplaced, ..DevicePath::default() };
+        if self.open_errors().insert(slot, report.clone()) != Some(report) {
             tracing::error!(device = %slot, %error, "device out of service");
         }
     }
@@ -173,6 +176,17 @@ impl Disks {
         if record.is_some_and(|record| !record.replaceable || record.duty == Duty::Removed) && found.is_none()
         {
             return Err(DeviceError::Empty { path: dir, slot });
+        }
+        if record.is_some()
+            && found.is_none()
+            && DiskMap::read(&self.config.data).is_ok_and(|map| map.is_unmounted(&self.config.data, &dir))
+        {
+            return Err(DeviceError::OnSystemDisk { path: dir, slot });
+        }
+        if let Some(found) = &found
+            && let Some(host) = owner_elsewhere(self.host, &topology, found)
+        {
+            return Err(DeviceError::Misplaced { path: dir, slot: found.slot, host });
         }
         // A disk that was replaced, and comes back, is not the one that is known.
         if let (Some(record), Some(found)) = (record, found)
@@ -273,7 +287,8 @@ impl Disks {
                 }
             }
         }
-        if let Err(error) = DiskMap::record(&self.config.data, &self.dirs()) {
+        let open = slots.iter().filter_map(|(_, device)| device.as_ref());
+        if let Err(error) = DiskMap::record(&self.config.data, &self.dirs(), open) {
             tracing::warn!(%error, "cannot save the list of device directories");
         }
         Ok(DeviceSlots::new(slots))
@@ -352,7 +367,7 @@ impl Disks {
         let added = async {
             let device = self.open_blocking(slot).await??;
             Added::insert(&self.config.data, dir)?;
-            DiskMap::record(&self.config.data, &BTreeMap::from([(slot, dir.to_owned())]))?;
+            DiskMap::record(&self.config.data, &BTreeMap::from([(slot, dir.to_owned())]), [&device])?;
             self.introduce(&device).await?;
             Ok(device)
         };

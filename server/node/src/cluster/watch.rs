@@ -2,13 +2,14 @@
 
 use super::storage::{Seen, Shelf};
 use crate::monitor::{Monitor, machine_wide_id};
+use bytes::Bytes;
 use holdfast_core::{
     buffer::BufferPool,
     ids::{DeviceId, HostId, Incarnation},
 };
 use holdfast_gateway_pipeline::Engine;
 use holdfast_meta_raft_machine::{CLUSTER_VERSION, ask::Topology, records::Job};
-use holdfast_meta_raft_server::{MetaHandle, RemoteMeta};
+use holdfast_meta_raft_server::{MetaHandle, RemoteMeta, START};
 use holdfast_net::{Remote, Target, Tls};
 use holdfast_net_timers::Ticker;
 use holdfast_proto::{self as proto, Beat, DeviceBeat, DevicePath, HostFacts, JobBytes, call::Method};
@@ -34,6 +35,12 @@ const PACE: Duration = Duration::from_millis(500);
 /// A host that is silent for this long after a probe counts as unreachable.
 const PROBE: Duration = Duration::from_secs(5);
 
+/// Pads a probe beyond the largest jumbo frame.
+static PADDING: [u8; 10_000] = [0; 10_000];
+
+/// Every so many looks, the next host gets a padded probe.
+const PADDED_EVERY: usize = 4;
+
 /// A host's view of the others.
 pub struct Watch {
     pub host: HostId,
@@ -54,6 +61,7 @@ pub struct Watch {
     /// What its jobs have done, once they run.
     pub upkeep: OnceLock<Upkeep>,
     pub monitor: Arc<Monitor>,
+    pub started: Instant,
     /// The host was told to stop.
     pub stopping: AtomicBool,
     /// The other hosts that keep devices.
@@ -78,7 +86,7 @@ impl Watch {
         let median_slowness = AtomicU32::new(0);
         let look = async {
             let mut taken: Option<Arc<Topology>> = None;
-            loop {
+            for turn in 0.. {
                 ticks.tick().await;
                 match self.meta.refresh().await {
                     // The pipeline also reads topologies itself, and may have taken an older one last.
@@ -90,6 +98,7 @@ impl Watch {
                 }
                 self.look_after_devices(&median_slowness).await;
                 self.probe_another_zone();
+                self.probe_with_large_packets(turn);
             }
         };
         // Whoever waits for an answer still is alive.
@@ -132,19 +141,19 @@ impl Watch {
             device: id.0,
             path: dir.display().to_string(),
             hung: self.shelf.is_hung(id),
-            error: self.shelf.open_error(id).unwrap_or_default(),
+            ..self.shelf.open_error(id).unwrap_or_default()
         });
         let (rebuilt_bytes, time) =
             self.upkeep.get().map(|upkeep| upkeep.done.rebuild_timer.totals()).unwrap_or_default();
         let own =
             HostFacts { rebuilt_bytes, rebuild_ms: time.as_millis() as u64, ..self.monitor.own_facts() };
-        let unreachable =
-            self.hosts().iter().filter(|(_, remote)| remote.is_down()).map(|(id, _)| id.0).collect();
+        let mut unreachable = BTreeSet::from_iter(own.unreachable.iter().copied());
+        unreachable.extend(self.hosts().iter().filter(|(_, remote)| remote.is_down()).map(|(id, _)| id.0));
         Method::Beat(Beat {
             facts: Some(HostFacts {
                 paths: paths.collect(),
                 without_member: self.member.is_none(),
-                unreachable,
+                unreachable: unreachable.into_iter().collect(),
                 ..own
             }),
             devices,
@@ -153,6 +162,8 @@ impl Watch {
             done: self.upkeep.get().map(done_by),
             stops: self.stopping.load(Ordering::Acquire),
             address: self.address.clone(),
+            start: *START,
+            uptime_ms: self.started.elapsed().as_millis() as u64,
             meta_room: self.member.as_ref().map_or(0, |member| member.room_of(self.host) as u32),
         })
     }
@@ -232,6 +243,15 @@ impl Watch {
         }
     }
 
+    /// A link with a wrong MTU passes heartbeats and small calls, and stalls at the first shard.
+    fn probe_with_large_packets(&self, turn: usize) {
+        let hosts = self.hosts();
+        let next = hosts.values().nth((turn / PADDED_EVERY + self.host.0 as usize) % hosts.len().max(1));
+        if let Some(remote) = next.filter(|_| turn.is_multiple_of(PADDED_EVERY)) {
+            probe_with(remote.clone(), Bytes::from_static(&PADDING));
+        }
+    }
+
     /// Learns how the other devices are, and finds out whether hosts that could not be reached are back.
     async fn look_after_devices(&self, median_slowness: &AtomicU32) {
         let Some(engine) = self.engine.get() else { return };
@@ -267,7 +287,13 @@ impl Watch {
 
 /// Calls a host in the background, which updates [`Remote::is_down`].
 fn probe(remote: Remote) {
-    tokio::spawn(async move { remote.probe(Method::ListDevices(proto::ListDevices {}), PROBE).await });
+    probe_with(remote, Bytes::new());
+}
+
+fn probe_with(remote: Remote, padding: Bytes) {
+    tokio::spawn(
+        async move { remote.probe(Method::ListDevices(proto::ListDevices {}), padding, PROBE).await },
+    );
 }
 
 fn done_by(upkeep: &Upkeep) -> JobBytes {

@@ -1,10 +1,12 @@
 //! Finding the archive on devices, and putting the metadata together from it.
 
+use super::witnesses::Witnesses;
 use crate::system::SystemError;
 use bytes::Bytes;
 use futures::{Stream, StreamExt, TryStreamExt};
 use holdfast_core::{
     buffer::BufferPool,
+    history::Marks,
     ids::{DeviceId, Incarnation, PartitionId, PgId},
     roles::{Role, Roles},
 };
@@ -14,7 +16,7 @@ use holdfast_meta_raft_archive::{
 };
 use holdfast_meta_raft_machine::{
     ask::{AuthorityNow, Question, TopologyNow},
-    records::Archive,
+    records::{Archive, Authority},
 };
 use holdfast_meta_raft_server::{MetaConfig, MetaError, Restore};
 use holdfast_net::{Remote, Target, Tls, authority, transport};
@@ -124,7 +126,7 @@ impl Sources {
 
     /// The newest root on the devices, opened.
     pub async fn find(
-        self,
+        &self,
         key: &mut RecoveryKey,
         other: &mut Option<RecoveryKey>,
     ) -> Result<Found, SystemError> {
@@ -189,20 +191,28 @@ impl Sources {
         Ok(found)
     }
 
-    /// A certificate of the cluster's own authority, for as long as this takes.
-    fn member_tls(
+    fn member_tls(&self, signer: &Authority) -> Result<Tls, SystemError> {
+        temporary_tls(signer, self.operator.as_ref().map_or(&self.transport, |operator| &operator.transport))
+    }
+
+    /// Asks the hosts of `contents` and the local devices what they have seen.
+    ///
+    /// # Errors
+    /// As [`Witnesses::ask`].
+    pub async fn witnesses(
         &self,
-        signer: &holdfast_meta_raft_machine::records::Authority,
-    ) -> Result<Tls, SystemError> {
-        let (key, request) = authority::request()?;
-        let signed = authority::Signed { certificate: signer.certificate.clone(), key: signer.key.clone() };
-        let roles = Roles::NONE.with(Role::Meta);
-        let day = Duration::from_secs(24 * 60 * 60);
-        let certificate = authority::sign(&signed, &request, authority::TEMPORARY_HOST, roles, day)?;
-        let transport =
-            self.operator.as_ref().map_or(self.transport.as_str(), |operator| operator.transport.as_str());
-        let transport = transport::named(transport).map_err(SystemError::Cluster)?;
-        Ok(Tls::new(&key, &certificate, &signer.certificate)?.over(transport))
+        contents: Option<&Contents>,
+        accept_missing: bool,
+    ) -> Result<Witnesses, SystemError> {
+        let marks = Vec::from_iter(self.local.values().map(Device::marks));
+        let mut witnesses = Witnesses::new(Marks::newest(&marks), accept_missing);
+        // A single host that runs would have locked these devices, so one that answers has others.
+        let has_others =
+            |contents: &&Contents| contents.hosts.iter().filter(|(_, host)| !host.revoked).count() > 1;
+        if let Some(Contents { authority: Some(signer), hosts, .. }) = contents.filter(has_others) {
+            witnesses.ask(&self.member_tls(signer)?, hosts, &self.storage).await?;
+        }
+        Ok(witnesses)
     }
 
     /// The storage node of each device that is not local. A node that `--storage` names is asked which devices it has.
@@ -260,6 +270,17 @@ impl Sources {
         }
         Ok(devices)
     }
+}
+
+/// A certificate of the cluster's own authority, for as long as a recovery takes.
+pub fn temporary_tls(signer: &Authority, transport: &str) -> Result<Tls, SystemError> {
+    let (key, request) = authority::request()?;
+    let signed = authority::Signed { certificate: signer.certificate.clone(), key: signer.key.clone() };
+    let roles = Roles::NONE.with(Role::Meta);
+    let day = Duration::from_secs(24 * 60 * 60);
+    let certificate = authority::sign(&signed, &request, authority::TEMPORARY_HOST, roles, day)?;
+    let transport = transport::named(transport).map_err(SystemError::Cluster)?;
+    Ok(Tls::new(&key, &certificate, &signer.certificate)?.over(transport))
 }
 
 /// The devices that a storage node has, each with that node. A node that does not answer has none.

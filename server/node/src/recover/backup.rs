@@ -196,6 +196,9 @@ async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs)
     let Some(authority) = query::authority(state.state()).map_err(MetaError::from)? else {
         return refuse("the restored metadata has no certificate authority: try another time with --at");
     };
+    if !args.force && !args.copy {
+        old_site::check_silent(&authority, &hosts, &origin.catalog.chains).await?;
+    }
     let site = NewSite {
         domain: destination.domain(args.domain, &hosts),
         has_device_classes: !destination.is_single(),

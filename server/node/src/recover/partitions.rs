@@ -5,6 +5,7 @@ use super::{
     archive::{ArchiveKeys, Found, MORE_DEVICES},
     settle,
     source::{OnGap, Source, own_state},
+    witnesses::Witnesses,
 };
 use crate::system::{SystemError, refuse};
 use holdfast_core::ids::{HostId, PartitionId};
@@ -36,12 +37,15 @@ pub fn config_of(root: &MetaConfig, id: PartitionId) -> MetaConfig {
 pub struct Recovered {
     root: MetaHandle,
     config: MetaConfig,
+    skip_epochs: u64,
     nodes: BTreeMap<PartitionId, MetaNode>,
 }
 
 impl Recovered {
-    pub fn new(root: &MetaNode, config: &MetaConfig) -> Self {
-        Self { root: root.handle(), config: config.clone(), nodes: BTreeMap::new() }
+    /// `recoveries` is the number by which the root's epoch was raised.
+    pub fn new(root: &MetaNode, config: &MetaConfig, recoveries: u64) -> Self {
+        let skip_epochs = SKIPPED_EPOCHS.saturating_mul(recoveries);
+        Self { root: root.handle(), config: config.clone(), skip_epochs, nodes: BTreeMap::new() }
     }
 
     /// Starts a partition whose state has this host as its only voter. It skips ids and epochs as the root has, and gets the
@@ -61,7 +65,7 @@ impl Recovered {
         let ((revision, _), (_, mirror)) = (member.glance(&MirrorNow {})?, self.root.glance(&MirrorNow {})?);
         for command in [
             Command::RaiseClusterVersion { version: CLUSTER_VERSION },
-            Command::TakeOver { id, host, skip_epochs: SKIPPED_EPOCHS },
+            Command::TakeOver { id, host, skip_epochs: self.skip_epochs },
             PartitionChange::Mirror { revision, mirror }.into(),
             // The old archive may continue another history.
             Command::NoteArchive { archive: Archive::default() },
@@ -136,7 +140,8 @@ pub async fn choose_all(
     root: &MetaConfig,
     devices: &LooseDevices,
     keys: &ArchiveKeys,
-    accept_missing: bool,
+    on_gap: OnGap,
+    witnesses: &mut Witnesses,
 ) -> Result<Vec<Source>, SystemError> {
     let mut sources = Vec::new();
     for (id, record) in
@@ -150,8 +155,8 @@ pub async fn choose_all(
             continue;
         }
         let found = found.and_then(|found| found.ok_or_else(|| no_archive(*id)));
-        let on_gap = if accept_missing || is_new { OnGap::Warn } else { OnGap::Refuse };
-        sources.push(Source::choose(*id, config, found.as_ref(), on_gap).await?);
+        let on_gap = if is_new { OnGap::Warn } else { on_gap };
+        sources.push(Source::choose(*id, config, found.as_ref(), on_gap, witnesses).await?);
     }
     Ok(sources)
 }
@@ -166,9 +171,10 @@ pub async fn recover(
     config: &MetaConfig,
     found: &Found,
     other: Option<RecoveryKey>,
+    witnesses: &mut Witnesses,
 ) -> Result<(), SystemError> {
     let keys = ArchiveKeys { of_root: found.key.clone(), other };
     let records = root.handle().glance(&PartitionsNow {})?;
-    let sources = choose_all(&records, config, &found.devices, &keys, false).await?;
-    Recovered::new(root, config).take_over_all(sources, &found.devices).await
+    let sources = choose_all(&records, config, &found.devices, &keys, OnGap::Refuse, witnesses).await?;
+    Recovered::new(root, config, witnesses.recoveries()).take_over_all(sources, &found.devices).await
 }

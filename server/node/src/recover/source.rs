@@ -4,13 +4,14 @@ use super::{
     SKIPPED_EPOCHS,
     archive::{self, Found, MORE_DEVICES},
     remove,
+    witnesses::Witnesses,
 };
 use crate::system::{SystemError, io_at, refuse};
 use holdfast_core::ids::{DeviceId, PartitionId, PgId, PoolId};
 use holdfast_kv::{Family, durable};
 use holdfast_meta_raft_machine::{
     ask::{Question, TopologyNow},
-    query,
+    history, query,
     records::Pg,
 };
 use holdfast_meta_raft_server::{MetaConfig, MetaError, Restore, survive};
@@ -26,6 +27,9 @@ const RECOVERED_AT: &str = "recovered-at";
 
 const LEFT_OUT: &str = "an earlier recovery of this host has left them out. Only --from-devices takes them, and it drops \
                         all that was written since that recovery";
+
+const FORKED: &str =
+    "it has another history than this host's copy, because one of them was reverted or cloned";
 
 const START_OTHERS: &str = " Check that all other hosts with disks are running. One that has lost its DATA directory first \
                             needs \"holdfast recover --from-devices --identity-only\".";
@@ -51,6 +55,8 @@ pub enum OnGap {
     /// Warns if the archive is readable, but may continue on unreachable devices. That is usual for replicas on lost hosts.
     RefuseIfUnreadable,
     Warn,
+    /// The archive is not read.
+    KeepCopy,
 }
 
 /// The chosen state of a partition. The host's own copy is unchanged until [`Self::install`].
@@ -59,6 +65,8 @@ pub struct Source {
     config: MetaConfig,
     /// The last log entry that the chosen state shares with the lost members.
     index: u64,
+    /// The highest term that a witness has seen.
+    seen_term: u64,
     /// `None` if the host's copy was chosen.
     archived: Option<(Restore, Scratch)>,
 }
@@ -74,8 +82,13 @@ impl Source {
         config: MetaConfig,
         found: Result<&Found, &SystemError>,
         on_gap: OnGap,
+        witnesses: &mut Witnesses,
     ) -> Result<Self, SystemError> {
-        let own = own_state(&config)?.map(|state| position(&state)).transpose()?;
+        let (own, seen_term) = (own_state(&config)?, witnesses.term(partition));
+        if let (Some(own), OnGap::KeepCopy) = (&own, on_gap) {
+            witnesses.compare(partition, own)?;
+            return Ok(Self { partition, config, index: position(own)?.0, seen_term, archived: None });
+        }
         let scratch = Scratch(match partition.is_root() {
             // The root's directory may be a mount point, and a rename cannot leave that.
             true => config.dir.join("archive.partial"),
@@ -87,17 +100,14 @@ impl Source {
             Ok(found) => archive::restore(found, &into).await.map_err(|error| error.to_string()),
             Err(error) => Err(error.to_string()),
         };
-        let Some((mut index, own_groups)) = own else {
+        let Some(own) = own else {
             let restore = restored.or_else(refuse)?;
+            witnesses.compare(partition, restore.state())?;
             let index = restore.applied();
-            return Ok(Self { partition, config, index, archived: Some((restore, scratch)) });
+            return Ok(Self { partition, config, index, seen_term, archived: Some((restore, scratch)) });
         };
 
-        let refuses = match on_gap {
-            OnGap::Refuse => true,
-            OnGap::RefuseIfUnreadable => restored.is_err(),
-            OnGap::Warn => false,
-        };
+        let ((mut index, own_groups), is_unreadable) = (position(&own)?, restored.is_err());
         let (mut newer, mut problem) = (None, restored.as_ref().err().cloned());
         if let (Ok(restore), Ok(found)) = (restored, found) {
             let groups = position(restore.state())?.1;
@@ -110,6 +120,8 @@ impl Source {
                 if restore.applied() > index {
                     problem = Some(LEFT_OUT.to_owned());
                 }
+            } else if !includes(&own, restore.state())? && !includes(restore.state(), &own)? {
+                problem = Some(FORKED.to_owned());
             } else if restore.applied() > index {
                 newer = Some(restore);
             }
@@ -118,24 +130,30 @@ impl Source {
             let cause = cause.trim_end_matches(MORE_DEVICES);
             let text = format!("cannot take all changes from the archive of partition {partition}: {cause}");
             let advice = |advice| if cause == LEFT_OUT { "" } else { advice };
+            let refuses = match on_gap {
+                OnGap::Refuse => true,
+                OnGap::RefuseIfUnreadable => is_unreadable || cause == FORKED,
+                OnGap::Warn | OnGap::KeepCopy => false,
+            };
             if refuses {
                 return refuse(format!(
                     "{text}.{} With --accept-missing the recovery continues, and loses what this host has missed: \
                      objects, encryption keys and revocations",
-                    advice(START_OTHERS)
+                    advice(if cause == FORKED { GET_IT_BACK } else { START_OTHERS })
                 ));
             }
-            println!(
-                "Warning: {text}. What this host has missed is lost, revocations too.{}",
+            witnesses.warn(&format!(
+                "{text}. What this host has missed is lost, revocations too.{}",
                 advice(GET_IT_BACK)
-            );
+            ));
         }
+        witnesses.compare(partition, newer.as_ref().map_or(&own, Restore::state))?;
         let chosen = if newer.is_some() { "the archive, which is newer" } else { "this copy" };
         println!(
             "This host's copy of partition {partition} has the log up to entry {index}. Using {chosen}."
         );
         let index = newer.as_ref().map_or(index, Restore::applied);
-        Ok(Self { partition, config, index, archived: newer.map(|restore| (restore, scratch)) })
+        Ok(Self { partition, config, index, seen_term, archived: newer.map(|restore| (restore, scratch)) })
     }
 
     /// The archive's state, if that was chosen.
@@ -146,7 +164,8 @@ impl Source {
     /// Makes the chosen state the host's copy, with the host as its only voter.
     pub fn install(self) -> Result<(), SystemError> {
         let dir = &self.config.dir;
-        if let Some((restore, scratch)) = self.archived {
+        if let Some((mut restore, scratch)) = self.archived {
+            restore.saw_term(self.seen_term);
             restore.finish(self.config.member)?;
             // The root's directory also holds the other partitions, so only its own files are replaced.
             let replace = || {
@@ -158,7 +177,7 @@ impl Source {
             };
             replace().map_err(io_at(dir))?;
         } else {
-            survive(&self.config)?;
+            survive(&self.config, self.seen_term)?;
         }
         remove(&dir.join(REPLACED))?;
         durable::replace(&dir.join(RECOVERED_AT), self.index.to_string().as_bytes(), 0o600)
@@ -178,6 +197,11 @@ pub fn own_state(config: &MetaConfig) -> Result<Option<Family>, SystemError> {
     }
     let Some(state) = Restore::peek(config)? else { return Ok(None) };
     Ok(query::header(&state).map_err(MetaError::from)?.map(|_| state))
+}
+
+/// Whether `state` has the last change of `other`.
+fn includes(state: &Family, other: &Family) -> Result<bool, MetaError> {
+    Ok(history::head(other)?.map_or(Ok(true), |head| history::contains(state, &head.mark))?)
 }
 
 type Groups = Vec<(PgId, Pg)>;

@@ -1,20 +1,17 @@
-//! `recover --force-survivor`: one metadata member continues alone.
+//! `recover --force-survivor` and `--accept-older`: one metadata member continues alone.
 
 use super::{
-    SKIPPED_EPOCHS,
     archive::{ArchiveKeys, Found, Sources, contents_of},
     partitions::{self, Recovered},
     settle,
     source::{OnGap, Source, own_state},
-    start, take_over_with,
+    start, take_over,
+    witnesses::Witnesses,
 };
-use crate::{
-    cluster::disk_map::dirs_of,
-    system::{SystemError, io_at, lock, refuse},
-};
+use crate::system::{SystemError, io_at, lock, refuse};
 use holdfast_core::{ids::PartitionId, roles::Role};
 use holdfast_kv::{Family, durable};
-use holdfast_meta_raft_archive::{ArchiveKey, RecoveryKey};
+use holdfast_meta_raft_archive::{ArchiveKey, Contents, RecoveryKey};
 use holdfast_meta_raft_machine::{
     ask::{HostOf, PartitionsNow, Question, TopologyNow},
     command::{Command, Request},
@@ -23,31 +20,37 @@ use holdfast_meta_raft_machine::{
     records::{Archive, Host},
 };
 use holdfast_meta_raft_server::{MemberId, MetaConfig, MetaError};
-use holdfast_server_config::{host::HostConfig, host_identity::HostIdentity, identity::SURVIVING};
+use holdfast_server_config::{flags::RecoverArgs, host_identity::HostIdentity, identity::SURVIVING};
 use holdfast_storage_node_maintenance::LooseDevices;
-use std::collections::BTreeMap;
+use std::{
+    collections::BTreeMap,
+    path::{Path, PathBuf},
+};
 
 /// What the recovery will use. Making a plan changes nothing.
 struct Plan {
     root: Source,
     others: Vec<Source>,
     devices: LooseDevices,
+    witnesses: Witnesses,
 }
 
+/// `dirs` are the host's device directories.
 pub async fn run(
-    config: &HostConfig,
+    data: &Path,
+    dirs: &[PathBuf],
     other: Option<RecoveryKey>,
-    accept_missing: bool,
+    args: &RecoverArgs,
 ) -> Result<(), SystemError> {
-    let _lock = lock(&config.data)?;
-    let Some(identity) = HostIdentity::read(&config.data)? else {
+    let _lock = lock(data)?;
+    let Some(identity) = HostIdentity::read(data)? else {
         return refuse("this host belongs to no cluster");
     };
     let id = identity.host();
-    let meta = MetaConfig::new(config.data.join("meta"), MemberId(id.0), false, rand::random());
-    let Plan { root, others, devices } = plan(config, &meta, identity, other, accept_missing).await?;
+    let meta = MetaConfig::new(data.join("meta"), MemberId(id.0), false, rand::random());
+    let Plan { root, others, devices, witnesses } = plan(dirs, &meta, identity, other, args).await?;
 
-    let marker = config.data.join(SURVIVING);
+    let marker = data.join(SURVIVING);
     durable::replace(&marker, b"", 0o600).map_err(io_at(&marker))?;
     root.install()?;
     let node = start(&meta)?;
@@ -57,9 +60,10 @@ pub async fn run(
     let topology = node.handle().glance(&TopologyNow {})?;
     let removed: Vec<&str> =
         topology.members().filter(|(other, _)| *other != id).map(|(_, host)| host.name.as_str()).collect();
+    let name = host.name.clone();
     let host = Host { revoked: false, roles: host.roles.with(Role::Meta), ..host };
-    take_over_with(&node, Command::TakeOver { id, host, skip_epochs: SKIPPED_EPOCHS }).await?;
-    Recovered::new(&node, &meta).take_over_all(others, &devices).await?;
+    take_over(&node, id, host, witnesses.recoveries()).await?;
+    Recovered::new(&node, &meta, witnesses.recoveries()).take_over_all(others, &devices).await?;
     if let Err(error) = settle::compare(&node.handle(), &devices).await {
         println!(
             "Could not compare the devices with the metadata, which may lack recent data moves: {error}"
@@ -71,12 +75,16 @@ pub async fn run(
     drop(node);
     std::fs::remove_file(&marker).and_then(|()| durable::sync_dir(&meta.dir)).map_err(io_at(&marker))?;
 
-    let removed = if removed.is_empty() { "none".to_owned() } else { removed.join(", ") };
-    println!("{} is now the only metadata member. Removed members: {removed}.", config.name);
-    println!(
-        "Changes that only they had stored are lost. Never start them with their old metadata. To make one a member \
-         again, stop it, remove only its DATA/meta, and run \"holdfast node rejoin NAME --meta\"."
-    );
+    if removed.is_empty() {
+        println!("{name} is now the only metadata member. Removed members: none. Start it as before.");
+    } else {
+        println!("{name} is now the only metadata member. Removed members: {}.", removed.join(", "));
+        println!(
+            "Changes that only they had stored are lost. Start this host before them. To make one a member again, stop it, \
+             remove only its DATA/meta, and run \"holdfast node rejoin NAME --meta\"."
+        );
+    }
+    witnesses.conclude();
     Ok(())
 }
 
@@ -85,12 +93,13 @@ fn partitions_of(state: &Family) -> Result<Partitions, MetaError> {
 }
 
 async fn plan(
-    config: &HostConfig,
+    dirs: &[PathBuf],
     meta: &MetaConfig,
     identity: HostIdentity,
     other: Option<RecoveryKey>,
-    accept_missing: bool,
+    args: &RecoverArgs,
 ) -> Result<Plan, SystemError> {
+    let accept_missing = args.accept_missing || args.accept_older;
     let Some(state) = own_state(meta)? else {
         return refuse(format!("{} holds no metadata: use --from-devices", meta.dir.display()));
     };
@@ -101,7 +110,8 @@ async fn plan(
     drop(state);
 
     let cluster = identity.cluster.clone();
-    let sources = Sources::open(&dirs_of(config)?, &[], Some(identity)).await?;
+    let sources = Sources::open(dirs, &[], Some(identity)).await?;
+    let mut witnesses = sources.witnesses(known.as_ref(), accept_missing).await?;
     let mut devices = match &known {
         Some(known) => sources.those_there(&cluster, known).await?,
         None => LooseDevices::new(BTreeMap::new()),
@@ -114,15 +124,20 @@ async fn plan(
         && (found.contents.devices != known.devices || found.contents.hosts != known.hosts)
     {
         found.devices = sources.those_there(&cluster, &found.contents).await?;
+        let hosts = [&known.hosts[..], &found.contents.hosts].concat();
+        witnesses =
+            sources.witnesses(Some(&Contents { hosts, ..found.contents.clone() }), accept_missing).await?;
     }
     let on_gap = match (accept_missing || key.is_none() || known.is_none(), records.is_empty()) {
+        _ if args.accept_older => OnGap::KeepCopy,
         // A cluster without a key or a pool has no archive.
         (true, _) => OnGap::Warn,
         (false, true) => OnGap::RefuseIfUnreadable,
         // Other partitions can depend on what the root has missed, such as encryption keys.
         (false, false) => OnGap::Refuse,
     };
-    let root = Source::choose(PartitionId::ROOT, meta.clone(), found.as_ref(), on_gap).await?;
+    let root =
+        Source::choose(PartitionId::ROOT, meta.clone(), found.as_ref(), on_gap, &mut witnesses).await?;
     if let (Some(state), Ok(found)) = (root.archived(), found) {
         (records, devices) = (partitions_of(state)?, found.devices);
     }
@@ -134,6 +149,11 @@ async fn plan(
              that does not help, move DATA/meta away, and use --from-devices"
         ));
     }
-    let others = partitions::choose_all(&records, meta, &devices, &keys, accept_missing).await?;
-    Ok(Plan { root, others, devices })
+    let on_gap = match on_gap {
+        OnGap::KeepCopy => OnGap::KeepCopy,
+        OnGap::Warn if accept_missing => OnGap::Warn,
+        OnGap::Warn | OnGap::Refuse | OnGap::RefuseIfUnreadable => OnGap::Refuse,
+    };
+    let others = partitions::choose_all(&records, meta, &devices, &keys, on_gap, &mut witnesses).await?;
+    Ok(Plan { root, others, devices, witnesses })
 }

@@ -103,7 +103,7 @@ async fn adopt_devices(config: &Config, identity: &Identity, meta: &Meta) -> Res
     // So far, a device's number was its position in the configuration.
     let dirs = config.devices.iter().map(|device| device.dir.clone());
     let dirs: BTreeMap<_, _> = (0..identity.devices).map(DeviceId).zip(dirs).collect();
-    DiskMap::record(&config.data, &dirs)?;
+    DiskMap::record(&config.data, &dirs, [])?;
     let sizes: BTreeMap<DeviceId, u64> =
         dirs.iter().filter_map(|(id, dir)| Some((*id, gibibytes(dir)?))).collect();
     let smallest = sizes.values().copied().min().unwrap_or(1);

@@ -6,6 +6,7 @@ use crate::{
     system::{SystemError, io_at, refuse},
 };
 use futures::FutureExt;
+use holdfast_core::history::LogPosition;
 use holdfast_gateway_backup::{Coordinator, SCRATCH_DIR, restore::Restorer};
 use holdfast_gateway_bucket::Gateway;
 use holdfast_gateway_workers::{Lifecycle, journal::Journals, notify::Notifier, replicate::Replicator};
@@ -48,6 +49,8 @@ pub(super) fn start(
     let mut meta_config = MetaConfig::new(config.data.join("meta"), member, false, rand::random());
     meta_config.tuning.block_cache_bytes = budgets.metadata_cache as usize;
     meta_config.log_bytes = budgets.metadata_log;
+    // No election until the other hosts and the disks have been asked.
+    meta_config.floor = LogPosition::MAX;
     let node = open(&meta_config, peers.clone(), MetaMetrics::new(registry)?)?;
     let handle = node.handle();
     service.open(handle.clone());

@@ -136,6 +136,9 @@ impl Members {
     async fn open(&mut self, id: PartitionId, founds: bool) -> Result<(), SystemError> {
         let mut config = MetaConfig::new(self.dir(id), MemberId(self.host.id.0), false, rand::random());
         (config.log_bytes, config.tuning.open_files) = (self.host.budgets.metadata_log, OPEN_FILES);
+        // A copy that is made later has no past, and gets the leader's.
+        let seen = self.host.first_marks.partitions.get(&id).filter(|_| config.dir.exists());
+        config.floor = seen.map(|mark| mark.position).unwrap_or_default();
         let (root, peers) = (self.root.clone(), Arc::new(self.peers.of_partition(id)));
         let start = move || {
             if founds {

@@ -3,6 +3,7 @@
 use crate::{
     cluster::{
         formation::Admission,
+        history::History,
         renewal::OwnIdentity,
         storage::{Seen, Shelf},
     },
@@ -33,6 +34,7 @@ pub(super) struct Services {
     /// Set once a metadata member runs.
     pub admin: Arc<OnceLock<axum::Router>>,
     pub inspector: Arc<Inspector>,
+    pub history: Arc<History>,
 }
 
 impl Handler for Services {
@@ -40,6 +42,9 @@ impl Handler for Services {
         // This request proves the cluster secret, and needs no certificate.
         if let Some(answer) = self.admission.get().and_then(|admission| admission.answer(&method)) {
             return answer;
+        }
+        if let Method::CompareHistory(_) = method {
+            return at_once(self.history.answer(&payload));
         }
         if let Method::Admin(request) = method {
             // Only members serve the admin API.
@@ -194,7 +199,9 @@ dir = "{0}/disk"
         let shelf = Arc::new(Shelf::new(opener));
         let callers = Seen::default();
         callers.store(node.handle().local_topology().unwrap());
+        let monitor = crate::monitor::Monitor::new(HostId(1), &config, &registry).unwrap();
         let services = Services {
+            history: Arc::new(History::new(HostId(1), "test".into(), Arc::new(config), None, monitor)),
             meta: Some(meta),
             shards: Some(ShardService::new(shelf.clone(), Foreground::default())),
             callers,

@@ -1,10 +1,20 @@
-//! Tells whether the old site still writes to the backup. Its clock, and this host's, may be wrong.
+//! Tells whether the old site still runs. Its clock, and this host's, may be wrong.
 
 use super::{failed, summary::show_duration};
-use crate::system::{SystemError, refuse};
+use crate::{
+    recover::archive::temporary_tls,
+    system::{SystemError, refuse},
+};
+use holdfast_core::{buffer::BufferPool, ids::HostId, roles::Role};
 use holdfast_gateway_backup::{Repository, show_time};
 use holdfast_gateway_common::clock::unix_ms;
-use holdfast_meta_raft_machine::records::Checkpoint;
+use holdfast_meta_raft_archive::backup::Chain;
+use holdfast_meta_raft_machine::{
+    ask::BackupNow,
+    records::{Authority, Backup, Checkpoint, Host},
+};
+use holdfast_meta_raft_server::RemoteMeta;
+use holdfast_server_health::quorum;
 use std::time::{Duration, Instant};
 
 /// A running site writes a checkpoint, or its last one again, at least every 75 seconds.
@@ -45,4 +55,36 @@ pub async fn check_stopped(repository: &Repository) -> Result<(), SystemError> {
          test the backup, pass --drill",
         show_time(last.written_ms)
     ))
+}
+
+/// Asks the members that the backup names. A site that cannot reach its backup has not written to it for a while.
+///
+/// # Errors
+/// If they have a leader, and the newest of `chains` is theirs.
+pub async fn check_silent(
+    signer: &Authority,
+    hosts: &[(HostId, Host)],
+    chains: &[Chain],
+) -> Result<(), SystemError> {
+    let site = chains.last().map(|chain| chain.checkpoint.generation.site);
+    let members = hosts.iter().filter(|(_, host)| host.roles.has(Role::Meta) && !host.revoked);
+    let addresses = Vec::from_iter(members.map(|(_, host)| host.address.clone()));
+    // The backup does not record which of them the site uses.
+    for transport in ["tcp", "quic"] {
+        let tls = temporary_tls(signer, transport)?;
+        let Some(address) = quorum::find_working(&tls, &addresses).await else { continue };
+        let settings = RemoteMeta::start(tls, &addresses, BufferPool::new(0)).ask(BackupNow {}).await;
+        let is_harmless = |own: &Option<Backup>| {
+            own.as_ref().is_none_or(|own| !own.phase.ships() || Some(own.generation.site) != site)
+        };
+        if settings.is_ok_and(|own| is_harmless(&own)) {
+            return Ok(());
+        }
+        return refuse(format!(
+            "the old site is running: its member at {address} has a leader, and a restore would make the site read-only. Nothing \
+             was restored. Stop that site, or pass --force. To get old files back, use \"holdfast backup restore\" there, or pass \
+             --copy"
+        ));
+    }
+    Ok(())
 }

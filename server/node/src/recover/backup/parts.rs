@@ -50,7 +50,8 @@ pub async fn take_over(
     let Some(settings) = root.handle().glance(&BackupNow {})? else {
         return refuse("the restored metadata has no backup");
     };
-    let (mut recovered, read_only) = (Recovered::new(root, config), settings.phase == BackupPhase::ReadOnly);
+    let (mut recovered, read_only) =
+        (Recovered::new(root, config, 1), settings.phase == BackupPhase::ReadOnly);
     for LostPart { id, .. } in lost {
         replace(*id, root, &config_of(config, *id)).await?;
         recovered.take_over(*id).await?;

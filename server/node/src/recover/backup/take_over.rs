@@ -1,7 +1,7 @@
 //! Makes restored metadata that of a new site: with one host, no disk in service, and all packs in the backup.
 
 use crate::{
-    recover::{SKIPPED_EPOCHS, take_over_with},
+    recover::take_over,
     system::{SystemError, io_at},
 };
 use holdfast_core::{
@@ -48,7 +48,7 @@ impl TakeOver<'_> {
     pub async fn run(self, node: &MetaNode) -> Result<(), SystemError> {
         let Self { id, host, location, keys, generation, time_ms, read_only } = self;
         let meta = Meta::Local(node.handle());
-        take_over_with(node, Command::TakeOver { id, host, skip_epochs: SKIPPED_EPOCHS }).await?;
+        take_over(node, id, host, 1).await?;
         remove_old_hardware(&meta, id).await?;
         let (target, access) = match location {
             Location::S3 { access, bucket, prefix } => {

@@ -33,6 +33,13 @@ export const STATES: Record<Backup['state'], { label: string; tone: Tone; meanin
       'The keys were replaced, so nothing is backed up to this target any more. Turn the backup on with an empty target.',
     ),
   },
+  diverged: {
+    label: t('Stopped'),
+    tone: 'danger',
+    meaning: t(
+      'The backup has changes that this site lacks, because the site was reverted or cloned. Nothing is backed up. Restore what you need, then turn the backup off and on again.',
+    ),
+  },
   superseded: {
     label: t('Superseded'),
     tone: 'danger',

@@ -1,0 +1,123 @@
+//! `holdfast node restart`: restarts one host at a time, each when the others can serve without it.
+
+use super::{Connection, show::say};
+use crate::args::RestartArgs;
+use holdfast_core::text::in_one_line;
+use holdfast_server_admin::{AdminError, client::encoded};
+use holdfast_server_health::{impact::Impact, model::Node};
+use holdfast_server_node::system::{SystemError, io_at, panicked, refuse};
+use std::{
+    process::Command,
+    time::{Duration, Instant},
+};
+
+const PACE: Duration = Duration::from_secs(1);
+
+/// Checks that must pass in a row. Meanwhile gateways and load balancers notice that the last host is back.
+const PASSES: u32 = 4;
+
+/// Stands for the host's name in the command.
+const PLACEHOLDER: &str = "{}";
+
+impl Connection {
+    pub(super) async fn restart_nodes(
+        &self,
+        RestartArgs { nodes, timeout, command }: RestartArgs,
+    ) -> Result<(), SystemError> {
+        if !command.iter().any(|word| word.contains(PLACEHOLDER)) {
+            return refuse("the command must contain {} in place of the host's name");
+        }
+        let mut all: Vec<Node> = self.client.get("/v1/nodes").await?;
+        all.retain(|node| node.state != "revoked");
+        if let Some(unknown) = nodes.iter().find(|name| all.iter().all(|node| node.name != **name)) {
+            return refuse(format!("there is no host {unknown}: see \"holdfast node list\""));
+        }
+        // The order of an upgrade.
+        all.sort_by_key(|node| (!node.roles.contains("meta"), !node.roles.contains("storage")));
+        let names = if nodes.is_empty() { all.into_iter().map(|node| node.name).collect() } else { nodes };
+        // Hosts choose their own names, and commands such as ssh pass them to a shell.
+        let is_plain = |name: &&String| {
+            !name.starts_with('-') && name.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c))
+        };
+        if let Some(odd) = names.iter().find(|name| !is_plain(name)) {
+            return refuse(format!(
+                "the name {odd:?} is not safe in a command: rename that host, or restart it by hand"
+            ));
+        }
+        for (done, name) in names.iter().enumerate() {
+            self.restart_node(name, &command, timeout).await.or_else(|error| {
+                refuse(format!("{error}. These hosts are left: {}", names[done..].join(" ")))
+            })?;
+        }
+        self.print_field("message", &format!("restarted {} hosts", names.len()));
+        Ok(())
+    }
+
+    async fn restart_node(
+        &self,
+        name: &str,
+        command: &[String],
+        timeout: Duration,
+    ) -> Result<(), SystemError> {
+        let may_stop = async || {
+            let impact: Impact = self.client.get(&format!("/v1/nodes/{}/ok-to-stop", encoded(name))).await?;
+            let causes = Vec::from_iter(impact.reasons.iter().map(|reason| in_one_line(&reason.message)));
+            Ok((!impact.ok).then(|| format!("without it, {}", causes.join("; "))))
+        };
+        self.until(&format!("{name} may stop"), timeout, may_stop).await?;
+        self.progress(&format!("restarting {name}"));
+        let words = Vec::from_iter(command.iter().map(|word| word.replace(PLACEHOLDER, name)));
+        let (began, mut process) = (Instant::now(), Command::new(&words[0]));
+        // Standard output is for this command's own result.
+        process.args(&words[1..]).stdout(std::io::stderr());
+        let status = tokio::task::spawn_blocking(move || process.status()).await.map_err(panicked)?;
+        let status = status.map_err(io_at(&words[0]))?;
+        if !status.success() {
+            return refuse(format!("the command for {name} ended with {status}"));
+        }
+        let is_back = async || {
+            let nodes: Vec<Node> = self.client.get("/v1/nodes").await?;
+            let node = nodes.iter().find(|node| node.name == name && node.state == "up");
+            // A command such as a reboot returns before the host stops. Older releases report no uptime.
+            Ok(match node.map(|node| node.uptime_s.is_none_or(|up_s| up_s <= began.elapsed().as_secs())) {
+                None => Some("it is down".to_owned()),
+                Some(false) => Some("it has not restarted".to_owned()),
+                Some(true) => None,
+            })
+        };
+        self.until(&format!("{name} is back"), timeout, is_back).await
+    }
+
+    /// Waits until `obstacle` keeps finding none. A failed call is one too, because the member that answers may be restarting.
+    async fn until(
+        &self,
+        goal: &str,
+        timeout: Duration,
+        obstacle: impl AsyncFn() -> Result<Option<String>, AdminError>,
+    ) -> Result<(), SystemError> {
+        let (began, mut passes, mut shown) = (Instant::now(), 0, String::new());
+        loop {
+            match obstacle().await.unwrap_or_else(|error| Some(error.to_string())) {
+                None if passes + 1 == PASSES => return Ok(()),
+                None => passes += 1,
+                Some(cause) if began.elapsed() > timeout => {
+                    return refuse(format!("timed out waiting until {goal}: {cause}"));
+                }
+                Some(cause) => {
+                    passes = 0;
+                    if cause != shown {
+                        self.progress(&format!("waiting until {goal}: {cause}"));
+                        shown = cause;
+                    }
+                }
+            }
+            tokio::time::sleep(PACE).await;
+        }
+    }
+
+    fn progress(&self, text: &str) {
+        if !self.json {
+            say(text);
+        }
+    }
+}
