@@ -3,13 +3,16 @@
 //!
 //! Clients increment registers by compare-and-swap and note each answer. Whatever crashes: an acknowledged write is in the
 //! state of every member that has caught up, no write is applied twice, and members at the same index have the same state.
+//! Members are also reverted to snapshots of their disks. The group then stops if no member has every committed entry.
 
 mod clocks;
+mod reverts;
 
 use crate::{Rng, coverage::apply};
 use clocks::{Clocks, true_ms};
 use holdfast_core::{
     chunker::ChunkerProfile,
+    history::LogPosition,
     ids::{BucketId, DomainId, RequestId},
     kv::{Batch, Durability, MemStore, Store},
 };
@@ -45,6 +48,8 @@ pub enum Planted {
     LeaderClockTrusted,
     /// A jump of the clocks is accepted at once.
     JumpAccepted,
+    /// A majority elects a leader, whatever the disks and the other members have seen.
+    RevertedMajorityTrusted,
 }
 
 /// What a run saw: equal for equal seeds.
@@ -57,6 +62,9 @@ pub struct Report {
     pub snapshots: usize,
     pub clock_jumps: usize,
     pub locks_ended: usize,
+    /// Members that were reverted, and whether that left none with all committed entries.
+    pub reverts: usize,
+    pub is_halted: bool,
     /// The first oracle that was violated.
     pub violation: Option<String>,
 }
@@ -126,8 +134,14 @@ impl Member {
         let log = RaftLog::open(self.log.clone(), source, &MEMBERS, Watermark(0))
             .expect("the log opens after any crash");
         let applied = self.header().applied_index.max(log.compacted());
-        let config =
-            PumpConfig { id: self.id, election_ticks: 10, heartbeat_ticks: 2, seed: rng.bits(), applied };
+        let config = PumpConfig {
+            id: self.id,
+            election_ticks: 10,
+            heartbeat_ticks: 2,
+            seed: rng.bits(),
+            applied,
+            floor: LogPosition::MAX,
+        };
         self.pump = Some(Pump::new(&config, log).expect("a member starts after any crash"));
     }
 
@@ -160,6 +174,7 @@ struct Group {
     rng: Rng,
     members: Vec<Member>,
     clocks: Clocks,
+    reverts: reverts::Reverts,
     network: Vec<Message>,
     now: u64,
     /// Percent of messages that are lost.
@@ -189,6 +204,8 @@ pub fn run(seed: u64, planted: Planted) -> Report {
         snapshots: 0,
         clock_jumps: 0,
         locks_ended: 0,
+        reverts: 0,
+        is_halted: false,
         violation: None,
     };
     let mut group = Group {
@@ -196,6 +213,7 @@ pub fn run(seed: u64, planted: Planted) -> Report {
         rng,
         members,
         clocks: Clocks::new(Rng::new(!seed), planted),
+        reverts: reverts::Reverts::new(seed),
         network: Vec::new(),
         now: 0,
         cut: BTreeSet::new(),
@@ -245,7 +263,9 @@ impl Group {
         if faults {
             self.fault();
             self.clocks.fault();
+            self.snapshot_or_revert();
         }
+        self.set_floors();
         for i in 0..self.members.len() {
             if let Some(pump) = &mut self.members[i].pump {
                 pump.tick();
@@ -271,7 +291,7 @@ impl Group {
                 let mut rng = self.rng.fork();
                 self.members[victim].crash(&mut rng);
             }
-            1..=4 if self.members[victim].pump.is_none() => {
+            1..=4 if self.members[victim].pump.is_none() && self.reverts.may_start(self.now) => {
                 self.note(&format!("start {}", victim + 1));
                 let mut rng = self.rng.fork();
                 self.members[victim].start(&mut rng);
@@ -325,6 +345,7 @@ impl Group {
         let create =
             Command::CreateBucket { name: "sim".into(), domain: DomainId(1), chunker: ChunkerProfile::V1 };
         entry.requests.insert(0, Request::idempotent(create));
+        self.begin_branch(leader, &mut entry);
         let pump = self.members[leader].pump.as_mut().expect("a leader is up");
         if pump.propose(id.as_bytes().to_vec(), entry.to_bytes()).is_ok() {
             let pending = Pending { register, value, id };
@@ -417,6 +438,7 @@ impl Group {
             let applied = apply(&state, index + 1_000_000, twice).expect("memory reads");
             state.write(&applied.batch, Durability::Buffered).expect("memory writes");
         }
+        self.mark_disk(i, index);
         let hash = self.members[i].header().state_hash;
         let known = *self.hashes.entry(index).or_insert(hash);
         if known != hash {
@@ -441,7 +463,7 @@ impl Group {
 
     /// All members are equal, hold every acknowledged write, and their counters count what is there.
     fn check_convergence(&mut self) {
-        if self.report.violation.is_some() {
+        if self.report.violation.is_some() || self.check_halt() {
             return;
         }
         let dumps: Vec<_> = self.members.iter().map(|member| member.state.dump()).collect();

@@ -32,7 +32,7 @@ fn seeds(default: u64) -> std::ops::Range<u64> {
 #[test]
 fn metadata_members_keep_every_acknowledged_write() {
     let (mut acknowledged, mut crashes, mut elections, mut snapshots) = (0, 0, 0, 0);
-    let (mut clock_jumps, mut locks_ended) = (0, 0);
+    let (mut clock_jumps, mut locks_ended, mut healed, mut halted) = (0, 0, 0, 0);
     for seed in seeds(200) {
         let report = metadata::run(seed, metadata::Planted::Nothing);
         assert_eq!(report.violation, None, "seed {seed}:\n{}", report.trace);
@@ -47,6 +47,8 @@ fn metadata_members_keep_every_acknowledged_write() {
         snapshots += report.snapshots;
         clock_jumps += report.clock_jumps;
         locks_ended += report.locks_ended;
+        healed += if report.is_halted { 0 } else { report.reverts };
+        halted += usize::from(report.is_halted);
     }
     // What never happened was not tested.
     println!(
@@ -54,6 +56,8 @@ fn metadata_members_keep_every_acknowledged_write() {
     );
     assert_coverage(acknowledged > 1000 && crashes > 50 && elections > 100 && snapshots > 0);
     assert_coverage(clock_jumps > 1000 && locks_ended > 1000);
+    println!("{healed} reverted members caught up, {halted} groups halted");
+    assert_coverage(healed > 20 && halted > 3);
 }
 
 #[test]
@@ -289,6 +293,7 @@ fn planted_bugs_in_metadata_are_caught() {
         (Planted::AppliedTwice, 0, "differs from others"),
         (Planted::LeaderClockTrusted, 1, "is dated"),
         (Planted::JumpAccepted, 2, "a locked version"),
+        (Planted::RevertedMajorityTrusted, 0, "differs from others"),
     ];
     assert_caught(&cases, |seed, planted| metadata::run(seed, planted).violation);
 }
