@@ -82,7 +82,7 @@ pub struct Host {
 pub struct Lab {
     pub(crate) dir: PathBuf,
     /// The current version's binary.
-    program: PathBuf,
+    pub(crate) program: PathBuf,
     tag: String,
     subnet: String,
     pub hosts: Vec<Host>,

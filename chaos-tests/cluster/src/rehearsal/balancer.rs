@@ -3,28 +3,29 @@
 use crate::{
     Lab,
     harness::process::Daemon,
-    lab::{METRICS, S3, SYNC, WEB, command, until},
+    lab::{S3, command, until},
 };
 use std::{fs, net::TcpStream};
+
+/// The rehearsal changes only its addresses.
+const SHIPPED: &str = include_str!("../../../../deploy/haproxy.cfg");
 
 /// Starts the load balancer on [`Lab::own_address`], with the gateways' ports.
 pub fn start(lab: &Lab) -> Result<Daemon, String> {
     let own = lab.own_address();
-    let mut config = format!(
-        "global\n maxconn 500\n\
-         defaults\n timeout connect 2s\n timeout client 5m\n timeout server 5m\n timeout check 5s\n\
-         option redispatch 1\n option httpchk GET /health/ready\n\
-         default-server check port {METRICS} inter 500ms fall 1 rise 1\n"
-    );
-    for (port, mode, balance) in
-        [(S3, "http", "roundrobin"), (WEB, "http", "source"), (SYNC, "tcp", "source")]
-    {
-        config += &format!("listen port-{port}\n mode {mode}\n balance {balance}\n bind {own}:{port}\n");
-        if port == S3 {
-            config += " option http-buffer-request\n";
+    let mut config = String::new();
+    for line in SHIPPED.lines() {
+        match line.split_whitespace().collect::<Vec<_>>()[..] {
+            ["bind", port] => config += &format!("bind {own}{port}\n"),
+            ["server", "gateway-1", address] => {
+                let port = address.rsplit(':').next().unwrap_or_default();
+                config.extend(
+                    lab.hosts.iter().map(|host| format!("server {} {}:{port}\n", host.name, host.address)),
+                );
+            }
+            ["server", ..] => {}
+            _ => config += &format!("{line}\n"),
         }
-        config
-            .extend(lab.hosts.iter().map(|host| format!(" server {} {}:{port}\n", host.name, host.address)));
     }
     let path = lab.dir.join("haproxy.cfg");
     let started = fs::write(&path, config).and_then(|()| {

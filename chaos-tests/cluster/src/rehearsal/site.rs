@@ -1,10 +1,10 @@
 //! Events of the whole site: its upgrade, new keys, its loss and its restore. The steps are the manual's.
 
-use super::{Year, hardware::until_ok_to_stop};
+use super::Year;
 use crate::{
     Client, Lab,
-    harness::process::pause,
-    lab::{run, until},
+    harness::process::{Daemon, pause},
+    lab::{command, run, until},
     nemesis::empty,
     retention::put,
 };
@@ -52,16 +52,47 @@ pub fn drill(year: &mut Year) -> Result<(), String> {
     Ok(())
 }
 
+/// Runs `holdfast node restart`. The hosts are children of this process, so its command only asks for `restart` through a file.
+fn roll(year: &mut Year, restart: impl Fn(&mut Year, usize) -> Result<(), String>) -> Result<(), String> {
+    let (request, log) = (path_in(&year.lab, "restart"), year.lab.dir.join("restart.log"));
+    let mut rolling = command(&year.lab.program.display().to_string(), None);
+    rolling.args([
+        "node",
+        "restart",
+        "--timeout",
+        "5m",
+        "--operator",
+        &path_in(&year.lab, "operator"),
+        "--",
+        "sh",
+        "-c",
+    ]);
+    rolling.args([r#"echo "$1" >"$0"; while [ -e "$0" ]; do sleep 0.2; done"#, &request, "{}"]);
+    let mut rolling = Daemon::spawn(&mut rolling, log.clone()).map_err(|error| error.to_string())?;
+    while rolling.check_running().is_ok() {
+        let name = fs::read_to_string(&request).unwrap_or_default();
+        if let Some(at) = year.lab.hosts.iter().position(|host| name.strip_suffix('\n') == Some(&host.name)) {
+            restart(year, at)?;
+            fs::remove_file(&request).map_err(|error| error.to_string())?;
+        }
+        pause(Duration::from_millis(200));
+    }
+    let said = fs::read_to_string(log).unwrap_or_default();
+    match said.contains(&format!("restarted {} hosts", year.lab.hosts.len())) {
+        true => Ok(()),
+        false => Err(format!("the rolling restart failed: {said}")),
+    }
+}
+
 /// Upgrades one host at a time, and then the clients, as the upgrade notes say.
 pub fn upgrade(year: &mut Year) -> Result<(), String> {
     let version = |lab: &Lab| lab.status().and_then(|status| status["cluster_version"].as_u64());
     let before = version(&year.lab).ok_or("the status has no cluster version")?;
-    for at in 0..year.lab.hosts.len() {
-        until_ok_to_stop(year, at)?;
+    roll(year, |year, at| {
         year.lab.upgrade(at)?;
         // The old clients must work with each mix of releases.
-        year.office.lock().settle()?;
-    }
+        year.office.lock().settle().map(drop)
+    })?;
     until("the cluster version to rise", || version(&year.lab) > Some(before))?;
     year.note(format!(
         "the hosts go from cluster version {before} to {}",

@@ -153,7 +153,7 @@ groups:
           runbook_url: docs/operations/runbook.md#holdfastbackupsuperseded
 
       - alert: HoldfastBackupFailing
-        expr: max by (job) (holdfast_health_reasons{job=~"holdfast.*", code=~"backup_failing|backup_stopped"}) > 0
+        expr: max by (job) (holdfast_health_reasons{job=~"holdfast.*", code=~"backup_failing|backup_stopped|backup_diverged"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
