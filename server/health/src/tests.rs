@@ -236,3 +236,18 @@ fn a_code_of_a_later_release_is_accepted() {
     let parse = |name| Code::deserialize(value::StrDeserializer::<value::Error>::new(name)).unwrap();
     assert_eq!(["no_pool", "later"].map(parse), [Code::NoPool, Code::UNKNOWN]);
 }
+
+#[test]
+fn a_voter_cannot_stop_if_the_others_cannot_reach_each_other() {
+    let mut facts = cluster(3, 2, "3+3", FailureDomain::Node);
+    facts.heartbeats.hosts[1].facts = Some(HostFacts { unreachable: vec![3], ..HostFacts::default() });
+    assert_eq!(["h1", "h2", "h3"].map(|name| lose(&facts, &[name]).quorum), [false, true, true]);
+    assert!(lose(&facts, &["h1"]).reasons[0].message.contains("cannot reach each other: h2, h3"));
+}
+
+#[test]
+fn two_voters_are_a_warning() {
+    let has_warning =
+        |hosts| codes(&cluster(hosts, 4, "2+2", FailureDomain::Device)).contains(&Code::TwoVoters);
+    assert_eq!([1, 2, 3].map(has_warning), [false, true, false]);
+}

@@ -148,7 +148,7 @@ fn a_lost_metadata_archive_is_written_again_and_is_no_lost_data() {
 }
 
 #[test]
-fn a_reverted_host_starts_a_new_generation_and_leaves_another_clusters_backup_alone() {
+fn a_reverted_host_needs_a_decision_and_leaves_another_clusters_backup_alone() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let [data, saved, target, own, foreign] =
         ["data", "saved", "target", "own", "foreign"].map(|name| dir.path().join(name));
@@ -168,7 +168,16 @@ fn a_reverted_host_starts_a_new_generation_and_leaves_another_clusters_backup_al
     fs::rename(&saved, &data).expect("a move");
     let server = Server::start(&data, &THREE_DISKS);
     server.client().put("/box/first", &noise(1, SMALL));
-    backup::wait(&server);
+    assert!(backup::until_reported(&server, "backup_diverged").contains("reverted to a snapshot"));
+    assert!(!operate(&data, &["backup", "wait"]).0, "a change was confirmed");
+    let (enabled, text) = operate(&data, &["backup", "enable", "--dir", &target.display().to_string()]);
+    assert!(!enabled && text.contains("backup disable"), "{text}");
+    let drill = Offsite::of(&server, &target).recover(&dir.path().join("drill"), &["--drill"]);
+    assert!(drill.contains("Objects:  200 ("), "{drill}");
+
+    // The operator decides for this site's state.
+    server.order(&["backup", "disable"]);
+    backup::enable(&server, &target, &[]);
     let drill = Offsite::of(&server, &target).recover(&dir.path().join("drill"), &["--drill"]);
     assert!(drill.contains("Objects:  1 ("), "{drill}");
 

@@ -13,12 +13,12 @@ use std::{
     time::{SystemTime, UNIX_EPOCH},
 };
 
-fn fill(client: &Client) {
+pub fn fill(client: &Client) {
     client.create_bucket("box");
     (0..5).for_each(|n| client.put(&format!("/box/{n}"), &noise(n, 50_000)));
 }
 
-fn check(client: &Client) {
+pub fn check(client: &Client) {
     (0..5).for_each(|n| assert!(client.get(&format!("/box/{n}")) == noise(n, 50_000), "object {n}"));
 }
 
@@ -28,7 +28,7 @@ fn until_archived(operator: &Operator) {
 }
 
 /// The ID of the device in `dir`.
-fn device_in(dir: &Path) -> String {
+pub fn device_in(dir: &Path) -> String {
     let text = fs::read_to_string(dir.join("device.toml")).expect("a device");
     text.lines().find_map(|line| line.strip_prefix("slot = ")).expect("its ID").to_owned()
 }
@@ -52,7 +52,7 @@ pub fn rejoin(operator: &Operator, host: &mut Host) {
 }
 
 /// A single host with two disks and the profile 1+1.
-fn single(root: &Path) -> (Operator, Host) {
+pub fn single(root: &Path) -> (Operator, Host) {
     let mut host = Host::new(root, "one", "");
     host.configure_single("ec = '1+1'", 2);
     host.start(&[]);

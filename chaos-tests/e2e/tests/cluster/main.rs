@@ -2,6 +2,7 @@
 
 mod acme;
 mod admin;
+mod advice;
 mod apply;
 mod audit;
 mod backup;
@@ -20,6 +21,7 @@ mod formation;
 mod full_pool;
 mod growth;
 mod health;
+mod history;
 mod hosts;
 mod index_dir;
 mod layout;

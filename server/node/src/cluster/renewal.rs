@@ -78,7 +78,8 @@ impl OwnIdentity {
         loop {
             ticks.tick().await;
             let members = members_of(&seen.load());
-            if members != shared {
+            // A lone member may listen on a port that only its own start knows.
+            if members.len() > 1 && members != shared {
                 self.share_members(&members);
                 shared.clone_from(&members);
             }
@@ -108,7 +109,9 @@ impl OwnIdentity {
         if members.iter().any(|member| !operator.members.contains(member))
             && operator.cluster == self.saved().cluster
         {
-            operator.members = members.to_vec();
+            // The topology may still have this host's former address.
+            let others = members.iter().filter(|member| **member != self.config.advertise);
+            operator.members = [&self.config.advertise].into_iter().chain(others).cloned().collect();
             if let Err(error) = operator.write(&dir) {
                 tracing::warn!(%error, "cannot save the members' addresses in the operator identity");
             }
