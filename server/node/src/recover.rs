@@ -293,10 +293,17 @@ fn check_same_cluster(data: &Path, found: &Found) -> Result<(), SystemError> {
 
 /// Gives a host that lost its data directory its identity back, from the archive's root on its own disks.
 fn recover_identity(config: &HostConfig, sources: Sources, key: &RecoveryKey) -> Result<(), SystemError> {
-    if HostIdentity::exists(&config.data) {
-        return refuse(format!("{} already has a host identity: start the host", config.data.display()));
-    }
     let contents = sources.local_contents(key)?;
+    // A snapshot of the data directory can be older than the host's last rejoin.
+    if let Some(kept) = HostIdentity::read(&config.data)? {
+        let is_replaced = contents.hosts.iter().any(|(id, host)| *id == kept.host() && host.revoked);
+        if !is_replaced || config.data.join("meta").exists() {
+            return refuse(format!(
+                "{} already has a host identity: start the host. To replace a revoked one, move DATA/meta away first",
+                config.data.display()
+            ));
+        }
+    }
     let record = contents.hosts.iter().find(|(_, host)| host.name == config.name && !host.revoked);
     let (Some(signer), Some((id, record))) = (&contents.authority, record) else {
         return refuse(format!("the cluster of these devices has no host named {}", config.name));

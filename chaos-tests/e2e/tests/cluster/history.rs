@@ -153,8 +153,6 @@ fn run(seed: u64, hosts: usize, events: &[Event]) {
         let is_witnessed = run.happen(*event);
         is_behind_backup = operator::follow_advice(&mut run.site, is_witnessed.then_some(&run.record));
         if is_behind_backup {
-            let (confirmed, text) = operate(&run.site.operator.dir, &["backup", "wait", "--timeout", "5s"]);
-            assert!(!confirmed, "a site that is behind its backup confirms changes: {text}");
             break;
         }
         run.site.hosts.iter().for_each(|host| run.record.check(&run.site, host));

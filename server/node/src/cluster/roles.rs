@@ -537,6 +537,8 @@ impl Host {
             let has_others = topology.hosts.iter().any(|(id, host)| *id != self.id && !host.revoked);
             self.watch.take(topology);
             let Some(record) = record else {
+                // The other members may have been reverted to before this host joined.
+                self.history.until_agreed(&self.watch).await?;
                 return Err(SystemError::Cluster(
                     "the cluster has no record of this host: join it again with a new token".to_owned(),
                 ));

@@ -52,7 +52,8 @@ const NO_CERTIFICATE: &str = "--storage needs the operator identity or one disk 
     node and pass one of its disks with --device DIR";
 
 /// Ends the errors about parts of the archive that cannot be read.
-pub const MORE_DEVICES: &str = ": make more devices available, and try again";
+pub const MORE_DEVICES: &str =
+    ": make more devices available, and try again. If they are lost, use --from-backup";
 
 /// What can be read: directories of devices that are not in use, and storage nodes that run.
 pub struct Sources {

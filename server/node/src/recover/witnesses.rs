@@ -63,7 +63,14 @@ impl Witnesses {
             )
             .await
         }));
-        self.reports.extend(join_all(calls).await.into_iter().flatten());
+        self.reports = join_all(calls).await.into_iter().flatten().collect();
+        let is_revoked = |report: &&Report| hosts.iter().any(|(id, host)| *id == report.host && host.revoked);
+        for Report { name, .. } in self.reports.iter().filter(is_revoked) {
+            println!(
+                "Host {name} runs with a certificate that was replaced, so its disks are not read. If it was reverted to a \
+                 snapshot, stop it, run \"holdfast recover --from-devices --identity-only\" there, and start it again."
+            );
+        }
         Ok(())
     }
 

@@ -46,6 +46,15 @@ fn advice_of(number: usize, host: &mut Host, status: &Value) -> Option<Advice> {
     })
 }
 
+/// A member that runs and complains of nothing, if other hosts advise to recover on such a one.
+fn survivor(site: &mut Site) -> Option<usize> {
+    let is_advised = site.hosts.iter().any(|host| host.log().contains("--force-survivor` on a member"));
+    let is_sound = |host: &mut Host| {
+        is_running(host) && host.data().join("meta").exists() && !host.log().contains("What to do:")
+    };
+    site.hosts.iter_mut().position(is_sound).filter(|_| is_advised)
+}
+
 fn move_metadata_away(host: &mut Host) {
     host.kill();
     if host.data().join("meta").exists() {
@@ -53,21 +62,47 @@ fn move_metadata_away(host: &mut Host) {
     }
 }
 
+fn start_without_metadata(host: &mut Host) {
+    move_metadata_away(host);
+    host.spawn(&[]);
+    eventually("it listens", || TcpStream::connect(&host.listen).is_ok());
+}
+
 /// Stops all hosts, and starts all but one without their metadata.
 fn start_others_without_metadata(site: &mut Site, kept: usize) {
     site.kill_all();
     for (_, host) in site.hosts.iter_mut().enumerate().filter(|(number, _)| *number != kept) {
-        move_metadata_away(host);
-        host.spawn(&[]);
-        eventually("it listens", || TcpStream::connect(&host.listen).is_ok());
+        start_without_metadata(host);
     }
 }
 
-fn recover(site: &mut Site, host: usize, args: &[&str]) {
+/// Returns false if the command advises to use the backup.
+fn recover(site: &mut Site, host: usize, args: &[&str]) -> bool {
     start_others_without_metadata(site, host);
     let config = site.hosts[host].config();
-    println!("{}", site.operator.order(&[&["recover", "--config", &config], args].concat()));
-    site.hosts[host].spawn(&[]);
+    let attempt = |site: &Site| {
+        let (succeeded, text) =
+            operate(&site.operator.dir, &[&["recover", "--config", &config], args].concat());
+        println!("{text}");
+        (succeeded, text)
+    };
+    let (mut succeeded, mut text) = attempt(site);
+    if !succeeded && text.contains("--identity-only") {
+        for host in
+            site.hosts.iter_mut().filter(|host| text.contains(&format!("Host {} runs with", host.name)))
+        {
+            host.kill();
+            let args = ["recover", "--from-devices", "--identity-only", "--config", &host.config()];
+            println!("{}", operate(&site.operator.dir, &args).1);
+            start_without_metadata(host);
+        }
+        (succeeded, text) = attempt(site);
+    }
+    assert!(succeeded || text.contains("--from-backup"), "the recovery fails without advice");
+    if succeeded {
+        site.hosts[host].spawn(&[]);
+    }
+    succeeded
 }
 
 fn rejoin(site: &mut Site, number: usize) {
@@ -106,6 +141,10 @@ pub fn follow_advice(site: &mut Site, record: Option<&Record>) -> bool {
         let hosts = site.hosts.iter_mut().enumerate();
         let advice = hosts.filter_map(|(number, host)| advice_of(number, host, &status));
         let advice = advice.min_by_key(|advice| !matches!(advice, Advice::KeepSurvivor(_)));
+        let advice = match advice {
+            Some(Advice::RecoverFromDisks) => survivor(site).map(Advice::KeepSurvivor).or(advice),
+            _ => advice,
+        };
         let advice = advice.or(is_diverged.then_some(Advice::RestoreBackup));
 
         // People take a while to act, and a starting cluster takes a while to elect a leader.
@@ -124,14 +163,24 @@ pub fn follow_advice(site: &mut Site, record: Option<&Record>) -> bool {
         println!("following the advice {advice:?}");
         steps.push(advice);
         assert!(steps.len() <= STEPS_MAX, "the advice does not help: {steps:?}");
-        match advice {
+        let goes_on = match advice {
             Advice::KeepSurvivor(host) => recover(site, host, &["--force-survivor", "--accept-missing"]),
             Advice::RecoverFromDisks => {
                 move_metadata_away(&mut site.hosts[0]);
-                recover(site, 0, &["--from-devices"]);
+                recover(site, 0, &["--from-devices"])
             }
-            Advice::Rejoin(host) => rejoin(site, host),
-            Advice::RestoreBackup => return true,
+            Advice::Rejoin(host) => {
+                rejoin(site, host);
+                true
+            }
+            Advice::RestoreBackup => {
+                let (confirmed, text) = operate(&site.operator.dir, &["backup", "wait", "--timeout", "5s"]);
+                assert!(!confirmed, "a site that is behind its backup confirms changes: {text}");
+                false
+            }
+        };
+        if !goes_on {
+            return true;
         }
         (since, before) = (Instant::now(), (None, Instant::now()));
     }

@@ -69,7 +69,8 @@ pub(super) fn superseded(config: &HostConfig, witness: &str, is_alone: bool) -> 
     let (name, meta) = (&config.name, config.data.join("meta"));
     let rejoin = format!(
         "move {} away, run `holdfast node rejoin {name} --meta` on the recovered cluster, and start this host with the printed \
-         options. That gives up what the old members have changed since. If the recovered metadata is lost, ",
+         options. That gives up what the old members have changed since. If the recovered cluster has lost its quorum, run \
+         `holdfast recover --force-survivor` on a member that it has left. If it has none, ",
         meta.display()
     );
     HistoryConflict {
