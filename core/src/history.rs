@@ -8,6 +8,14 @@ use crate::ids::{HostId, PartitionId};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
+/// A restored copy raises the epoch by this much. It runs beside its original, and does not replace it.
+pub const COPY_EPOCHS: u64 = 1 << 32;
+
+/// Whether two epochs are of one site, and not of a site and its copy.
+pub fn is_same_site(epoch: u64, other: u64) -> bool {
+    epoch / COPY_EPOCHS == other / COPY_EPOCHS
+}
+
 /// An entry of a Raft log, in the order by which elections compare logs.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct LogPosition {
@@ -28,7 +36,7 @@ pub struct Mark {
     pub branch: u64,
     /// Of all changes up to this one, or 0 if unknown. It tells copies apart that were resumed from one image of their memory.
     pub hash: u64,
-    /// When the change was made, in milliseconds since 1970. It is only shown.
+    /// When the last change other than an election was made, in milliseconds since 1970. It orders nothing.
     pub time_ms: u64,
 }
 
@@ -101,6 +109,15 @@ pub struct Report {
     pub disks: Marks,
     /// It has found that the serving metadata lacks what its disks have seen.
     pub is_halted: bool,
+    /// The epoch of the serving metadata, if it has just compared with that.
+    pub follows: Option<u64>,
+}
+
+impl Report {
+    /// The newest epoch that the host knows.
+    pub fn newest_epoch(&self) -> u64 {
+        self.epoch.max(self.disks.epoch)
+    }
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -148,6 +165,8 @@ pub enum Conflict {
     Superseded { witness: String },
     /// The named host has seen a change that the members lack.
     Behind { witness: String, mark: Mark },
+    /// The named host follows members from before this metadata's recovery, which have not learned of it.
+    Rivalled { witness: String },
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -166,9 +185,7 @@ impl Member<'_> {
         let stop = |conflict| Verdict { floor: LogPosition::MAX, conflict: Some(conflict) };
         let behind =
             |(mark, of): (Mark, &Witness<'_>)| Conflict::Behind { witness: of.report.name.clone(), mark };
-        if let Some(newer) =
-            witnesses.iter().find(|of| of.report.epoch.max(of.report.disks.epoch) > self.epoch)
-        {
+        if let Some(newer) = witnesses.iter().find(|of| of.report.newest_epoch() > self.epoch) {
             return stop(Conflict::Superseded { witness: newer.report.name.clone() });
         }
         let member_of = |of: &Witness<'_>| {
@@ -206,8 +223,10 @@ impl Member<'_> {
             let seen = disks_of(of).into_iter().chain(member_of(of).and_then(|member| member.mark));
             marks.extend(seen.map(|mark| (mark, of)));
         }
+        let rival = current().find(|of| of.report.follows.is_some_and(|epoch| epoch < self.epoch));
+        let rival = rival.map(|of| Conflict::Rivalled { witness: of.report.name.clone() });
         let Some(newest) = marks.into_iter().max_by_key(|(mark, _)| *mark) else {
-            return Verdict { floor: LogPosition::default(), conflict: None };
+            return Verdict { floor: LogPosition::default(), conflict: rival };
         };
 
         // Every majority has a member with all committed entries, unless some were reverted.
@@ -217,7 +236,7 @@ impl Member<'_> {
         let is_held =
             self.log_end >= floor || peers.iter().any(|(peer, of)| of.is_current && peer.log_end >= floor);
         let is_lost = !has_leader && !is_held && 2 * answered.count() > self.voters.len();
-        Verdict { floor, conflict: is_lost.then(|| behind(newest)) }
+        Verdict { floor, conflict: is_lost.then(|| behind(newest)).or(rival) }
     }
 }
 

@@ -235,7 +235,9 @@ impl Remote {
         };
         let timeout_ms = pending.patience.as_millis().clamp(1, u128::from(u32::MAX)) as u32;
         let traceparent = Span::current().traceparent();
-        let head = Call { timeout_ms, traceparent, method: Some(method) }.encode_to_vec().into();
+        let history_epoch = self.inner.tls.fence.epoch();
+        let head =
+            Call { timeout_ms, traceparent, history_epoch, method: Some(method) }.encode_to_vec().into();
         let frame = Frame { kind: Kind::Call, call, head, payload };
         let sent = tokio::time::timeout_at(deadline, connection.frames.send(frame)).await.map_err(late)?;
         if sent.is_err() || connection.broken.load(Ordering::Acquire) {
@@ -251,9 +253,7 @@ impl Remote {
         match slot.open.as_ref().filter(|open| !open.broken.load(Ordering::Acquire)) {
             Some(connection) => {
                 let call = connection.next.fetch_add(1, Ordering::Relaxed);
-                let head = Call { timeout_ms: 0, traceparent: String::new(), method: Some(method) }
-                    .encode_to_vec()
-                    .into();
+                let head = Call { method: Some(method), ..Call::default() }.encode_to_vec().into();
                 // What does not fit is lost, as on a network.
                 let _lost = connection.frames.try_send(Frame { kind: Kind::Call, call, head, payload });
             }

@@ -10,6 +10,7 @@ mod budget;
 mod client;
 mod dial;
 mod error;
+mod fence;
 mod frame;
 pub mod https;
 mod server;

@@ -3,6 +3,7 @@
 use crate::{
     Caller, Tls,
     client::write_frames,
+    fence::Fence,
     frame::{self, Frame, Kind, Limits, PAYLOAD_MAX},
     trace::Span,
     transport::{Acceptor, HANDSHAKE, Sink, Source},
@@ -113,17 +114,17 @@ pub async fn serve(listener: Listener, handler: Arc<dyn Handler>, pool: BufferPo
         };
         let Some(seat) = shaking.take(address_of(address)) else { continue };
         let (handler, pool, strangers) = (handler.clone(), pool.clone(), strangers.clone());
-        let replaced = tls.until_replaced();
+        let (replaced, fence) = (tls.until_replaced(), tls.fence.clone());
         tasks.spawn(async move {
             let served = async {
                 let (source, sink, caller) = arrival.await?;
                 drop(seat);
                 if caller != Caller::Stranger {
-                    return connection((source, sink), caller, handler, pool).await;
+                    return connection((source, sink), caller, handler, pool, fence).await;
                 }
                 // Few, and not for long: hosts must not wait for them.
                 let Ok(_few) = strangers.try_acquire() else { return Ok(()) };
-                let served = connection((source, sink), caller, handler, pool);
+                let served = connection((source, sink), caller, handler, pool, fence);
                 timeout(STRANGER_LIFE, served).await.unwrap_or(Ok(()))
             };
             tokio::select! {
@@ -156,6 +157,7 @@ async fn connection(
     caller: Caller,
     handler: Arc<dyn Handler>,
     pool: BufferPool,
+    fence: Fence,
 ) -> io::Result<()> {
     let mut source = BufReader::with_capacity(frame::READ_BUFFER, source);
     let (answers, outgoing) = mpsc::channel(QUEUE);
@@ -182,11 +184,15 @@ async fn connection(
             Some(method) if caller != Caller::Stranger => Span::of_call(span_name(method), &call.traceparent),
             Some(_) | None => Span::default(),
         };
+        let is_fenced = fence.refuses(&call);
         let work = match call.method {
             Some(Method::Join(join)) => handler.call(caller, Method::Join(join), frame.payload),
             // Checked here, so that no handler can forget it.
             Some(_) if caller == Caller::Stranger => {
                 refuse(Code::Denied, "this request needs a host or operator certificate")
+            }
+            Some(_) if is_fenced => {
+                refuse(Code::NoDevice, "this host follows metadata from the other side of a recovery")
             }
             Some(method) => handler.call(caller, method, frame.payload),
             None => refuse(Code::Unimplemented, "this host does not support the request: upgrade it"),

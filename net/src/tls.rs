@@ -1,5 +1,6 @@
 //! Who is who: certificates, and what they say.
 
+use crate::fence::Fence;
 use crate::{
     authority::{self, host_name, role_name},
     transport::{FOREIGN, Tcp, Transport},
@@ -122,6 +123,7 @@ pub struct Tls {
     configs: watch::Sender<Arc<Configs>>,
     /// What carries it.
     pub(crate) transport: Arc<dyn Transport>,
+    pub fence: Fence,
 }
 
 /// All that depends on the authority. That includes the caches from which sessions are resumed without a certificate.
@@ -180,7 +182,11 @@ impl Tls {
     }
 
     fn of(configs: Configs) -> Self {
-        Self { configs: watch::Sender::new(Arc::new(configs)), transport: Arc::new(Tcp) }
+        Self {
+            configs: watch::Sender::new(Arc::new(configs)),
+            transport: Arc::new(Tcp),
+            fence: Fence::default(),
+        }
     }
 
     pub(crate) fn configs(&self) -> Arc<Configs> {

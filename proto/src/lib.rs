@@ -75,8 +75,7 @@ mod tests {
             defer_flush: false,
             now_ms: 5,
         };
-        let call =
-            Call { traceparent: String::new(), timeout_ms: 250, method: Some(call::Method::PutShard(put)) };
+        let call = Call { timeout_ms: 250, method: Some(call::Method::PutShard(put)), ..Call::default() };
         let kept = [
             8, 250, 1, 82, 29, 8, 7, 18, 16, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 24, 2, 32, 172,
             2, 40, 1, 48, 5,

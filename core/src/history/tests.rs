@@ -34,6 +34,7 @@ fn report(host: u64, history: &History, disk: Mark, caller: &History) -> Report 
         members: member.map(|member| (ROOT, member)).into_iter().collect(),
         disks: marks(0, disk),
         is_halted: false,
+        follows: None,
     }
 }
 

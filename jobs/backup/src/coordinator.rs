@@ -315,8 +315,8 @@ impl Coordinator {
         // A recovery keeps the queue, which is right only if the target still has what was shipped.
         let state = self.meta.ask(BackupStateNow { queued_from: u64::MAX }).await?;
         let checkpoint = state.and_then(|state| state.progress.checkpoint);
-        // Only the operator's order begins a run without a checkpoint. A recovery may lack what the backup has confirmed.
-        if checkpoint.is_some() {
+        // A run that has just begun was ordered, or follows a check. One that a recovery continues may lack confirmed changes.
+        if checkpoint.is_some() || backup.phase != (BackupPhase::Scanning { after: None }) {
             steps.check_history().await?;
         }
         if checkpoint.is_some_and(|last| !generations.contains(&last.generation)) {

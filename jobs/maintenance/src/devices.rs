@@ -64,7 +64,7 @@ impl Maintenance {
         let opened =
             tokio::task::spawn_blocking(move || open(slot)).await.map_err(|_| EngineError::ShuttingDown)?;
         let Ok(device) = opened else { return Ok(false) };
-        if !self.admit(&device).await? {
+        if !self.engine.meta().includes(&device.marks()).await? || !self.admit(&device).await? {
             return Ok(false);
         }
         self.engine.shared.placement.devices.set(slot, Some(device.clone()));

@@ -38,6 +38,13 @@ fn place(stream: &StreamId, number: u64) -> Vec<u8> {
 }
 
 impl Piece {
+    /// Whether this piece has another entry at the index of `entry`.
+    pub fn contradicts(&self, entry: &LoggedEntry) -> bool {
+        let Self::Log(entries) = self else { return false };
+        let found = entries.binary_search_by_key(&entry.index, |own| own.index);
+        found.is_ok_and(|at| entries[at] != *entry)
+    }
+
     /// The piece as it is stored: compressed, then sealed for its place.
     ///
     /// # Errors
@@ -100,6 +107,14 @@ mod tests {
             bad[at] ^= 1;
             prop_assert!(Piece::open(&key, &stream, number, &bad).is_err());
         }
+    }
+
+    #[test]
+    fn only_another_entry_at_the_same_index_is_a_contradiction() {
+        let entry = |index, term, data: u8| LoggedEntry { index, term, data: vec![data] };
+        let piece = Piece::Log(vec![entry(5, 1, 0), entry(6, 2, 0)]);
+        let entries = [entry(4, 1, 9), entry(5, 1, 0), entry(6, 1, 0), entry(6, 2, 9), entry(7, 2, 9)];
+        assert_eq!(entries.map(|entry| piece.contradicts(&entry)), [false, false, true, true, false]);
     }
 
     #[test]

@@ -127,6 +127,7 @@ pub fn apply<V: View + ?Sized>(view: &V, index: u64, entry: Option<LogEntry>) ->
     }
     let first_new_node = tx.header.next_node;
     let is_change = entry.as_ref().map_or(Ok(false), |entry| tx.is_change(entry))?;
+    let is_election = entry.as_ref().is_some_and(crate::history::is_election);
     let mut outcomes = Vec::new();
     for request in entry.into_iter().flat_map(|entry| entry.requests) {
         outcomes.push(tx.request(request)?);
@@ -135,7 +136,7 @@ pub fn apply<V: View + ?Sized>(view: &V, index: u64, entry: Option<LogEntry>) ->
     tx.index_shares(view)?;
     tx.index_nodes(view, first_new_node)?;
     if is_change {
-        tx.advance_head()?;
+        tx.advance_head(is_election)?;
     }
     let Tx { mut kv, mut header, audit_entries, .. } = tx;
     header.state_hash = chain(&header.state_hash, &kv);

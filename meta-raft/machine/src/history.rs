@@ -74,6 +74,11 @@ pub fn is_change(entry: &LogEntry, archive: BucketId) -> bool {
     entry.requests.iter().any(|request| !is_routine(&request.command, archive))
 }
 
+/// Whether an entry only records that a new leader has begun.
+pub(crate) fn is_election(entry: &LogEntry) -> bool {
+    entry.requests.iter().all(|request| matches!(request.command, Command::BeginBranch { .. }))
+}
+
 /// Whether the archive's own writing causes a command, or it would be repeated if it were lost.
 fn is_routine(command: &Command, archive: BucketId) -> bool {
     let again = matches!(

@@ -70,6 +70,14 @@ impl Meta {
         Ok(Compared { asked: all, answers })
     }
 
+    /// Whether a disk with these marks may enter service: no partition that answers lacks what it has seen.
+    ///
+    /// # Errors
+    /// If the root partition does not answer.
+    pub async fn includes(&self, marks: &Marks) -> Result<bool, MetaError> {
+        Ok(self.compare_marks(vec![marks.clone()]).await?.missing(marks).is_none())
+    }
+
     /// Whether the chosen partition is known to be newer than all that a disk has seen of it.
     ///
     /// # Errors

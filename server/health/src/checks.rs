@@ -121,8 +121,12 @@ impl<'a> Checks<'a> {
                 message +=
                     &format!(" with devices {}", some_of(devices.iter().map(|(id, _)| id.to_string())));
             }
-            let action =
-                format!("start it; if it is permanently lost, run `holdfast node remove {name} --force`");
+            let action = match live.host_facts(*id).is_some_and(|facts| facts.conflict.is_some()) {
+                true => "first choose a history, as the other warning about this host says".to_owned(),
+                false => {
+                    format!("start it; if it is permanently lost, run `holdfast node remove {name} --force`")
+                }
+            };
             let is_problem = facts.heartbeats.voters.contains(&id.0)
                 || host.roles.has(Role::Meta)
                 || devices.iter().any(|(_, device)| device.duty == Duty::Serving);

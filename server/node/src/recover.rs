@@ -113,6 +113,9 @@ pub async fn run(args: RecoverArgs, operator: &Path) -> Result<(), SystemError> 
     }
     let places = [operator, &config.data].map(|dir| dir.join(credentials::RECOVERY_FILE));
     let kept = places.iter().find(|path| path.exists()).unwrap_or(&places[0]);
+    if args.key.is_none() && !kept.exists() {
+        return refuse(format!("the recovery key is not at {}: pass a copy with --key FILE", kept.display()));
+    }
     let mut key = recovery_key(args.key.as_ref().unwrap_or(kept))?;
     let _lock = lock(&config.data)?;
     let dirs = [dirs_of(&config)?, args.device.clone()].concat();
@@ -232,7 +235,7 @@ async fn recover_single(
     let unrecorded = Host { roles: Roles::NONE, ..single_host_record()? };
     let host = hosts.into_iter().find(|(known, _)| *known == id).map_or(unrecorded, |(_, host)| host);
     take_over(&node, id, host, witnesses.recoveries()).await?;
-    settle::compare(&node.handle(), &found.devices).await?;
+    settle::compare(&node.handle(), &found.devices, &mut witnesses).await?;
     partitions::recover(&node, &recovering.meta, found, other, &mut witnesses).await?;
     let has_root_key = restore_root_key(data, &node)?;
     drop(node);
@@ -387,7 +390,7 @@ async fn recover_host(
     recovering.meta.member = MemberId(id.0);
     let node = start(&recovering.meta)?;
     take_over(&node, id, config.record(), witnesses.recoveries()).await?;
-    settle::compare(&node.handle(), &found.devices).await?;
+    settle::compare(&node.handle(), &found.devices, &mut witnesses).await?;
     partitions::recover(&node, &recovering.meta, found, other, &mut witnesses).await?;
     if single {
         restore_root_key(&config.data, &node)?;

@@ -13,7 +13,7 @@ use crate::common::{
 };
 use record::Record;
 use site::{PARTS, Site};
-use std::fs;
+use std::{fs, time::Duration};
 
 #[derive(Debug, Clone, Copy, PartialEq)]
 enum Event {
@@ -21,18 +21,24 @@ enum Event {
     SystemDisks,
     /// Any system disks and data disks do.
     AnyDisks,
+    /// The system disks of all hosts do, and the data disks are mounted only after the hosts have served.
+    LateDisks,
     /// All hosts but one do, and they serve before that one starts.
     Majority,
     /// Every disk does, and only the backup is newer.
     WholeSite,
     Clone,
+    /// A clone is recovered and started while the cluster is off.
+    RecoveredClone,
     /// A recovery and a restore are started although the site works.
     NeedlessRecovery,
     /// One member is recovered, and then the others return with their old metadata.
     OldMembers,
 }
 
-const EVENTS: [Event; 8] = [
+const EVENTS: [Event; 10] = [
+    Event::LateDisks,
+    Event::RecoveredClone,
     Event::SystemDisks,
     Event::AnyDisks,
     Event::AnyDisks,
@@ -81,6 +87,15 @@ impl Run {
         let forgetful = match event {
             Event::SystemDisks => self.revert(|_, _, part| part == "data"),
             Event::AnyDisks => self.revert(|rng, _, part| rng.below(if part == "data" { 3 } else { 2 }) > 0),
+            Event::LateDisks => {
+                self.revert(|_, _, part| part == "data");
+                self.mount_late();
+                count
+            }
+            Event::RecoveredClone if count > 1 => {
+                self.recover_clone(chosen);
+                0
+            }
             Event::WholeSite => self.revert(|_, _, _| true),
             Event::Majority if count > 1 => {
                 let forgetful = self.revert(|_, host, _| host != chosen);
@@ -93,7 +108,7 @@ impl Run {
                 self.site.recover_survivor(chosen);
                 0
             }
-            Event::Clone => {
+            Event::Clone | Event::RecoveredClone => {
                 self.clone(chosen);
                 0
             }
@@ -123,6 +138,44 @@ impl Run {
             let (confirmed, text) = operate(&clone.data(), &["backup", "wait", "--timeout", "5s"]);
             assert!(!confirmed, "the backup has taken the changes of an outdated clone: {text}");
         }
+        self.record.write(&self.site, &mut self.rng);
+    }
+
+    fn mount_late(&mut self) {
+        let mount = |site: &Site, is_mounted: bool| {
+            for disk in site.hosts.iter().flat_map(|host| [host.disk(0), host.disk(1)]) {
+                let away = disk.with_extension("away");
+                let (from, to) = if is_mounted { (away, disk) } else { (disk, away) };
+                fs::rename(from, to).expect("a move");
+            }
+        };
+        mount(&self.site, false);
+        self.site.hosts.iter_mut().for_each(|host| host.spawn(&[]));
+        self.site.until_started();
+        // The older history goes on for more entries than the newest has.
+        let client = self.site.operator.client(&self.site.hosts[0]).with_patience(Duration::from_secs(2));
+        let put = |n| client.try_request("PUT", &format!("/box-0/given-up-{n}"), &[], &[], b"small");
+        println!(
+            "the older history took {} writes",
+            (0..100).take_while(|n| put(*n).is_ok_and(|answer| answer.status == 200)).count()
+        );
+        mount(&self.site, true);
+    }
+
+    fn recover_clone(&mut self, host: usize) {
+        self.site.kill_all();
+        let mut clone = self.site.clone_of(host, self.snapshots - 1);
+        self.site.operator.order(&[
+            "recover",
+            "--force-survivor",
+            "--accept-missing",
+            "--config",
+            &clone.config(),
+        ]);
+        clone.start(&[]);
+        self.site.hosts.iter_mut().for_each(|host| host.spawn(&[]));
+        clone.until_logged("still follows the members");
+        self.site.hosts.iter_mut().for_each(|host| host.until_logged("ready "));
         self.record.write(&self.site, &mut self.rng);
     }
 
@@ -172,16 +225,31 @@ fn run(seed: u64, hosts: usize, events: &[Event]) {
 
 #[test]
 fn a_single_host_gets_its_newest_history_back() {
-    run(1, 1, &[Event::SystemDisks, Event::Clone, Event::WholeSite]);
+    run(1, 1, &[Event::LateDisks, Event::Clone, Event::WholeSite]);
 }
 
 #[test]
 fn a_cluster_gets_its_newest_history_back() {
-    run(1, 3, &[Event::Clone, Event::SystemDisks]);
+    run(1, 3, &[Event::RecoveredClone, Event::SystemDisks]);
 }
 
 mod long {
     use super::*;
+
+    #[test]
+    fn a_restored_copy_at_a_dead_members_address_stops_nobody() {
+        let (mut site, mut record, mut rng) = (Site::new(3), Record::default(), Rng::new(1));
+        site.hosts[2].kill();
+        let mut copy = Host::new(&site.path("copy"), "one", "");
+        assert!(site.restore(&copy, &["--copy"]).0);
+        copy.add_setting(&format!("listen = '{}'", site.hosts[2].listen)).expect("a write");
+        copy.start(&[]);
+        // A starting member asks every address that it knows.
+        site.hosts[0].stop();
+        site.hosts[0].start(&[]);
+        record.write(&site, &mut rng);
+        site.hosts[..2].iter().for_each(|host| record.check(&site, host));
+    }
 
     /// Runs every fifth seed. `HOLDFAST_HISTORY_SEEDS` sets their number, and `HOLDFAST_HISTORY_START` the first.
     fn seeds(share: usize) {

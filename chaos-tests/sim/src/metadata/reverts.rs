@@ -118,6 +118,7 @@ impl Group {
                 partitions: self.reverts.disk.map(|mark| (PartitionId::ROOT, mark)).into_iter().collect(),
             },
             is_halted: false,
+            follows: None,
         };
         let is_reached =
             |i: usize| i == caller || !self.cut.contains(&MEMBERS[i]) && !self.cut.contains(&MEMBERS[caller]);

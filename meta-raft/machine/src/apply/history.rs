@@ -41,12 +41,16 @@ impl<V: View + ?Sized> Tx<'_, V> {
     }
 
     /// Makes this entry the last change.
-    pub(super) fn advance_head(&mut self) -> Result<(), KvError> {
+    pub(super) fn advance_head(&mut self, is_election: bool) -> Result<(), KvError> {
         let Some(mut head) = history::head(&self.kv)? else { return Ok(()) };
         let numbers = [head.mark.hash, self.index, self.stamp_ms, self.header.clock_ms].map(u64::to_le_bytes);
         let mut hash = [0; 8];
         blake3::Hasher::new().update(numbers.as_flattened()).finalize_xof().fill(&mut hash);
-        (head.mark.position.index, head.mark.time_ms) = (self.index, self.stamp_ms);
+        head.mark.position.index = self.index;
+        // Nothing is lost with an election, so messages name the time of the change before it.
+        if !is_election || head.mark.time_ms == 0 {
+            head.mark.time_ms = self.stamp_ms;
+        }
         head.mark.hash = u64::from_le_bytes(hash).max(1);
         self.kv.put(history::head_key(), head.to_bytes());
         Ok(())

@@ -7,6 +7,7 @@ use holdfast_server_admin::{AdminError, client::encoded};
 use holdfast_server_health::{impact::Impact, model::Node};
 use holdfast_server_node::system::{SystemError, io_at, panicked, refuse};
 use std::{
+    cell::Cell,
     process::Command,
     time::{Duration, Instant},
 };
@@ -65,6 +66,11 @@ impl Connection {
             Ok((!impact.ok).then(|| format!("without it, {}", causes.join("; "))))
         };
         self.until(&format!("{name} may stop"), timeout, may_stop).await?;
+        let look = async || {
+            let nodes: Vec<Node> = self.client.get("/v1/nodes").await?;
+            Ok::<_, AdminError>(nodes.into_iter().find(|node| node.name == name && node.state == "up"))
+        };
+        let (release, was_down) = (look().await?.and_then(|node| node.version), Cell::new(false));
         self.progress(&format!("restarting {name}"));
         let words = Vec::from_iter(command.iter().map(|word| word.replace(PLACEHOLDER, name)));
         let (began, mut process) = (Instant::now(), Command::new(&words[0]));
@@ -76,14 +82,17 @@ impl Connection {
             return refuse(format!("the command for {name} ended with {status}"));
         }
         let is_back = async || {
-            let nodes: Vec<Node> = self.client.get("/v1/nodes").await?;
-            let node = nodes.iter().find(|node| node.name == name && node.state == "up");
-            // A command such as a reboot returns before the host stops. Older releases report no uptime.
-            Ok(match node.map(|node| node.uptime_s.is_none_or(|up_s| up_s <= began.elapsed().as_secs())) {
-                None => Some("it is down".to_owned()),
-                Some(false) => Some("it has not restarted".to_owned()),
-                Some(true) => None,
-            })
+            let Some(node) = look().await? else {
+                was_down.set(true);
+                return Ok(Some("it is down".to_owned()));
+            };
+            // A command such as a reboot returns before the host stops.
+            let obstacle = match node.uptime_s {
+                Some(up_s) => (up_s > began.elapsed().as_secs()).then_some("it has not restarted"),
+                None if was_down.get() || node.version != release => None,
+                None => Some("it was not seen to stop, and an older release reports no uptime"),
+            };
+            Ok(obstacle.map(str::to_owned))
         };
         self.until(&format!("{name} is back"), timeout, is_back).await
     }

@@ -14,13 +14,15 @@ use crate::{monitor::Monitor, system::SystemError};
 use bytes::Bytes;
 use futures::future::join_all;
 use holdfast_core::{
+    buffer::BufferPool,
     codec,
     history::{Marks, MemberReport, Report},
     ids::HostId,
+    roles::Role,
 };
 use holdfast_meta_raft_machine::ask::CompareMarks;
 use holdfast_meta_raft_server::{MetaError, MetaService, START};
-use holdfast_net::{Answer, NetError, Remote};
+use holdfast_net::{Answer, NetError, Remote, Target, Tls};
 use holdfast_proto::{CompareHistory, Done, Failure, HistoryConflict, call::Method, failure::Code, reply};
 use holdfast_server_config::host::HostConfig;
 use holdfast_storage_node_server::{Device, Superblock};
@@ -28,7 +30,7 @@ use std::{
     collections::BTreeMap,
     path::PathBuf,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
-    time::Duration,
+    time::{Duration, Instant},
 };
 use tokio::{task::spawn_blocking, time::timeout};
 
@@ -37,6 +39,9 @@ const REPORT_WAIT: Duration = Duration::from_secs(3);
 
 /// How long the start waits for a disk's marks. A slower disk is compared when it is open.
 const DISK_WAIT: Duration = Duration::from_secs(5);
+
+/// How long after a comparison the host reports that it follows that metadata.
+const FOLLOWS_FOR: Duration = Duration::from_secs(2);
 
 pub struct History {
     host: HostId,
@@ -54,17 +59,37 @@ struct State {
     halt: Option<HistoryConflict>,
     /// One of this host's members finds no leader that has all changes.
     lost: Option<HistoryConflict>,
+    /// The epoch of the serving metadata at the last comparison that found no difference, and its time.
+    agreed: Option<(u64, Instant)>,
 }
 
 /// Sends the marks of the caller's members to a host, and returns its report.
 ///
 /// # Errors
 /// If it does not answer, or runs an older release.
-pub async fn ask(remote: &Remote, marks: &Marks) -> Result<Report, NetError> {
+async fn ask(remote: &Remote, marks: &Marks) -> Result<Report, NetError> {
     let call =
         remote.call(Method::CompareHistory(CompareHistory {}), codec::encode(marks).into(), REPORT_WAIT);
     codec::decode("a host's history", &call.await?.1)
         .map_err(|_| NetError::Protocol(remote.address().to_owned()))
+}
+
+/// Asks whichever host with `role` is at `address`, and returns a connection to that host.
+///
+/// # Errors
+/// As [`ask`], and if the host reports another ID than its certificate has.
+pub async fn ask_at(
+    tls: &Tls,
+    role: Role,
+    address: &str,
+    marks: &Marks,
+) -> Result<(Remote, Report), NetError> {
+    let connect = |target| Remote::new(tls.clone(), target, address.to_owned(), BufferPool::new(0));
+    let host = ask(&connect(Target::Any(role)), marks).await?.host;
+    // Or a revoked host could speak for one that is not.
+    let remote = connect(Target::Host(host));
+    let report = ask(&remote, marks).await?;
+    if report.host == host { Ok((remote, report)) } else { Err(NetError::Protocol(address.to_owned())) }
 }
 
 impl History {
@@ -100,12 +125,18 @@ impl History {
         Ok(())
     }
 
+    /// Includes a disk that has appeared since the start in the next comparison.
+    pub fn note_disk(&self, dir: PathBuf, marks: Marks) {
+        self.state().disks.insert(dir, marks);
+    }
+
     /// What this host has seen, and whether its members contain the marks of `caller`.
     fn report(&self, caller: &Marks) -> Result<Report, MetaError> {
         // The disks come first, so that they cannot seem to be ahead of a member that has just moved on.
-        let (disks, is_halted) = {
+        let (disks, is_halted, follows) = {
             let state = self.state();
-            (Marks::newest(state.disks.values()), state.halt.is_some())
+            let follows = state.agreed.filter(|(_, at)| at.elapsed() < FOLLOWS_FOR).map(|(epoch, _)| epoch);
+            (Marks::newest(state.disks.values()), state.halt.is_some(), follows)
         };
         let question = CompareMarks { marks: caller.partitions.clone().into_iter().collect() };
         let (mut epoch, mut members) = (0, BTreeMap::new());
@@ -129,6 +160,7 @@ impl History {
             members,
             disks,
             is_halted,
+            follows,
         })
     }
 

@@ -272,10 +272,14 @@ impl Disks {
         let mut slots = Vec::new();
         for (slot, device) in ids.into_iter().zip(opened) {
             let device = device?;
-            let has_record = seen.devices.iter().any(|(id, _)| *id == slot);
+            let record = seen.devices.iter().find(|(id, _)| *id == slot).map(|(_, record)| record);
             let introduced = match &device {
+                // A new disk for a device that was just adopted is admitted as any replacement is.
+                Some(device) if record.is_some_and(|old| old.incarnation != device.incarnation()) => Ok(()),
                 Some(device) if !known.contains(&slot) => self.introduce(device).await,
-                None if !has_record => refuse("the new disk cannot be opened: fix it and restart the host"),
+                None if record.is_none() => {
+                    refuse("the new disk cannot be opened: fix it and restart the host")
+                }
                 Some(_) | None => Ok(()),
             };
             match introduced {
@@ -317,7 +321,6 @@ impl Disks {
     /// Where it is not empty, is a device already, or cannot be used.
     pub async fn add(self: &Arc<Self>, dir: &Path, slots: &DeviceSlots) -> Result<DeviceId, SystemError> {
         let _alone = self.adding.lock().await;
-        let refuse = |text: String| Err(SystemError::Cluster(text));
         let shown = dir.display();
         if !dir.is_absolute() || !dir.is_dir() {
             return refuse(format!(
@@ -366,6 +369,11 @@ impl Disks {
         };
         let added = async {
             let device = self.open_blocking(slot).await??;
+            if !Meta::Remote(self.meta.clone()).includes(&device.marks()).await? {
+                return refuse(format!(
+                    "{shown} has seen changes that the metadata lacks: see docs/operations/virtual-machines.md, or empty it"
+                ));
+            }
             Added::insert(&self.config.data, dir)?;
             DiskMap::record(&self.config.data, &BTreeMap::from([(slot, dir.to_owned())]), [&device])?;
             self.introduce(&device).await?;

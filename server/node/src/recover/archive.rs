@@ -470,11 +470,24 @@ pub async fn restore(found: &Found, config: &MetaConfig) -> Result<Restore, Syst
     let began = restore.settle()?;
     restore.saw_term(found.version.0);
     let mut last_ms = 0;
-    for (at, log) in archive.logs.iter().enumerate() {
+    'logs: for (at, log) in archive.logs.iter().enumerate() {
+        // Two streams overlap. If they differ there, the next one is from a reverted copy of the metadata, and must not be
+        // appended to the rest of this one.
+        let next = match archive.logs.get(at + 1) {
+            Some(next) => found.piece(&next.stream, next.piece).await?,
+            None => None,
+        };
         let mut number = log.piece;
         let mut pieces = Box::pin(found.pieces(log.stream, number..u64::MAX));
         while let Some(Piece::Log(entries)) = pieces.try_next().await?.flatten() {
             for entry in entries {
+                if next.as_ref().is_some_and(|next| next.contradicts(&entry)) {
+                    println!(
+                        "Warning: the archive has two histories from log entry {} on. Using the one that was written last.",
+                        entry.index
+                    );
+                    continue 'logs;
+                }
                 if !restore.entry(entry.index, entry.term, &entry.data)? {
                     return Err(missing(format!(
                         "the archived log has a gap after entry {}",

@@ -80,12 +80,13 @@ impl Recovered {
         mut self,
         sources: Vec<Source>,
         devices: &LooseDevices,
+        witnesses: &mut Witnesses,
     ) -> Result<(), SystemError> {
         for source in sources {
             let id = source.partition;
             source.install()?;
             println!("Checking partition {id}.");
-            settle::compare(&self.take_over(id).await?, devices).await?;
+            settle::compare(&self.take_over(id).await?, devices, witnesses).await?;
         }
         self.finish().await
     }
@@ -176,5 +177,7 @@ pub async fn recover(
     let keys = ArchiveKeys { of_root: found.key.clone(), other };
     let records = root.handle().glance(&PartitionsNow {})?;
     let sources = choose_all(&records, config, &found.devices, &keys, OnGap::Refuse, witnesses).await?;
-    Recovered::new(root, config, witnesses.recoveries()).take_over_all(sources, &found.devices).await
+    Recovered::new(root, config, witnesses.recoveries())
+        .take_over_all(sources, &found.devices, witnesses)
+        .await
 }

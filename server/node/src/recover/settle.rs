@@ -1,5 +1,6 @@
 //! Comparing the metadata that was restored with what the devices have: it is a moment older than they are.
 
+use super::witnesses::Witnesses;
 use crate::system::SystemError;
 use holdfast_core::{
     ids::{DeviceId, PackId, PgId},
@@ -60,7 +61,11 @@ struct Tally {
 ///
 /// # Errors
 /// Where devices or metadata fail.
-pub async fn compare(meta: &MetaHandle, devices: &LooseDevices) -> Result<(), SystemError> {
+pub async fn compare(
+    meta: &MetaHandle,
+    devices: &LooseDevices,
+    witnesses: &mut Witnesses,
+) -> Result<(), SystemError> {
     let topology = meta.ask(TopologyNow {}).await?;
     let groups: BTreeMap<PgId, Pg> = topology.pgs.iter().cloned().collect();
     let reached: BTreeSet<DeviceId> = devices.ids().collect();
@@ -126,6 +131,7 @@ pub async fn compare(meta: &MetaHandle, devices: &LooseDevices) -> Result<(), Sy
          them unreadable now), {} found only on the devices and registered.",
         tally.whole, tally.lacking, tally.lost, tally.adopted
     );
+    witnesses.note_unreadable(tally.lost);
     Ok(())
 }
 

@@ -48,7 +48,7 @@ pub async fn run(
     };
     let id = identity.host();
     let meta = MetaConfig::new(data.join("meta"), MemberId(id.0), false, rand::random());
-    let Plan { root, others, devices, witnesses } = plan(dirs, &meta, identity, other, args).await?;
+    let Plan { root, others, devices, mut witnesses } = plan(dirs, &meta, identity, other, args).await?;
 
     let marker = data.join(SURVIVING);
     durable::replace(&marker, b"", 0o600).map_err(io_at(&marker))?;
@@ -63,8 +63,10 @@ pub async fn run(
     let name = host.name.clone();
     let host = Host { revoked: false, roles: host.roles.with(Role::Meta), ..host };
     take_over(&node, id, host, witnesses.recoveries()).await?;
-    Recovered::new(&node, &meta, witnesses.recoveries()).take_over_all(others, &devices).await?;
-    if let Err(error) = settle::compare(&node.handle(), &devices).await {
+    Recovered::new(&node, &meta, witnesses.recoveries())
+        .take_over_all(others, &devices, &mut witnesses)
+        .await?;
+    if let Err(error) = settle::compare(&node.handle(), &devices, &mut witnesses).await {
         println!(
             "Could not compare the devices with the metadata, which may lack recent data moves: {error}"
         );

@@ -6,8 +6,7 @@ use crate::{
 };
 use futures::future::join_all;
 use holdfast_core::{
-    buffer::BufferPool,
-    history::{Mark, Marks, Report},
+    history::{Mark, Marks, Report, is_same_site},
     ids::{HostId, PartitionId},
     roles::Role,
 };
@@ -15,7 +14,7 @@ use holdfast_gateway_backup::show_time;
 use holdfast_kv::Family;
 use holdfast_meta_raft_machine::{history as own_history, records::Host};
 use holdfast_meta_raft_server::MetaError;
-use holdfast_net::{Remote, Target, Tls};
+use holdfast_net::Tls;
 use holdfast_server_health::quorum;
 
 pub struct Witnesses {
@@ -48,7 +47,9 @@ impl Witnesses {
             let role = [Role::Storage, Role::Meta].into_iter().find(|role| host.roles.has(*role));
             targets.extend(role.map(|role| (host.address.clone(), role)));
         }
-        let addresses = Vec::from_iter(targets.iter().map(|(address, _)| address.clone()));
+        let members = hosts.iter().filter(|(_, host)| !host.revoked && host.roles.has(Role::Meta));
+        let addresses =
+            [Vec::from_iter(members.map(|(_, host)| host.address.clone())), more.to_vec()].concat();
         if let Some(address) = quorum::find_working(tls, &addresses).await {
             return refuse(format!(
                 "the cluster still has a quorum: the member at {address} has a leader. Nothing was changed. To make this host a \
@@ -57,11 +58,7 @@ impl Witnesses {
             ));
         }
         let calls = Vec::from_iter(targets.into_iter().map(|(address, role)| async move {
-            history::ask(
-                &Remote::new(tls.clone(), Target::Any(role), address, BufferPool::new(0)),
-                &Marks::default(),
-            )
-            .await
+            history::ask_at(tls, role, &address, &Marks::default()).await.map(|(_, report)| report)
         }));
         self.reports = join_all(calls).await.into_iter().flatten().collect();
         let is_revoked = |report: &&Report| hosts.iter().any(|(id, host)| *id == report.host && host.revoked);
@@ -86,6 +83,7 @@ impl Witnesses {
             marks.extend(in_member.map(|mark| (report.epoch, mark, name.clone(), true)));
             marks.extend(on_disks(&report.disks, name));
         }
+        marks.retain(|(epoch, ..)| is_same_site(*epoch, self.epoch));
         marks
     }
 
@@ -100,7 +98,11 @@ impl Witnesses {
         }
         let mut missing = Vec::new();
         for (epoch, mark, witness, is_member) in self.marks(partition) {
-            if epoch >= self.epoch && !own_history::contains(state, &mark).map_err(MetaError::from)? {
+            let adds_only_elections = head.is_some_and(|head| head.mark.time_ms == mark.time_ms);
+            if epoch >= self.epoch
+                && !adds_only_elections
+                && !own_history::contains(state, &mark).map_err(MetaError::from)?
+            {
                 missing.push((mark.time_ms, witness, is_member));
             }
         }
@@ -124,6 +126,16 @@ impl Witnesses {
             self.warn(&format!("{}. Objects, keys and revocations of that time are lost.", lacks(newest)));
         }
         Ok(())
+    }
+
+    /// Warns if the recovered metadata names packs that the disks cannot give back.
+    pub fn note_unreadable(&mut self, packs: u64) {
+        if packs > 0 {
+            self.warn(&format!(
+                "{packs} packs lack too many shards, so their objects cannot be read unless a backup has them. The other hosts' \
+                 disks stay unchanged until this host starts. Then data that the recovered metadata does not know is deleted."
+            ));
+        }
     }
 
     /// Prints a loss.

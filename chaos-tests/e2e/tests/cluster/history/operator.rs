@@ -27,6 +27,7 @@ enum Advice {
     KeepSurvivor(usize),
     RecoverFromDisks,
     Rejoin(usize),
+    RestartAll,
     RestoreBackup,
 }
 
@@ -38,7 +39,9 @@ fn advice_of(number: usize, host: &mut Host, status: &Value) -> Option<Advice> {
     let is_current = is_stopped || !has_quorum || status["health"].to_string().contains("history_conflict");
     Some(match last {
         _ if !is_current => return None,
-        _ if last.contains("--force-survivor --accept-missing` here") => Advice::KeepSurvivor(number),
+        _ if last.contains("--force-survivor --accept-missing --config FILE` here") => {
+            Advice::KeepSurvivor(number)
+        }
         _ if last.contains("choose one history") => Advice::RecoverFromDisks,
         _ if last.contains("node rejoin") && has_quorum => Advice::Rejoin(number),
         _ if last.contains("recover --from-devices") && !has_quorum => Advice::RecoverFromDisks,
@@ -141,7 +144,9 @@ pub fn follow_advice(site: &mut Site, record: Option<&Record>) -> bool {
         let hosts = site.hosts.iter_mut().enumerate();
         let advice = hosts.filter_map(|(number, host)| advice_of(number, host, &status));
         let advice = advice.min_by_key(|advice| !matches!(advice, Advice::KeepSurvivor(_)));
+        let in_conflict = site.hosts.iter().filter(|host| host.log().contains("then restart all")).count();
         let advice = match advice {
+            _ if in_conflict > 1 && steps.last() != Some(&Advice::RestartAll) => Some(Advice::RestartAll),
             Some(Advice::RecoverFromDisks) => survivor(site).map(Advice::KeepSurvivor).or(advice),
             _ => advice,
         };
@@ -171,6 +176,11 @@ pub fn follow_advice(site: &mut Site, record: Option<&Record>) -> bool {
             }
             Advice::Rejoin(host) => {
                 rejoin(site, host);
+                true
+            }
+            Advice::RestartAll => {
+                site.kill_all();
+                site.hosts.iter_mut().for_each(|host| host.spawn(&[]));
                 true
             }
             Advice::RestoreBackup => {

@@ -37,8 +37,8 @@ fn recover_from_disks(config: &HostConfig, is_alone: bool) -> String {
         );
     }
     format!(
-        "stop all metadata hosts, move DATA/meta away on each, start all but one, and run `holdfast recover --from-devices` on \
-         that one. To keep the older state and lose the later changes, stop them and run {ACCEPT_OLDER} on one instead"
+        "stop all metadata hosts, move DATA/meta away on each, start all but one, and run `holdfast recover --from-devices \
+         --config FILE` on that one. To keep the older state and lose the later changes, stop them and run {ACCEPT_OLDER} on one instead"
     )
 }
 
@@ -49,10 +49,9 @@ pub(super) fn behind(
     (witness, seen): (&str, Mark),
     is_alone: bool,
 ) -> HistoryConflict {
-    let (witness, first) = match is_alone {
-        true => ("the data disks have".to_owned(), ""),
-        false => (format!("host {witness} has"), "start the members that are down. If that does not help, "),
-    };
+    let is_own = is_alone || witness == config.name;
+    let witness = if is_own { "its data disks have".to_owned() } else { format!("host {witness} has") };
+    let first = if is_alone { "" } else { "start the members that are down. If that does not help, " };
     HistoryConflict {
         message: format!(
             "{} on host {} lacks changes up to {} that {witness} seen. It was probably reverted to a snapshot, and does not serve",
@@ -85,6 +84,21 @@ pub(super) fn superseded(config: &HostConfig, witness: &str, is_alone: bool) -> 
     }
 }
 
+/// This host's metadata was recovered, but the old members still serve.
+pub(super) fn rivalled(config: &HostConfig, witness: &str) -> HistoryConflict {
+    let name = &config.name;
+    HistoryConflict {
+        message: format!(
+            "host {witness} still follows the members from before the recovery on host {name}, so its disks take no changes from here"
+        ),
+        action: format!(
+            "if this {name} is a clone or the recovery was a test, switch it off. Otherwise stop the old members, set `members = \
+             [\"{}\"]` on the other hosts, and restart those. See {PAGE}",
+            config.advertise
+        ),
+    }
+}
+
 /// The serving metadata lacks a change that `parts` of this host have seen.
 pub(super) fn forked(
     config: &HostConfig,
@@ -96,7 +110,7 @@ pub(super) fn forked(
     let (keep, rejoin) = match has_member {
         true => (
             "stop the other metadata hosts, move DATA/meta away on each, start them again, and run `holdfast recover \
-             --force-survivor --accept-missing` here"
+             --force-survivor --accept-missing --config FILE` here"
                 .to_owned(),
             format!("move DATA/meta away, run `holdfast node rejoin {name}`, "),
         ),
@@ -110,8 +124,10 @@ pub(super) fn forked(
             metadata_of(partition)
         ),
         action: format!(
-            "choose one history. To keep that of the other hosts, {rejoin}empty the named disks, and confirm each with `holdfast \
-             device replace`. To keep that of {name}, {keep}. See {PAGE}"
+            "choose one history, unless the other hosts report this too: then restart all, and follow their advice. To keep the \
+             serving one, {rejoin}empty the named disks, and confirm each with `holdfast device replace`. The history of {name} \
+             lacks the files that it wrote to disks that were reverted, unless a backup has them. To keep it, first copy what you \
+             need from the serving hosts. Then {keep}. See {PAGE}"
         ),
     }
 }

@@ -7,7 +7,10 @@ use holdfast_core::{history::Marks, ids::PartitionId};
 use holdfast_meta_raft_server::{Compared, Meta, MetaError};
 use holdfast_net_timers::next_tick;
 use holdfast_storage_node_server::{Device, DeviceSet};
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
 use tokio::time::timeout;
 
 /// The time between comparisons. A revert that loses only the changes of this period can go unnoticed.
@@ -102,7 +105,9 @@ impl History {
         let differing: Vec<_> =
             in_member.map(|seen| (seen, "its own metadata".to_owned())).into_iter().chain(in_disks).collect();
         let Some(seen) = differing.iter().map(|(seen, _)| *seen).max_by_key(|(_, mark)| mark.time_ms) else {
-            self.publish(|state| state.halt = None);
+            let epoch = compared.current().epoch;
+            watch.tls.fence.set_epoch(epoch);
+            self.publish(|state| (state.halt, state.agreed) = (None, Some((epoch, Instant::now()))));
             return Ok(Outcome::Agreed(compared));
         };
         let is_alone = watch.seen.load().hosts.iter().all(|(id, host)| *id == self.host || host.revoked);

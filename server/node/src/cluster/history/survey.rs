@@ -1,10 +1,9 @@
 //! A metadata host asks the other hosts what they have seen, and tells its members whom they may follow and elect.
 
-use super::{History, advice, ask};
+use super::{History, advice, ask, ask_at};
 use crate::system::{SystemError, panicked};
 use holdfast_core::{
-    buffer::BufferPool,
-    history::{Conflict, LogPosition, Mark, Marks, Member, Report, Witness},
+    history::{Conflict, LogPosition, Mark, Marks, Member, Report, Witness, is_same_site},
     ids::{HostId, PartitionId},
     roles::Role,
 };
@@ -13,7 +12,7 @@ use holdfast_meta_raft_machine::{
     records::Duty,
 };
 use holdfast_meta_raft_server::{MetaHandle, MetaService, NetPeers};
-use holdfast_net::{NetError, Remote, Target, Tls};
+use holdfast_net::{NetError, Remote, Tls};
 use holdfast_net_timers::Ticker;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -37,13 +36,18 @@ const URGENT_PACE: Duration = Duration::from_millis(100);
 /// Reports from before an election can look as if changes were lost, so that must last for this long.
 const LOST_AFTER: Duration = Duration::from_secs(4);
 
+/// Old members that can reach a witness of the recovery have stopped by then.
+const RIVAL_AFTER: Duration = Duration::from_secs(10);
+
 /// A voter is unreachable after so many failed calls in a row.
 const FAILURES: u32 = 2;
 
 /// An address that is called.
 #[derive(Default)]
 struct Peer {
-    remote: Option<Remote>,
+    /// The connection to the host that answered last, if it is called regularly.
+    remote: Option<(HostId, Remote)>,
+    is_regular: bool,
     is_busy: bool,
     called: Option<Instant>,
     failures: u32,
@@ -57,7 +61,7 @@ struct Seat {
     lost_since: Option<Instant>,
 }
 
-type Called = (String, Marks, Result<Report, NetError>);
+type Called = (String, Marks, Result<(Remote, Report), NetError>);
 
 pub struct Survey {
     history: Arc<History>,
@@ -189,17 +193,16 @@ impl Survey {
             {
                 continue;
             }
-            let connect =
-                || Remote::new(self.tls.clone(), Target::Any(role), address.clone(), BufferPool::new(0));
-            let (remote, marks) = (peer.remote.take().unwrap_or_else(connect), marks.clone());
-            *peer = Peer {
-                remote: is_regular.then(|| remote.clone()),
-                is_busy: true,
-                called: Some(Instant::now()),
-                ..*peer
-            };
+            let (known, tls, marks) = (peer.remote.take(), self.tls.clone(), marks.clone());
+            (peer.is_regular, peer.is_busy, peer.called) = (is_regular, true, Some(Instant::now()));
             self.calls.spawn(async move {
-                let answer = ask(&remote, &marks).await;
+                let answer = match known {
+                    Some((host, remote)) => match ask(&remote, &marks).await {
+                        Ok(report) if report.host != host => Err(NetError::Protocol(address.clone())),
+                        answer => answer.map(|report| (remote, report)),
+                    },
+                    None => ask_at(&tls, role, &address, &marks).await,
+                };
                 (address, marks, answer)
             });
         }
@@ -213,13 +216,11 @@ impl Survey {
         let peer = self.peers.entry(address.clone()).or_default();
         peer.is_busy = false;
         // An older release refuses the call.
-        if matches!(answer, Ok(_) | Err(NetError::Failed(_))) {
-            peer.failures = 0;
-        } else {
-            // A new connection is not held back by the pause after a failure.
-            (peer.remote, peer.failures) = (None, peer.failures.saturating_add(1));
-        }
-        let Ok(report) = answer else { return Ok(()) };
+        let has_answered = matches!(answer, Ok(_) | Err(NetError::Failed(_)));
+        peer.failures = if has_answered { 0 } else { peer.failures.saturating_add(1) };
+        // After a failure, a new connection is not held back by the pause of the old one.
+        let Ok((remote, report)) = answer else { return Ok(()) };
+        peer.remote = peer.is_regular.then_some((report.host, remote));
         if self.is_starting {
             self.history.check_not_duplicate(&report, &address)?;
         }
@@ -234,13 +235,16 @@ impl Survey {
             }
         }
         let is_revoked = self.root.local_topology()?.host(report.host).is_some_and(|host| host.revoked);
-        if report.host != self.history.host && !is_revoked {
+        if report.host != self.history.host && !is_revoked && is_same_site(report.newest_epoch(), sent.epoch)
+        {
             self.reports.insert(report.host, (report, Instant::now()));
         }
         Ok(())
     }
 
     async fn judge(&mut self) -> Result<(), SystemError> {
+        // A new member has no state yet, and so no epoch. Its first state can arrive at any moment.
+        let has_state = self.root.cluster_version() > 0;
         let (own, topology) = (self.history.report(&Marks::default())?, self.root.local_topology()?);
         self.reports.retain(|id, _| topology.host(*id).is_none_or(|host| !host.revoked));
         let mut devices = BTreeMap::<HostId, usize>::new();
@@ -266,8 +270,7 @@ impl Survey {
                 is_current,
                 devices: devices.get(&report.host).copied().unwrap_or(0),
             }));
-            // A new member has no state yet, and so no epoch.
-            let verdict = (self.root.cluster_version() > 0).then(|| {
+            let verdict = has_state.then(|| {
                 let (mark, log_end, devices) = (seen.mark, seen.log_end, devices.values().sum());
                 Member { partition, epoch: own.epoch, mark, log_end, voters: &voters, devices }
                     .judge(&witnesses, |mark| contains(&member, mark))
@@ -293,6 +296,9 @@ impl Survey {
                         return Err(advice::refusal(&conflict));
                     }
                     lost = lost.or((now - since >= LOST_AFTER).then_some(conflict));
+                }
+                Some(Conflict::Rivalled { witness }) => {
+                    lost = lost.or((now - since >= RIVAL_AFTER).then(|| advice::rivalled(&config, &witness)));
                 }
                 None => seat.lost_since = None,
             }

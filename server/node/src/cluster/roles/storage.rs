@@ -33,6 +33,13 @@ impl Host {
 
     /// Looks after the host's devices and their packs.
     pub(super) async fn maintain(self, engine: Engine, open_device: OpenDevice) -> Result<(), SystemError> {
+        let (history, shelf) = (self.history.clone(), self.shelf.clone());
+        // A disk that is newer than the metadata stays out of service. The next comparison then stops the host, and says why.
+        let open_device: OpenDevice = Arc::new(move |slot| {
+            let device = open_device(slot)?;
+            shelf.paths().remove(&slot).into_iter().for_each(|dir| history.note_disk(dir, device.marks()));
+            Ok(device)
+        });
         let config = MaintenanceConfig {
             open_device,
             scrub_period: self.config.scrub_period,

@@ -49,6 +49,9 @@ impl TakeOver<'_> {
         let Self { id, host, location, keys, generation, time_ms, read_only } = self;
         let meta = Meta::Local(node.handle());
         take_over(node, id, host, 1).await?;
+        if read_only {
+            submit(&meta, Command::RaiseEpoch { by: holdfast_core::history::COPY_EPOCHS }).await?;
+        }
         remove_old_hardware(&meta, id).await?;
         let (target, access) = match location {
             Location::S3 { access, bucket, prefix } => {
