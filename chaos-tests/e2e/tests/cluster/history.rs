@@ -251,6 +251,26 @@ mod long {
         site.hosts[..2].iter().for_each(|host| record.check(&site, host));
     }
 
+    #[test]
+    fn system_disks_go_back_to_before_their_hosts_rejoined() {
+        run(1, 3, &[Event::NeedlessRecovery, Event::OldMembers, Event::SystemDisks]);
+    }
+
+    #[test]
+    fn a_majority_goes_back_to_before_the_third_host_rejoined() {
+        run(3, 3, &[Event::SystemDisks, Event::Majority]);
+    }
+
+    #[test]
+    fn a_majority_goes_back_to_before_a_recovery_on_the_third_host() {
+        run(17, 3, &[Event::SystemDisks, Event::Majority]);
+    }
+
+    #[test]
+    fn disks_go_back_twice_across_a_recovery() {
+        run(27, 3, &[Event::Clone, Event::AnyDisks, Event::AnyDisks]);
+    }
+
     /// Runs every fifth seed. `HOLDFAST_HISTORY_SEEDS` sets their number, and `HOLDFAST_HISTORY_START` the first.
     fn seeds(share: usize) {
         let all = (number("HOLDFAST_HISTORY_START", 1)..).take(number("HOLDFAST_HISTORY_SEEDS", 30) as usize);
