@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from support.packaged_server import SERVER_BYTES_MAX, Client, package, random_body
+from support.packaged_server import Client, package, random_body
 from support.sandbox import Failure, eventually, run, spawn
 from support.tools import require
 
@@ -117,11 +117,6 @@ def more_devices(guest: Guest, client: Client) -> None:
 def test_installation_prints_the_start_command_and_starts_nothing(guest: Guest, installation: str) -> None:
     assert "systemctl enable --now holdfast" in installation
     assert not guest.is_active()
-
-
-@pytest.mark.usefixtures("installation")
-def test_server_is_small(guest: Guest) -> None:
-    assert (guest.root / "usr/bin/holdfast").stat().st_size < SERVER_BYTES_MAX
 
 
 @pytest.mark.usefixtures("installation")

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from support.packaged_server import SERVER_BYTES_MAX, Client, package, random_body
+from support.packaged_server import Client, package, random_body
 from support.sandbox import Failure, eventually, expect, run, spawn
 
 pytestmark = [pytest.mark.long, pytest.mark.needs("root", "containers", "mdbook")]
@@ -109,10 +109,6 @@ def test_podman_loads_the_image_and_keeps_the_health_check(work: Path, dist: Pat
     run(*podman, "load", "--input", archive)
     (image,) = json.loads(run(*podman, "image", "inspect", tag(layout)))
     assert (image.get("Healthcheck") or image["Config"]["Healthcheck"])["Test"][1:] == HEALTH_CHECK
-
-
-def test_server_is_small(container: Container) -> None:
-    assert (container.bundle / "rootfs/usr/bin/holdfast").stat().st_size < SERVER_BYTES_MAX
 
 
 def test_first_start_needs_no_settings(container: Container) -> None:

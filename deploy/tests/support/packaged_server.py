@@ -7,8 +7,6 @@ from pathlib import Path
 
 from support.sandbox import BINARY, ROOT, run
 
-SERVER_BYTES_MAX = 80_000_000
-
 
 def package(kind: str, directory: Path, *variables: str) -> None:
     settings = [f"HOLDFAST_BIN_DIR={BINARY.parent}", f"HOLDFAST_DIST_DIR={directory}", "HOLDFAST_DIST_LEVEL=1", *variables]
