@@ -3,7 +3,7 @@
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
 .PHONY: help run server hf setup setup-test rocksdb web manual build programs build-tests dist windows check-cross \
-	test test-all test-rust test-partitions test-sim test-sdk test-web test-deploy quick lint lint-format lint-rust lint-web lint-scripts deny \
+	test test-changed test-all test-rust test-partitions test-sim test-sdk test-web test-deploy quick lint lint-format lint-rust lint-web lint-scripts deny \
 	sim torment scale chaos rehearse fuzz bench bench-web bench-peers bench-scale
 
 # `make test` runs the regular tests against debug programs. `make test-all` sets TIER=all: every test, against release programs.
@@ -105,10 +105,15 @@ windows: ## Build the installer of hf for Windows in target/dist
 # Testing
 
 BUILD_AND_LINT = setup-test rocksdb+web build-tests+lint-web lint-rust lint-scripts
+TEST_STAGES = $(BUILD_AND_LINT) test-rust test-deploy test-web
 
 test: ## Run the linters and the regular tests; SUITE=web and FILTER='test(name)' run only some Rust tests
 	@$(if $(FILTER)$(SUITE),$(MAKE) --no-print-directory test-rust,\
-		deploy/stages.sh $(BUILD_AND_LINT) test-rust test-deploy test-web)
+		deploy/stages.sh $(TEST_STAGES))
+
+test-changed: ## Run what make test would, but only where the changes since BASE=COMMIT can matter
+	$(if $(FILTER)$(SUITE)$(FOLDER)$(filter all,$(TIER)),$(error test-changed selects its own tests: leave out FILTER, SUITE, FOLDER and TIER))
+	@python3 deploy/changed.py --base='$(BASE)' $(TEST_STAGES)
 
 SUITES = s3 sync web cluster
 DEPLOY_FOLDERS = packages integrations windows
@@ -155,8 +160,10 @@ part-install: setup-test
 part-upgrade:
 	@$(MAKE) --no-print-directory chaos PREVIOUS=$(LAST_RELEASE) PARTITIONS=2
 
+# deploy/changed.py sets CHANGED_FILTER. Unlike FILTER, it stays within the regular tests, of which it may match none.
 test-rust: setup-test $(NEEDS_PROGRAMS)
-	@$(WITH_PROGRAMS) && $(NEXTEST) --workspace $(if $(SUITE),--test $(SUITE),--tests) $(NEXTEST_TIER) $(if $(FILTER),-E '$(FILTER)')
+	@$(WITH_PROGRAMS) && $(NEXTEST) --workspace $(if $(SUITE),--test $(SUITE),--tests) $(NEXTEST_TIER) $(if $(FILTER),-E '$(FILTER)') \
+		$(if $(CHANGED_FILTER),--no-tests=warn -E '$(CHANGED_FILTER)')
 
 test-partitions: setup-test $(NEEDS_PROGRAMS) ## Run the S3, sync and web tests with their buckets outside partition 0
 	@$(WITH_PROGRAMS) HOLDFAST_TEST_PARTITIONS=3 && $(NEXTEST) --workspace --test s3 --test sync --test web \
@@ -197,8 +204,8 @@ lint-web: web/node_modules/.package-lock.json
 
 lint-scripts: setup-test
 	@shellcheck --external-sources $(SHELL_SCRIPTS)
-	@export PYTHONPATH="$(PYTHON_TOOLS)" && "$(PYTHON_TOOLS)/bin/ruff" check --no-cache --quiet deploy/manual deploy/tests chaos-tests/e2e/fixtures chaos-tests/peers chaos-tests/cluster && \
-		python3 -m mypy --strict --no-error-summary --cache-dir target/mypy deploy/manual deploy/tests && \
+	@export PYTHONPATH="$(PYTHON_TOOLS)" && "$(PYTHON_TOOLS)/bin/ruff" check --no-cache --quiet deploy/changed.py deploy/manual deploy/tests chaos-tests/e2e/fixtures chaos-tests/peers chaos-tests/cluster && \
+		python3 -m mypy --strict --no-error-summary --cache-dir target/mypy deploy/changed.py deploy/manual deploy/tests && \
 		python3 -m mypy --strict --no-error-summary --ignore-missing-imports --cache-dir target/mypy-fixtures chaos-tests/e2e/fixtures chaos-tests/cluster
 
 check-cross: ## Run clippy on hf for Windows and macOS
