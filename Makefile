@@ -45,7 +45,7 @@ SOAK = $(CARGO) nextest run --release --locked --profile soak --no-capture
 
 PYTHON_TOOLS = $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/holdfast/lint
 SHELL_SCRIPTS = deploy/cross.sh deploy/dist.sh deploy/manual.sh deploy/nextcloudcmd.sh deploy/opensearch.sh deploy/packages.sh deploy/requirements.sh deploy/run.sh deploy/vault.sh deploy/stages.sh deploy/debian/* deploy/image/* deploy/tests/run \
-	$(shell find deploy/tests -name '*.sh')
+	.github/run-tests.sh $(shell find deploy/tests -name '*.sh')
 NPM = node_dir="$$(deploy/node.sh)" && export PATH="$$node_dir:$$PATH" && cd web && npm
 # Directories are listed too, so that removing a file rebuilds the app.
 WEB_SOURCES = $(shell find web/src web/public web/build web/service-worker ! -name '*schema.d.ts' ! -path web/src/api) \
