@@ -69,6 +69,7 @@ impl Handler for Echo {
                 | Method::Admin(_)
                 | Method::Inspect(_)
                 | Method::CompareHistory(_)
+                | Method::Setting(_)
                 | Method::ReplaceIdentity(_)
                 | Method::ReadShard(_)
                 | Method::Submit(_)

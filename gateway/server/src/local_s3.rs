@@ -16,7 +16,10 @@ use std::{error::Error, net::Ipv4Addr, sync::Arc};
 const REQUESTS_MAX: usize = 64;
 const PIPE_BYTES: usize = 64 << 10;
 
-pub struct LocalS3(Front);
+pub struct LocalS3 {
+    front: Front,
+    gateway: Gateway,
+}
 
 struct NoExtraRoutes;
 
@@ -45,7 +48,17 @@ impl ExtraRoutes for NoExtraRoutes {
 
 impl LocalS3 {
     pub fn new(gateway: Gateway) -> Self {
-        Self(Front::new(gateway, Domains::default(), Arc::new(NoExtraRoutes), (REQUESTS_MAX, REQUESTS_MAX)))
+        let front = Front::new(
+            gateway.clone(),
+            Domains::default(),
+            Arc::new(NoExtraRoutes),
+            (REQUESTS_MAX, REQUESTS_MAX),
+        );
+        Self { front, gateway }
+    }
+
+    pub fn gateway(&self) -> &Gateway {
+        &self.gateway
     }
 
     /// A request on a bucket or on one of its subresources, signed with `key`.
@@ -89,7 +102,7 @@ impl LocalS3 {
         let (near, far) = tokio::io::duplex(PIPE_BYTES);
         // Nothing crosses a network, so policies that demand TLS are met.
         let (front, peer) =
-            (self.0.clone(), Peer { address: (Ipv4Addr::LOCALHOST, 0).into(), tls: Some(Tls::AtProxy) });
+            (self.front.clone(), Peer { address: (Ipv4Addr::LOCALHOST, 0).into(), tls: Some(Tls::AtProxy) });
         let answer = service_fn(move |request| {
             let front = front.clone();
             async move { front.answer(peer, request).await }

@@ -241,9 +241,6 @@ impl Lifecycle {
         task: Task,
         outlook: &mut Outlook,
     ) -> Result<u64, MetaError> {
-        let version = self.meta.ask(HeaderNow {}).await?.map_or(0, |header| header.cluster_version);
-        // While members of the version before take part, what a rule deletes is a deletion as any other.
-        let expiring = if version >= Demand::CURRENT_SINCE { Demand::Current } else { Demand::None };
         let (mut done, mut after, mut marker) = (0, Vec::new(), None);
         // A key's history may go on on the next page.
         let mut history: Vec<VersionShown> = Vec::new();
@@ -292,7 +289,7 @@ impl Lifecycle {
                         });
                     }
                     let decide = |history: &Vec<VersionShown>| {
-                        self.decide(bucket, expiring, (rules, &keeping), history, &held, outlook.now_ms)
+                        self.decide(bucket, (rules, &keeping), history, &held, outlook.now_ms)
                     };
                     self.order(whole.iter().flat_map(decide).collect()).await?
                 }
@@ -507,7 +504,6 @@ impl Lifecycle {
     fn decide(
         &self,
         bucket: &Bucket,
-        expiring: Demand,
         (rules, keeping): (&[Rule], &Keeping),
         history: &[VersionShown],
         held: &BTreeSet<VersionId>,
@@ -526,7 +522,7 @@ impl Lifecycle {
                         size: Some(newest.bytes),
                         modified_s: Some(newest.modified_ms / 1000),
                     };
-                    (None, expiring, precondition)
+                    (None, Demand::Current, precondition)
                 }
                 Action::Remove(name, id) => (Some(name), Demand::Noncurrent(id), Precondition::default()),
                 Action::Uncover(name, id) => (Some(name), Demand::LastMarker(id), Precondition::default()),

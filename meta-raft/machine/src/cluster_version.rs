@@ -127,10 +127,6 @@ pub const STAGED_SEGMENTS: u32 = 17;
 /// `TreeChange::Redescribe` updates a file's attributes if they still have the expected value.
 pub const CONDITIONAL_FILE_ATTRIBUTES: u32 = 17;
 
-/// Gateways store the requester, source address and request ids in a version's `MADE` document. Earlier
-/// versions store only the operation's name. Only gateways check this constant.
-pub const REQUEST_ORIGINS: u32 = 17;
-
 /// The journal records the time and old path of renames, and the time of directory changes. A deleted file's
 /// history is also renamed when a directory takes its name, and the reverse.
 pub const RENAME_HISTORY: u32 = 18;

@@ -3,13 +3,10 @@
 //! Commands are idempotent: a repeated [`Request`] with the same id gets the first answer, and the commands without an
 //! id (packs, segments, collection) change nothing when they are applied again.
 
-use crate::{
-    cluster_version,
-    records::{
-        AccessKey, Archive, Attributes, Authority, BucketConfig, Checksum, ChecksumAlgorithm, ChunkRef,
-        ClassPool, DeviceSpec, Duty, Etag, Extra, Host, Keyring, Link, LockMode, PgSpec, PoolSpec, Retention,
-        SegmentRef, Settings, VersionName, Versioning,
-    },
+use crate::records::{
+    AccessKey, Archive, Attributes, Authority, BucketConfig, Checksum, ChecksumAlgorithm, ChunkRef,
+    ClassPool, DeviceSpec, Duty, Etag, Extra, Host, Keyring, Link, LockMode, PgSpec, PoolSpec, Retention,
+    SegmentRef, Settings, VersionName, Versioning,
 };
 use holdfast_core::{
     chunker::ChunkerProfile,
@@ -154,13 +151,11 @@ pub struct Precondition {
     pub modified_s: Option<u64>,
 }
 
-/// Uploads in progress that go with a bucket that is deleted, since this cluster version. Of more, the others are ended before.
+/// Uploads in progress that go with a bucket that is deleted. Of more, the others are ended before.
 pub const UPLOADS_ENDED_MAX: u64 = 32;
-pub const ENDS_UPLOADS_SINCE: u32 = cluster_version::BUCKET_DELETE_ABORTS_UPLOADS;
 
-/// Where the cursor is of whoever does not read a journal any more, since this cluster version.
+/// Where the cursor is of whoever does not read a journal any more.
 pub const FORGOTTEN: u64 = u64::MAX;
-pub const FORGETS_SINCE: u32 = cluster_version::CURSOR_REMOVAL;
 
 /// What of a version may change after it was written.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -550,13 +545,13 @@ pub enum Command {
         bucket: BucketId,
         id: [u8; 32],
     },
-    /// Says what the chunks of a segment are before they are sealed; since [`Command::NAME_CHUNKS_SINCE`].
+    /// Says what the chunks of a segment are before they are sealed; since [`crate::cluster_version::PLAINTEXT_CHUNK_IDS`].
     NameChunks {
         segment: SegmentId,
         plain: Vec<ChunkRef>,
     },
     /// Has the grace period of those segments that nothing names begin so long from now. Unlike a lease, that keeps nothing
-    /// else. Since [`Command::KEEP_SEGMENTS_SINCE`].
+    /// else. Since [`crate::cluster_version::STAGED_SEGMENTS`].
     KeepSegments {
         ids: Vec<SegmentId>,
         for_ms: u64,

@@ -337,6 +337,7 @@ impl Handler for MetaService {
             | Method::Admin(_)
             | Method::Inspect(_)
             | Method::CompareHistory(_)
+            | Method::Setting(_)
             | Method::ReplaceIdentity(_)
             | Method::ReadRoot(_) => {
                 let nothing =

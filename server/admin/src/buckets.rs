@@ -1,12 +1,10 @@
-//! Buckets of all owners: list, create, delete, hand over, and their settings as S3 documents.
+//! Buckets of all owners: list, create, delete, and hand over.
 
 use crate::{Admin, AdminError, Code, links, search::ContentSearchShown, shares, submit, users::Search};
 use holdfast_core::{chunker::ChunkerProfile, ids::BucketId};
-use holdfast_gateway_bucket::minio_defaults::{MINIO_DEFAULTS, MinioDefaults};
-use holdfast_gateway_bucket::{BucketView, buckets, create, policy, root_access};
+use holdfast_gateway_bucket::{BucketView, buckets, create, kinds, policy, root_access};
 use holdfast_gateway_files::{DISPLAY_NAME, NewSpace, OWNERSHIP, display_name_of, parse_display_name};
 use holdfast_gateway_identity::{OWNER, change::check_policy, current, groups, root_key, shown};
-use holdfast_meta_raft_machine::{ask::VersionListing, cluster_version, list::ListRequest};
 use holdfast_meta_raft_machine::{
     ask::{AccountOf, BucketUsageAfter, LookAt, UsageOf},
     cluster_version::PERSONAL_SPACES,
@@ -15,23 +13,9 @@ use holdfast_meta_raft_machine::{
     records::{BucketConfig, BucketQuota, Versioning},
 };
 use holdfast_meta_raft_server::Meta;
-use hyper::{Method, StatusCode};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use utoipa::{IntoParams, ToSchema};
-
-/// The S3 subresources that the API reads and writes.
-const SETTINGS: [&str; 10] = [
-    "cors",
-    "encryption",
-    "lifecycle",
-    "notification",
-    "object-lock",
-    "policy",
-    "publicAccessBlock",
-    "replication",
-    "tagging",
-    "versioning",
-];
 
 #[derive(Serialize, ToSchema)]
 pub struct BucketShown {
@@ -68,6 +52,9 @@ pub struct BucketShown {
     /// It allows CORS, aborts unfinished uploads and ignores leading slashes as MinIO does.
     pub minio_defaults: bool,
     pub content_search: ContentSearchShown,
+    /// Every setting that the bucket has, by name. A list of buckets leaves them out.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub settings: Option<BTreeMap<String, String>>,
 }
 
 pub(super) async fn find(meta: &Meta, name: &str) -> Result<BucketView, AdminError> {
@@ -111,6 +98,7 @@ async fn show(meta: &Meta, name: &str) -> Result<BucketShown, AdminError> {
         events: view.notifies,
         minio_defaults: view.has_minio_defaults,
         content_search: ContentSearchShown::of(&view),
+        settings: Some(kinds::shown(&view.config)),
     })
 }
 
@@ -191,13 +179,6 @@ pub(super) async fn change_owner(meta: &Meta, bucket: BucketId, owner: &str) -> 
     Ok(())
 }
 
-#[derive(Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct BucketSetting {
-    /// S3's XML, or JSON for the policy. Null if the bucket has no such setting.
-    pub document: Option<String>,
-}
-
 /// The current root access key and its secret.
 pub(super) async fn root_key(meta: &Meta) -> Result<[String; 2], AdminError> {
     let key = root_key::list(meta).await?.pop();
@@ -205,37 +186,6 @@ pub(super) async fn root_key(meta: &Meta) -> Result<[String; 2], AdminError> {
         AdminError::new(Code::Conflict, "there is no root key: run \"holdfast key rotate-root\"")
     })?;
     Ok([key.access, key.secret])
-}
-
-/// Sends a request for a setting to S3, as root. `None` if S3 has no such document.
-async fn through_s3(
-    api: &Admin,
-    method: Method,
-    (name, setting): &(String, String),
-    body: String,
-) -> Result<Option<String>, AdminError> {
-    let meta = api.metadata();
-    let unknown =
-        || AdminError::new(Code::NotFound, format!("the setting must be one of {}", SETTINGS.join(", ")));
-    let setting = SETTINGS.into_iter().find(|known| known == setting).ok_or_else(unknown)?;
-    find(&meta, name).await?;
-    let s3 = api.s3.get().ok_or_else(|| AdminError::new(Code::Unavailable, "the cluster has no pool yet"))?;
-    let sent = s3.send(root_key(&meta).await?, method.clone(), name, Some(setting), body).await;
-    let (status, body) = sent.map_err(|error| AdminError::new(Code::Internal, error.to_string()))?;
-    if status.is_success() {
-        return Ok(Some(String::from_utf8_lossy(&body).into_owned()));
-    }
-    let error = xmltree::Element::parse(&*body).ok();
-    let message = error.and_then(|error| {
-        Some(error.get_child("Message").or(error.get_child("Code"))?.get_text()?.into_owned())
-    });
-    match status {
-        StatusCode::NOT_FOUND if method == Method::GET => Ok(None),
-        StatusCode::SERVICE_UNAVAILABLE => {
-            Err(AdminError::new(Code::Unavailable, message.unwrap_or_default()))
-        }
-        _ => Err(AdminError::invalid(message.unwrap_or_else(|| status.to_string()))),
-    }
 }
 
 #[derive(Deserialize, ToSchema)]
@@ -267,29 +217,8 @@ impl Admin {
         name: &str,
         change: MinioDefaultsChange,
     ) -> Result<BucketShown, AdminError> {
-        let meta = self.metadata();
-        let view = find(&meta, name).await?;
-        if view.has_minio_defaults == change.enabled {
-            return show(&meta, name).await;
-        }
-        self.look().await?.require_version(cluster_version::MINIO_DEFAULTS, "MinIO's defaults").await?;
-        let wanted = ListRequest { prefix: b"/".to_vec(), delimiter: Vec::new(), after: Vec::new(), max: 1 };
-        if change.enabled
-            && !meta
-                .ask(VersionListing { bucket: view.bucket.id, wanted, after: None })
-                .await?
-                .items
-                .is_empty()
-        {
-            let text = format!(
-                "{name} has keys that begin with a slash, which S3 could no longer reach: rename them first"
-            );
-            return Err(AdminError::new(Code::Conflict, text));
-        }
-        let document = change.enabled.then(|| MinioDefaults::default().document());
-        let change = ConfigChange::Document(MINIO_DEFAULTS.to_owned(), document);
-        submit(&meta, Command::ConfigureBucket { bucket: view.bucket.id, change }).await?;
-        show(&meta, name).await
+        self.set_value(name, "minio_defaults", &change.enabled.to_string()).await?;
+        show(&self.metadata(), name).await
     }
 
     /// Buckets, by name.
@@ -311,7 +240,8 @@ impl Admin {
             names.extend(found.into_iter().map(|(name, _)| name).filter(|name| matches(name)));
         }
         let reads: Vec<_> = names.iter().take(page.limit()).map(|name| show(&meta, name)).collect();
-        futures::future::try_join_all(reads).await
+        let all = futures::future::try_join_all(reads).await?;
+        Ok(all.into_iter().map(|bucket| BucketShown { settings: None, ..bucket }).collect())
     }
 
     /// One bucket.
@@ -346,12 +276,8 @@ impl Admin {
 
     /// Changes the name that people see. The bucket's name and its URLs stay.
     pub async fn rename_bucket(&self, name: String, rename: BucketRename) -> Result<BucketShown, AdminError> {
-        let meta = self.metadata();
-        let bucket = find(&meta, &name).await?.bucket.id;
-        let text = checked_display_name(&meta, rename.display_name).await?;
-        let change = ConfigChange::Document(DISPLAY_NAME.to_owned(), text);
-        submit(&meta, Command::ConfigureBucket { bucket, change }).await?;
-        show(&meta, &name).await
+        self.set_value(&name, "display_name", &rename.display_name.unwrap_or_default()).await?;
+        show(&self.metadata(), &name).await
     }
 
     /// Deletes a bucket that holds no object and no version.
@@ -365,32 +291,6 @@ impl Admin {
             ));
         }
         submit(&meta, Command::RemoveBucket { bucket }).await
-    }
-
-    /// A setting, by its S3 subresource: cors, encryption, lifecycle, notification, object-lock, policy, publicAccessBlock,
-    /// replication, tagging or versioning.
-    pub async fn bucket_setting(&self, which: (String, String)) -> Result<BucketSetting, AdminError> {
-        Ok(BucketSetting { document: through_s3(self, Method::GET, &which, String::new()).await? })
-    }
-
-    /// Replaces a setting, or removes it with null. S3's rules apply. Returns the stored document.
-    pub async fn set_bucket_setting(
-        &self,
-        which: (String, String),
-        new: BucketSetting,
-    ) -> Result<BucketSetting, AdminError> {
-        let (method, body) = match (new.document, &*which.1) {
-            (Some(document), _) => (Method::PUT, document.trim_start_matches('\u{feff}').to_owned()),
-            (None, "notification") => (Method::PUT, "<NotificationConfiguration/>".to_owned()),
-            (None, "versioning" | "object-lock") => {
-                return Err(AdminError::invalid(
-                    "this setting cannot be removed: versioning can only be suspended, and Object Lock is permanent",
-                ));
-            }
-            (None, _) => (Method::DELETE, String::new()),
-        };
-        through_s3(self, method, &which, body).await?;
-        self.bucket_setting(which).await
     }
 
     /// Checks a policy without storing it.

@@ -45,6 +45,7 @@ pub mod quotas;
 pub mod recorder;
 pub mod remotes;
 pub mod search;
+pub mod settings;
 pub mod shares;
 pub mod sign_on;
 pub mod target_checks;

@@ -15,7 +15,7 @@ use holdfast_meta_raft_machine::{
     cluster_version::PROTECTION_PERIOD,
     command::{Command, ConfigChange, ProtectionChange, Rejection},
     protection::Status,
-    records::{BucketConfig, DeletedBucket, PROTECTION, Partition, Period, UNDELETES, Versioning},
+    records::{BucketConfig, DeletedBucket, PROTECTION, Partition, Period, UNDELETES},
 };
 use holdfast_meta_raft_server::Meta;
 use holdfast_server_health::{self as health, Reason, some_of};
@@ -191,19 +191,9 @@ impl Admin {
         name: String,
         change: PeriodChange,
     ) -> Result<ProtectionShown, AdminError> {
-        let meta = self.metadata();
-        require_version(&meta).await?;
-        let view = find(&meta, &name).await?;
-        let old = Period::of(&view.config).unwrap_or(Period::OF_NEW_SPACES);
-        let max_bytes = change.max_bytes.or(old.max_bytes).filter(|bytes| *bytes > 0);
-        let period = Period { days: change.days.unwrap_or(old.days), max_bytes };
-        if period.days > Period::DAYS_MAX {
-            return Err(AdminError::invalid(format!("the period must be 0 to {} days", Period::DAYS_MAX)));
-        }
-        if period.days > 0 && view.config.versioning == Versioning::Off {
-            return Err(AdminError::invalid(format!("{name} keeps no versions: turn versioning on first")));
-        }
-        store(&meta, view.bucket.id, period).await?;
+        let old = Period::of(&find(&self.metadata(), &name).await?.config).unwrap_or(Period::OF_NEW_SPACES);
+        let limit = change.max_bytes.map(|bytes| format!(", {bytes}")).unwrap_or_default();
+        self.set_value(&name, "protection", &format!("{}{limit}", change.days.unwrap_or(old.days))).await?;
         self.protection(name).await
     }
 

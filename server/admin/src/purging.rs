@@ -1,11 +1,7 @@
 //! The setting that reserves permanent deletion in a bucket for administrators.
 
-use crate::{Admin, AdminError, buckets::find, submit};
-use holdfast_meta_raft_machine::{
-    cluster_version::RESTORABLE_DELETES,
-    command::{Command, ConfigChange, Rejection},
-    trash::PURGE_RESERVED,
-};
+use crate::{Admin, AdminError, buckets::find};
+use holdfast_meta_raft_machine::trash::PURGE_RESERVED;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -29,14 +25,7 @@ impl Admin {
         name: String,
         policy: PurgePolicy,
     ) -> Result<PurgePolicy, AdminError> {
-        let meta = self.metadata();
-        if !meta.has_version(RESTORABLE_DELETES).await? {
-            return Err(Rejection::NeedsClusterVersion(RESTORABLE_DELETES).into());
-        }
-        let view = find(&meta, &name).await?;
-        let change =
-            ConfigChange::Document(PURGE_RESERVED.to_owned(), policy.administrators_only.then(String::new));
-        submit(&meta, Command::ConfigureBucket { bucket: view.bucket.id, change }).await?;
+        self.set_value(&name, "purge_reserved", &policy.administrators_only.to_string()).await?;
         Ok(policy)
     }
 }

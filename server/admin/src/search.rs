@@ -1,6 +1,6 @@
 //! The state of the gateways' search indexes, and each bucket's content search.
 
-use crate::{Admin, AdminError, buckets::find, submit};
+use crate::{Admin, AdminError, buckets::find};
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_bucket::BucketView;
 use holdfast_gateway_convert::{Program, Refusal};
@@ -208,15 +208,12 @@ impl Admin {
         name: String,
         change: ContentSearchChange,
     ) -> Result<ContentSearchShown, AdminError> {
-        let meta = self.metadata();
-        require_upgrade(&meta).await?;
-        let enabled = match change.mode {
-            ContentSearchMode::On => Some(true),
-            ContentSearchMode::Off => Some(false),
-            ContentSearchMode::Default => None,
+        let text = match change.mode {
+            ContentSearchMode::On => "on",
+            ContentSearchMode::Off => "off",
+            ContentSearchMode::Default => "default",
         };
-        let command = mode::command(&find(&meta, &name).await?, enabled);
-        submit(&meta, command.map_err(|error| AdminError::invalid(error.to_string()))?).await?;
+        self.set_value(&name, "content_search", text).await?;
         self.content_search(name).await
     }
 }

@@ -574,7 +574,7 @@ impl Admin {
     /// Removes an access key.
     pub async fn delete_key(&self, access: String) -> Result<(), AdminError> {
         let meta = self.metadata();
-        change::delete_key(&meta, &access).await?;
+        change::delete_key(&meta, &access, holdfast_gateway_identity::revocation::revoke_key).await?;
         Ok(())
     }
 

@@ -148,6 +148,8 @@ pub enum FoundCommand {
         /// The copy, or - for standard input
         file: PathBuf,
     },
+    /// List the stored settings, credentials and policies that are damaged or malformed; exits with 1 if there are any
+    CheckSettings,
     /// Lock out a stolen host, data directory or operator identity
     ///
     /// Replaces the certificate authority, the operator identity, and the root, recovery, backup and session keys. Ends all

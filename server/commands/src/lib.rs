@@ -74,6 +74,9 @@ pub fn run() -> u8 {
         Command::Cluster(FoundCommand::CheckRecoveryKey { file }) => with(Ok(()), async |()| {
             Connection::open(target, json)?.audited(&matches).check_recovery_key(&file).await
         }),
+        Command::Cluster(FoundCommand::CheckSettings) => {
+            with(Ok(()), async |()| Connection::open(target, json)?.check_settings().await)
+        }
         Command::Cluster(FoundCommand::RotateKeys { yes, keep }) => {
             with(Ok(()), async |()| operator::rotate_keys(target, json, yes, &keep).await)
         }

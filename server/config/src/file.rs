@@ -21,9 +21,20 @@ const IDENTITY_FILES: [&str; 2] = ["identity.toml", "cluster.toml"];
 #[derive(Default)]
 struct Table<'a> {
     entries: DeTable<'a>,
-    known: Vec<&'static str>,
+    known: Vec<String>,
     /// Where the header of a `[[table]]` is.
     header: Option<usize>,
+    has_error: bool,
+}
+
+impl Table<'_> {
+    fn knows(&self, key: &str) -> bool {
+        self.known.iter().any(|known| known == key)
+    }
+
+    fn similar(&self, key: &str) -> Option<&str> {
+        similar(key, &Vec::from_iter(self.known.iter().map(String::as_str)))
+    }
 }
 
 struct Finding {
@@ -65,6 +76,8 @@ pub struct File<'a> {
     variables: Option<Variables>,
     /// The page that lists the file's keys.
     pub manual: &'static str,
+    /// The positions of the `[[tables]]` that are not read.
+    pub skipped: Vec<usize>,
 }
 
 /// Whether a host was set up in `data`.
@@ -89,8 +102,18 @@ impl<'a> File<'a> {
         let table = Table { entries: entries.into_inner(), ..Table::default() };
         let (nested, findings, broken) = Default::default();
         let manual = "docs/reference/configuration.md";
-        let mut file =
-            Self { name, text, table, nested, findings, broken, existing: false, variables, manual };
+        let mut file = Self {
+            name,
+            text,
+            table,
+            nested,
+            findings,
+            broken,
+            existing: false,
+            variables,
+            manual,
+            skipped: Vec::new(),
+        };
         for error in errors {
             let at = error.span().map_or(0, |span| span.start);
             file.report(Some(at), true, &format!("invalid TOML: {}", error.message()));
@@ -121,9 +144,9 @@ impl<'a> File<'a> {
     }
 
     /// As [`Self::variable`], and makes the key known.
-    pub fn take_variable(&mut self, key: &'static str) -> Option<String> {
+    pub fn take_variable(&mut self, key: &str) -> Option<String> {
         let text = self.variable(key)?.to_owned();
-        self.table.known.push(key);
+        self.table.known.push(key.to_owned());
         Some(text)
     }
 
@@ -142,6 +165,7 @@ impl<'a> File<'a> {
 
     fn report(&mut self, at: Option<usize>, is_error: bool, text: &str) {
         let line = at.map(|at| self.line(at));
+        self.table.has_error |= is_error;
         if line.is_none_or(|line| !self.broken.contains(&line)) {
             self.findings.push(Finding { line, variable: None, text: in_one_line(text), is_error });
         }
@@ -187,14 +211,14 @@ impl<'a> File<'a> {
         }
     }
 
-    fn value(&mut self, key: &'static str) -> Option<Spanned<DeValue<'a>>> {
-        self.table.known.push(key);
+    fn value(&mut self, key: &str) -> Option<Spanned<DeValue<'a>>> {
+        self.table.known.push(key.to_owned());
         self.table.entries.get(key).cloned()
     }
 
     fn typed<T>(
         &mut self,
-        key: &'static str,
+        key: &str,
         expected: &str,
         convert: impl FnOnce(&DeValue<'a>) -> Option<T>,
     ) -> Option<T> {
@@ -207,7 +231,7 @@ impl<'a> File<'a> {
     }
 
     /// A string. Like the other readers, it returns `None` if the key is absent or its value was reported as wrong.
-    pub fn string(&mut self, key: &'static str) -> Option<String> {
+    pub fn string(&mut self, key: &str) -> Option<String> {
         (self.take_variable(key))
             .or_else(|| self.typed(key, "a string in quotes", |value| value.as_str().map(str::to_owned)))
     }
@@ -231,12 +255,18 @@ impl<'a> File<'a> {
     }
 
     /// A string, converted by `parse`.
-    pub fn parsed<T>(
-        &mut self,
-        key: &'static str,
-        parse: impl FnOnce(&str) -> Result<T, String>,
-    ) -> Option<T> {
+    pub fn parsed<T>(&mut self, key: &str, parse: impl FnOnce(&str) -> Result<T, String>) -> Option<T> {
         parse(&self.string(key)?).map_err(|error| self.error(key, &format!("{error} (in `{key}`)"))).ok()
+    }
+
+    /// A string, a boolean or a whole number as text, if `check` accepts it.
+    pub fn scalar(&mut self, key: &str, check: impl FnOnce(&str) -> Result<(), String>) -> Option<String> {
+        let text = self.typed(key, "a string, true, false or a whole number", |value| {
+            let number =
+                value.as_integer().filter(|number| number.radix() == 10).map(|number| number.as_str());
+            value.as_str().or(number).map(str::to_owned).or(value.as_bool().map(|flag| flag.to_string()))
+        })?;
+        check(&text).map_err(|error| self.error(key, &format!("{error} (in `{key}`)"))).ok().map(|()| text)
     }
 
     /// A size, converted by `parse`. A number of bytes needs no quotes.
@@ -293,11 +323,14 @@ impl<'a> File<'a> {
         let tables = self.typed(key, &expected, |value| {
             let table = |item: &Spanned<DeValue<'a>>| {
                 let entries = item.get_ref().as_table()?.clone();
-                Some(Table { entries, known: Vec::new(), header: Some(item.span().start) })
+                Some(Table { entries, header: Some(item.span().start), ..Table::default() })
             };
             value.as_array()?.iter().map(table).collect::<Option<Vec<_>>>()
         });
         for table in tables.unwrap_or_default() {
+            if table.header.is_some_and(|at| self.skipped.contains(&at)) {
+                continue;
+            }
             let outer = std::mem::replace(&mut self.table, table);
             read(self);
             let inner = std::mem::replace(&mut self.table, outer);
@@ -305,9 +338,18 @@ impl<'a> File<'a> {
         }
     }
 
+    /// The positions of the `[[tables]]` with an error. `None` after a syntax error, which can move keys to another table.
+    pub fn invalid_tables(&self) -> Option<Vec<usize>> {
+        let is_invalid = |table: &&Table<'_>| {
+            table.has_error || table.entries.keys().any(|key| !table.knows(key.get_ref()))
+        };
+        let invalid = self.nested.iter().map(|(_, table)| table).filter(is_invalid);
+        self.broken.is_empty().then(|| invalid.filter_map(|table| table.header).collect())
+    }
+
     /// Reports `key`, if the file has it, as an error with its own explanation instead of as unknown.
     pub fn reject(&mut self, key: &'static str, text: &str) {
-        if !self.table.known.contains(&key) && self.has(key) {
+        if !self.table.knows(key) && self.has(key) {
             self.error(key, text);
             self.table.entries.remove(key);
             self.variables.iter_mut().for_each(|variables| drop(variables.remove(key)));
@@ -318,10 +360,10 @@ impl<'a> File<'a> {
         let nested = self.nested.iter().map(|(name, table)| (Some(name), table));
         let mut unknown = Vec::new();
         for (name, table) in nested.chain([(None, &self.table)]) {
-            for key in table.entries.keys().filter(|key| !table.known.contains(&&**key.get_ref())) {
+            for key in table.entries.keys().filter(|key| !table.knows(key.get_ref())) {
                 let (at, key) = (key.span().start, &**key.get_ref());
-                let text = match (name, similar(key, &table.known)) {
-                    (Some(name), _) if self.table.known.contains(&key) => {
+                let text = match (name, table.similar(key)) {
+                    (Some(name), _) if self.table.knows(key) => {
                         format!("`{key}` is not a key of [[{name}]]: move it above the first [[{name}]]")
                     }
                     (_, Some(meant)) => format!("unknown key `{key}`: did you mean `{meant}`?"),
@@ -337,10 +379,9 @@ impl<'a> File<'a> {
     /// A misspelled variable is an error. Others only get a warning, because the environment has many owners.
     fn report_unknown_variables(&mut self) {
         let keys = self.variables.iter().flat_map(Variables::keys);
-        let unknown: Vec<String> =
-            keys.filter(|key| !self.table.known.contains(&key.as_str())).cloned().collect();
+        let unknown: Vec<String> = keys.filter(|key| !self.table.knows(key)).cloned().collect();
         for key in unknown {
-            match similar(&key, &self.table.known).map(environment::name_of) {
+            match self.table.similar(&key).map(environment::name_of) {
                 Some(meant) => self.error(&key, &format!("unknown variable: did you mean {meant}?")),
                 None => self.warn(&key, "this variable is not a setting of the server"),
             }

@@ -2,6 +2,7 @@
 
 mod members;
 mod restrictions;
+mod settings;
 
 pub use members::{Group, Iam, IamGroup, IamUser};
 pub use restrictions::Limit;
@@ -15,6 +16,7 @@ use holdfast_gateway_identity::{
     change::{Pair, check_name, check_policy},
     discovery::Discovery,
     link_policy::LinkPolicyChange,
+    teams::TeamRole,
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -65,14 +67,29 @@ pub struct Bucket {
     pub quota: Option<Quota>,
     pub quota_objects: Option<Quota>,
     pub links: LinkPolicyChange,
+    /// The other declared settings by name, as the operator wrote them.
+    pub settings: BTreeMap<String, String>,
+    /// All users and groups that have a role in a team space.
+    pub roles: BTreeMap<TeamRole, BTreeSet<String>>,
 }
 
 /// The state file that a host applies at start, as it was read with the configuration.
 #[derive(Clone)]
 pub struct StateFile {
     pub path: PathBuf,
-    /// The state, or the errors in the file.
-    pub state: Result<Arc<State>, Vec<String>>,
+    /// The entries without an error.
+    pub state: Arc<State>,
+    pub errors: Vec<String>,
+}
+
+impl StateFile {
+    pub fn read(path: PathBuf) -> Self {
+        let (state, errors) = match read(&path) {
+            Ok((name, text)) => State::valid_part(&name, &text, path.parent().unwrap_or(Path::new(""))),
+            Err(error) => (State::default(), error.0),
+        };
+        Self { path, state: Arc::new(state), errors }
+    }
 }
 
 /// Leaves out the state, which holds secrets.
@@ -109,6 +126,7 @@ impl State {
             if let Some(text) = bucket.policy.as_ref().filter(|text| !text.is_empty()) {
                 policy::parse_new(text, name).map_err(|error| format!("bucket {name}: {error}"))?;
             }
+            settings::validate(bucket).map_err(|error| format!("bucket {name}: {error}"))?;
             if bucket.object_lock == Some(true) && bucket.versioning == Some(false) {
                 return Err(format!("bucket {name}: `object_lock` needs versioning"));
             }
@@ -126,6 +144,27 @@ impl State {
     /// Relative paths start at `dir`.
     fn from_text(name: &str, text: &str, dir: &Path) -> Result<Self, ConfigError> {
         let mut file = File::new(name, text);
+        let state = Self::read_tables(&mut file, dir);
+        Ok(file.finish(state)?.logged())
+    }
+
+    /// The entries without an error, and the errors. An entry counts whole or not at all, so that a misspelled
+    /// `policies` creates no unrestricted user.
+    fn valid_part(name: &str, text: &str, dir: &Path) -> (Self, Vec<String>) {
+        let mut file = File::new(name, text);
+        let state = Self::read_tables(&mut file, dir);
+        match (file.invalid_tables(), file.finish(state)) {
+            (_, Ok(checked)) => (checked.logged(), Vec::new()),
+            (None, Err(errors)) => (Self::default(), errors.0),
+            (Some(invalid), Err(errors)) => {
+                let mut file = File::new(name, text);
+                file.skipped = invalid;
+                (Self::read_tables(&mut file, dir), errors.0)
+            }
+        }
+    }
+
+    fn read_tables(file: &mut File<'_>, dir: &Path) -> Self {
         file.manual = "docs/operations/declared-state.md";
         let mut state = Self::default();
         file.tables("policy", |table| {
@@ -180,20 +219,23 @@ impl State {
                 quota: table.size("quota", quota),
                 quota_objects: table.size("quota_objects", object_quota),
                 links: restrictions::link_policy(table),
+                settings: settings::read(table, dir),
+                roles: settings::roles(table),
             };
             if bucket.object_lock == Some(true) && bucket.versioning == Some(false) {
                 table.error("versioning", "`object_lock` needs versioning");
             }
             state.buckets.extend(name.zip(Some(bucket)));
         });
-        members::read(&mut file, dir, &mut state);
+        members::read(file, dir, &mut state);
         state.discovery = file.parsed("discovery", discovery);
-        state.links = restrictions::link_policy(&mut file);
-        state.limits = restrictions::limits(&mut file);
+        state.links = restrictions::link_policy(file);
+        state.limits = restrictions::limits(file);
         if let Err(error) = restrictions::check_limits(&state.limits) {
             file.error("limit", &error);
+            state.limits.clear();
         }
-        Ok(file.finish(state)?.logged())
+        state
     }
 }
 
@@ -237,10 +279,10 @@ impl File<'_> {
         })
     }
 
-    /// A JSON document that is given inline or in a file.
+    /// A document that is given inline or in a file.
     fn document(
         &mut self,
-        [inline, file]: [&'static str; 2],
+        [inline, file]: [&str; 2],
         dir: &Path,
         check: impl Fn(&str) -> Result<(), String>,
     ) -> Option<String> {

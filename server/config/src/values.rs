@@ -1,14 +1,9 @@
 //! Checks of values that single hosts and cluster hosts share.
 
-use super::{
-    GRACE_MAX, SCRUB_PERIOD, duration,
-    file::File,
-    state::{State, StateFile},
-};
+use super::{GRACE_MAX, SCRUB_PERIOD, duration, file::File, state::StateFile};
 use std::{
     net::{IpAddr, SocketAddr},
     path::PathBuf,
-    sync::Arc,
     time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
@@ -164,12 +159,9 @@ impl File<'_> {
 
     /// The state file that is applied at start. An error in it does not keep an existing host from starting.
     pub fn state_file(&mut self) -> Option<StateFile> {
-        let path = self.path("apply")?;
-        let state = State::from_file(&path).map(Arc::new).map_err(|error| error.0);
-        for error in state.as_ref().err().into_iter().flatten() {
-            self.error_if_new("apply", error);
-        }
-        Some(StateFile { path, state })
+        let file = StateFile::read(self.path("apply")?);
+        file.errors.iter().for_each(|error| self.error_if_new("apply", error));
+        Some(file)
     }
 
     /// Reports listeners that would need the same port. `None` is a listener that is off.

@@ -25,6 +25,7 @@ pub mod model;
 pub mod partitions;
 pub mod quorum;
 mod search;
+mod settings;
 #[cfg(test)]
 pub(crate) mod tests;
 pub mod tolerance;
@@ -148,6 +149,9 @@ codes! {
     DeliveryBehind "delivery_behind" Warning,
     MailFailing "mail_failing" Warning,
     SearchFailing "search_failing" Warning,
+    SettingsDamaged "settings_damaged" Warning,
+    PolicyMalformed "policy_malformed" Warning,
+    StateFileNotApplied "state_file_not_applied" Warning,
     CollectionStopped "collection_stopped" Warning,
     AcmeFailing "acme_failing" Warning,
     AcmePending "acme_pending" Warning,
@@ -252,6 +256,9 @@ impl Reason {
                 | Code::DeliveryBehind
                 | Code::MailFailing
                 | Code::SearchFailing
+                | Code::SettingsDamaged
+                | Code::PolicyMalformed
+                | Code::StateFileNotApplied
                 | Code::AcmeOverdue
                 | Code::AcmeFailing
                 | Code::AcmePending
@@ -333,6 +340,7 @@ pub fn assess(facts: &Facts) -> Health {
     reasons.extend(delivery::gaps(facts));
     reasons.extend(mail::check(&live));
     reasons.extend(search::check(&live));
+    reasons.extend(settings::check(&live));
     reasons.extend(acme::check(facts, &live));
     reasons.extend(backup::check(facts, &live));
     Health::of(reasons)

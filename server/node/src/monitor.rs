@@ -7,6 +7,7 @@ mod key_service;
 mod mail;
 mod metrics;
 mod search;
+mod settings;
 
 use crate::system::SystemError;
 use arc_swap::{ArcSwap, ArcSwapOption};

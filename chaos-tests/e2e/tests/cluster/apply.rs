@@ -170,3 +170,187 @@ fn a_key_that_a_sign_out_ended_returns_only_with_a_new_secret() {
     assert_eq!(keys_after_apply("the-stolen-secret"), [false; 2]);
     assert_eq!(keys_after_apply("a-fresh-new-secret"), [true; 2]);
 }
+
+#[test]
+fn every_setting_and_the_roles_of_a_team_can_be_declared_and_removed() {
+    let dir = tempfile::tempdir().unwrap();
+    let server = started(dir.path());
+    server.order(&["webhook", "create", "hook", "http://127.0.0.1:1/"]);
+    server.order(&[
+        "remote",
+        "create",
+        "far",
+        "--url",
+        "http://127.0.0.1:1",
+        "--access-key",
+        "key",
+        "--secret-key",
+        "a-secret-key",
+    ]);
+    let documents = [
+        (
+            "public_access_block",
+            "<PublicAccessBlockConfiguration><BlockPublicPolicy>true</BlockPublicPolicy></PublicAccessBlockConfiguration>",
+        ),
+        (
+            "ownership",
+            "<OwnershipControls><Rule><ObjectOwnership>ObjectWriter</ObjectOwnership></Rule></OwnershipControls>",
+        ),
+        (
+            "default_retention",
+            "<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled><Rule><DefaultRetention>\
+             <Mode>GOVERNANCE</Mode><Days>1</Days></DefaultRetention></Rule></ObjectLockConfiguration>",
+        ),
+        (
+            "encryption",
+            "<ServerSideEncryptionConfiguration><Rule><ApplyServerSideEncryptionByDefault><SSEAlgorithm>AES256</SSEAlgorithm>\
+             </ApplyServerSideEncryptionByDefault></Rule></ServerSideEncryptionConfiguration>",
+        ),
+        (
+            "lifecycle",
+            "<LifecycleConfiguration>\n <Rule><Status>Enabled</Status><Filter/><Expiration><Days>9</Days></Expiration></Rule>\n</LifecycleConfiguration>",
+        ),
+        (
+            "replication",
+            "<ReplicationConfiguration><Role/><Rule><Status>Enabled</Status><Prefix/><Destination>\
+             <Bucket>arn:aws:s3:far::copy</Bucket></Destination></Rule></ReplicationConfiguration>",
+        ),
+        (
+            "notification",
+            "<NotificationConfiguration><QueueConfiguration><Queue>arn:aws:sqs:us-east-1:000000000000:hook</Queue><Event>s3:ObjectCreated:*</Event>\
+             </QueueConfiguration></NotificationConfiguration>",
+        ),
+        (
+            "logging",
+            "<BucketLoggingStatus><LoggingEnabled><TargetBucket>logs</TargetBucket><TargetPrefix>a/</TargetPrefix></LoggingEnabled></BucketLoggingStatus>",
+        ),
+        (
+            "cors",
+            "<CORSConfiguration><CORSRule><AllowedOrigin>*</AllowedOrigin><AllowedMethod>GET</AllowedMethod></CORSRule></CORSConfiguration>",
+        ),
+        (
+            "website",
+            "<WebsiteConfiguration><IndexDocument><Suffix>index.html</Suffix></IndexDocument></WebsiteConfiguration>",
+        ),
+        (
+            "tagging",
+            "<Tagging><TagSet><Tag><Key>z</Key><Value>1</Value></Tag><Tag><Key>a</Key><Value/></Tag></TagSet></Tagging>",
+        ),
+    ];
+    let run = |text: &str| {
+        let (succeeded, output) = apply(&server, dir.path(), text, &[]);
+        assert!(succeeded, "{output}");
+        assert_eq!(apply(&server, dir.path(), text, &[]).1.lines().next(), Some("Nothing to change."));
+    };
+    let mut state = "[[bucket]]\nname = 'logs'\npolicy = '{\"Statement\": {\"Effect\": \"Allow\", \"Principal\": \
+        {\"Service\": \"logging.s3.amazonaws.com\"}, \"Action\": \"s3:PutObject\", \"Resource\": \"arn:aws:s3:::logs/*\"}}'\n\
+        [[bucket]]\nname = 'project'\nversioning = true\nprotection = '90d, 2TB'\npurge_reserved = true\n\
+        content_search = false\nminio_defaults = true\ndisplay_name = 'The Project'\nconflicts = 'manual'\n"
+        .to_owned();
+    for (name, document) in documents {
+        fs::write(dir.path().join(name), document).unwrap();
+        state += &format!("{name}_file = '{name}'\n");
+    }
+    run(&state);
+    let shown = server.order(&["bucket", "show", "project"]);
+    let values = [
+        "protection: 90d, 2000000000000B",
+        "purge_reserved: true",
+        "content_search: false",
+        "display_name: The Project",
+    ];
+    assert!(values.iter().all(|line| shown.contains(line)), "{shown}");
+    assert!(documents.iter().all(|(name, _)| shown.contains(&format!("\n{name}: <"))), "{shown}");
+    assert!(server.client().request("GET", "/project", &[("encryption", "")], b"").text().contains("AES256"));
+    server.order(&["cluster", "check-settings"]);
+    run(&documents
+        .iter()
+        .fold("[[bucket]]\nname = 'project'\n".to_owned(), |text, (name, _)| text + name + " = ''\n"));
+    assert!(!server.order(&["bucket", "show", "project"]).contains("Rule"));
+
+    let team = "[[user]]\nname = 'ann'\n[[user]]\nname = 'bob'\n[[group]]\nname = 'design'\n[[bucket]]\nname = 'team'\nowner = 'group:design'\n";
+    for (roles, expected) in [
+        (
+            "managers = ['ann']\nviewers = ['bob', 'group:design']",
+            ["set-member bucket team (manager ann)", "(viewer group:design)"],
+        ),
+        ("viewers = []\neditors = ['ann']", ["(editor ann)", "(remove bob)"]),
+    ] {
+        let planned = apply(&server, dir.path(), &format!("{team}{roles}"), &["--dry-run"]).1;
+        assert!(expected.iter().all(|part| planned.contains(part)), "{planned}");
+        run(&format!("{team}{roles}"));
+    }
+}
+
+#[test]
+fn at_a_start_a_deleted_key_stays_deleted_and_a_bad_entry_is_only_a_warning() {
+    let dir = tempfile::tempdir().unwrap();
+    let (data, file) = (dir.path().join("data"), dir.path().join("state.toml"));
+    let key = |user: &str| {
+        format!("[[key]]\nuser = '{user}'\naccess_key = '{user}-key'\nsecret_key_file = '{user}'\n")
+    };
+    let people = "[[user]]\nname = 'shop'\n[[user]]\nname = 'leaked'\n[[user]]\nname = 'leaver'\n";
+    let first = [people, &key("shop"), &key("leaked"), &key("leaver")].concat();
+    for user in ["shop", "leaked", "leaver", "typo"] {
+        fs::write(dir.path().join(user), "the-first-secret").unwrap();
+    }
+    let start = |text: &str| {
+        fs::write(&file, text).unwrap();
+        let mut command = std::process::Command::new(crate::common::holdfast());
+        command.arg("server").envs(crate::common::resource_settings());
+        command
+            .env("HOLDFAST_ACCESS_KEY", crate::common::ACCESS_KEY)
+            .env("HOLDFAST_SECRET_KEY", crate::common::SECRET_KEY);
+        command.env("HOLDFAST_APPLY", &file).env("HOLDFAST_DATA", &data);
+        command
+            .envs(["S3", "METRICS", "SYNC", "WEB"].map(|port| (format!("HOLDFAST_{port}"), "127.0.0.1:0")));
+        Server::spawn(command, &data)
+    };
+    let works = |server: &Server, user: &str, secret: &str| {
+        Client::with_keys(&server.s3, &format!("{user}-key"), secret).request("GET", "/", &[], b"").status
+            == 200
+    };
+    let server = start(&format!("{first}[[group]]\nname = 'staff'\nmembers = ['leaver', 'leaked']\n"));
+    assert!(works(&server, "leaked", "the-first-secret"));
+    server.order(&["key", "delete", "leaked-key"]);
+    server.order(&["user", "delete", "leaver"]);
+    server.stop();
+
+    fs::write(dir.path().join("shop"), "the-second-secret").unwrap();
+    let more = "[[group]]\nname = 'staff'\nmembers = ['leaver', 'shop']\n[[user]]\nname = 'typo'\npolices = ['none']\n\
+        [[bucket]]\nname = 'refused'\ncors = '<CORSConfiguration><CORSRule><AllowedOrigin>*</AllowedOrigin>\
+        <AllowedMethod>FETCH</AllowedMethod></CORSRule></CORSConfiguration>'\n[[bucket]]\nname = 'zoo'\n";
+    let server = start(&[&first, more, &key("typo")].concat());
+    assert!(works(&server, "shop", "the-second-secret"));
+    assert!(["shop", "leaked", "leaver", "typo"].iter().all(|user| !works(
+        &server,
+        user,
+        "the-first-secret"
+    )));
+    let members = server.order(&["group", "members", "staff"]);
+    assert!(members.contains("shop") && !members.contains("leaked"), "{members}");
+    server.order(&["bucket", "show", "zoo"]);
+    let warning = crate::common::backup::until_reported(&server, "state_file_not_applied");
+    assert!(warning.contains("did you mean `policies`?") && warning.contains("more)"), "{warning}");
+}
+
+#[test]
+fn every_way_in_refuses_a_deny_that_could_never_match() {
+    let dir = tempfile::tempdir().unwrap();
+    let (server, file) = (started(dir.path()), dir.path().join("policy.json"));
+    for resource in ["box/Salaries/*", "s3://box/Salaries/*", "arn:aws:s3::box/Salaries/*"] {
+        let policy =
+            format!(r#"{{"Statement":{{"Effect":"Deny","Action":"s3:*","Resource":"{resource}"}}}}"#);
+        fs::write(&file, &policy).unwrap();
+        let form = form_urlencoded::Serializer::new("Action=CreatePolicy&PolicyName=p".to_owned())
+            .append_pair("PolicyDocument", &policy)
+            .finish();
+        let refusals = [
+            operate(&server.data, &["policy", "put", "p", file.to_str().expect("UTF-8")]).1,
+            apply(&server, dir.path(), &format!("[[policy]]\nname = 'p'\ndocument = '{policy}'"), &[]).1,
+            apply(&server, dir.path(), &format!("[[iam_policy]]\nname = 'p'\ndocument = '{policy}'"), &[]).1,
+            server.client().query("iam", &form).text(),
+        ];
+        assert!(refusals.iter().all(|text| text.contains("must be in ARN format")), "{refusals:?}");
+    }
+}

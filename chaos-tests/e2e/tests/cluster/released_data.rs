@@ -139,6 +139,8 @@ release!(version_29, 29);
 fn check_single(fixture: &Fixture) {
     let sync = common::free_address();
     let server = fixture.start_single(&sync);
+    // It fails for a setting or a record that is not declared.
+    server.order(&["cluster", "check-settings"]);
     fixture.check_listings(&server.s3);
     fixture.check_contents(&server.s3);
     fixture.check_access(&server.s3);
@@ -178,6 +180,7 @@ fn check_cluster(version: u32) {
     let fixture = Fixture::unpack(version, "cluster");
     let mut cluster = fixture.start_cluster();
     assert_eq!(cluster.gateways.len(), 3);
+    cluster.order(&["cluster", "check-settings"]);
     for s3 in &cluster.gateways {
         fixture.check_listings(s3);
         fixture.check_contents(s3);

@@ -307,3 +307,43 @@ fn a_stream_of_identity_changes_does_not_starve_the_other_hosts() {
     });
     assert_eq!(statuses, [200; 16]);
 }
+
+#[test]
+fn a_restore_to_an_earlier_time_repeats_or_lists_the_later_settings() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let (server, target) = (Server::start(&dir.path().join("data"), &DISKS), dir.path().join("target"));
+    backup::enable(&server, &target, &[]);
+    order(&server, "bucket create box --space");
+    backup::wait(&server);
+    let then = backup::now(&server);
+    order(&server, "purge-policy box --administrators-only true");
+    order(&server, "protection set box --days 90");
+    let put = |name: &str, xml: &str| {
+        assert_eq!(server.client().request("PUT", "/box", &[(name, "")], xml.as_bytes()).status, 200)
+    };
+    put(
+        "encryption",
+        "<ServerSideEncryptionConfiguration><Rule><ApplyServerSideEncryptionByDefault><SSEAlgorithm>AES256</SSEAlgorithm>\
+         </ApplyServerSideEncryptionByDefault></Rule></ServerSideEncryptionConfiguration>",
+    );
+    put(
+        "object-lock",
+        "<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled></ObjectLockConfiguration>",
+    );
+    assert_eq!(server.client().request("DELETE", "/box", &[("lifecycle", "")], b"").status, 204);
+    backup::wait(&server);
+    let offsite = Offsite::of(&server, target);
+    server.kill();
+
+    let said = offsite.recover(&dir.path().join("restored"), &["--force", "--at", &then]);
+    let restored = Server::start(&dir.path().join("restored"), &DISKS);
+    assert_eq!(order(&restored, "purge-policy box")[0]["administrators_only"], true, "{said}");
+    assert_eq!(order(&restored, "protection list")[0]["days"], 90, "{said}");
+    restored.client().put("/box/new", b"text");
+    let head = restored.client().request("HEAD", "/box/new", &[], b"");
+    assert_eq!(head.headers["x-amz-server-side-encryption"], "AES256");
+    for listed in ["bucket box had Object Lock turned on", "the setting lifecycle of bucket box was changed"]
+    {
+        assert!(said.contains(listed), "{said}");
+    }
+}

@@ -204,26 +204,9 @@ pub fn check_policy(text: &str) -> Result<(), Refusal> {
     if text.len() > POLICY_BYTES_MAX {
         return Err(Refusal::limit(format!("A policy must have at most {POLICY_BYTES_MAX} bytes")));
     }
-    let policy = Policy::of_identity(text).and_then(|policy| policy.check_ids().map(|()| policy));
-    let policy = policy.map_err(|wrong| Refusal::malformed_policy(wrong.to_string()))?;
-    // What is mistyped would never match, and a denial be void.
-    if !policy.actions().all(|action| action == "*" || action.split(':').count() == 2) {
-        return Err(Refusal::malformed_policy("Actions/Condition can contain only one colon."));
-    }
-    policy.check_action_names().map_err(|wrong| Refusal::malformed_policy(wrong.to_string()))?;
-    let is_arn = |resource: &str| {
-        let mut parts = resource.split(':');
-        let is_of_aws = |partition: &str| partition == "*" || partition.starts_with("aws");
-        let is_of_aws = parts.next() == Some("arn") && parts.next().is_some_and(is_of_aws);
-        // A star may stand for several parts.
-        is_of_aws && (parts.count() >= 4 || resource.ends_with('*'))
-    };
-    match policy.resources().find(|resource| *resource != "*" && !is_arn(resource)) {
-        Some(resource) => {
-            Err(Refusal::malformed_policy(format!("Resource {resource} must be in ARN format or \"*\".")))
-        }
-        None => Ok(()),
-    }
+    // Only IAM restricts the names of statements.
+    let checked = Policy::new_of_identity(text).and_then(|policy| policy.check_ids());
+    checked.map_err(|wrong| Refusal::malformed_policy(wrong.to_string()))
 }
 
 /// What the action is about, as policies name it: what it reads to be carried out, and nothing else that the form says.

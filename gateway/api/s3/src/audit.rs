@@ -1,19 +1,11 @@
 //! Records changes of access rules in the audit log: policies, ACLs, public access blocks and ownership.
 
 use super::{S3Door, access::Scene, documents, error};
-use holdfast_gateway_bucket::{acl::ACL, policy};
+use holdfast_gateway_bucket::{kinds, policy};
 use holdfast_gateway_identity::{PrincipalKind, Who};
 use holdfast_meta_raft_machine::records::AuditClass;
 use holdfast_meta_raft_server::audit_log::{Action, is_in_action};
 use s3s::{S3Error, S3Result};
-
-/// The documents that control access to a bucket, and the nouns of their S3 operations.
-const AUDITED: [(&str, &str); 4] = [
-    ("policy", "BucketPolicy"),
-    (ACL, "BucketAcl"),
-    ("public-access-block", "PublicAccessBlock"),
-    ("ownership", "BucketOwnershipControls"),
-];
 
 /// The caller's `operation` on the request's bucket.
 pub fn action(scene: &Scene, operation: &str) -> S3Result<Action> {
@@ -47,7 +39,7 @@ fn action_on(scene: &Scene, operation: &str, bucket: &str) -> Action {
 /// [`documents::set`], with an entry in the audit log if the document controls access.
 pub async fn set_document(door: &S3Door, scene: &Scene, name: &str, text: Option<String>) -> S3Result<()> {
     let bucket = scene.bucket()?;
-    let noun = AUDITED.into_iter().find_map(|(audited, noun)| (audited == name).then_some(noun));
+    let noun = kinds::of_key(name).and_then(|kind| kind.audited_as);
     // The admin API has its own entry. Tools that set the same document again and again make none.
     let is_new = !is_in_action() && bucket.config.documents.get(name) != text.as_ref();
     let Some(noun) = noun.filter(|_| is_new) else { return documents::set(door, bucket, name, text).await };

@@ -36,8 +36,7 @@ use holdfast_gateway_pipeline::{
     upload::{Incoming, Ingested},
 };
 use holdfast_meta_raft_machine::{
-    ask::{LookedUp, OwnedUploadsAfter, PartsOf, UploadOf, UploadShown, UploadWith, UploadsShown},
-    cluster_version,
+    ask::{LookedUp, OwnedUploadsAfter, PartsOf, UploadShown, UploadWith, UploadsShown},
     command::{Command, Condition, NamedPart, NewContent, Outcome, Precondition, Rejection},
     records::{Bucket, Checksum, Etag, Extra, INITIATOR, Part, Upload},
 };
@@ -73,15 +72,7 @@ pub async fn find(
 ) -> S3Result<(UploadId, Upload, Extra)> {
     let id = parse_upload_id(id)?;
     let key = key.as_bytes().to_vec();
-    let found = match door.engine.meta().ask(UploadWith { bucket: bucket.id, key: key.clone(), id }).await {
-        // A member of a version before, where nothing is encrypted and all is the system's owner's. What is refused for
-        // another reason must not become a plain part of an encrypted upload.
-        Err(MetaError::Refused(_)) if door.is_before(cluster_version::ENCRYPTION).await? => {
-            let upload = door.ask(UploadOf { bucket: bucket.id, key, id }).await?;
-            upload.map(|upload| (upload, Extra::default()))
-        }
-        other => other.map_err(|failed| error::engine(failed.into()))?,
-    };
+    let found = door.ask(UploadWith { bucket: bucket.id, key, id }).await?;
     let found = found.map(|(upload, extra)| (id, upload, extra));
     found.ok_or_else(|| error::rejection(&Rejection::NoSuchUpload))
 }

@@ -12,7 +12,7 @@ use holdfast_gateway_bucket::{
 use holdfast_gateway_identity::{Who, targets::Webhook};
 use holdfast_meta_raft_machine::{
     ask::{HeaderNow, UsageOf},
-    command::{Command, FORGETS_SINCE, FORGOTTEN},
+    command::{Command, FORGOTTEN},
     records::NOTIFICATION,
 };
 use s3s::{
@@ -159,7 +159,7 @@ pub async fn put_bucket_notification_configuration(
     let text = if wanted.is_empty() { None } else { Some(to_xml(&config)?) };
     set(door, bucket, NOTIFICATION, text).await?;
     let mut gone: Vec<&Subscription> = known.iter().filter(|known| !has(&wanted, known)).collect();
-    if !gone.is_empty() && !door.is_before(FORGETS_SINCE).await? {
+    if !gone.is_empty() {
         // Somebody else may have written it again meanwhile.
         let (now, _) = door.look(&bucket.bucket.name, None).await?;
         let now = now.map(|bucket| subscriptions(&bucket.config)).unwrap_or_default();

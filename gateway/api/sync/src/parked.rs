@@ -78,8 +78,7 @@ impl SyncDoor {
         loop {
             tokio::time::sleep(pause).await;
             let all = self.sent.all_in(partition);
-            if all.is_empty() || self.gateway().is_before(Command::KEEP_SEGMENTS_SINCE).await.unwrap_or(true)
-            {
+            if all.is_empty() {
                 continue;
             }
             for sent in all {

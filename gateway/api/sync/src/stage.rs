@@ -146,13 +146,6 @@ impl Session {
     async fn staging(&self, space: &str) -> Result<(At, Writing), Refused> {
         let at = self.at(space).await?;
         at.require_write_access()?;
-        if self.door.gateway().is_before(Command::KEEP_SEGMENTS_SINCE).await? {
-            refuse(
-                Code::Invalid,
-                "the cluster is being upgraded: files this large can be uploaded after all hosts \
-                 are upgraded",
-            )?;
-        }
         let sent = self.door.sent.by(&at.who, at.bucket());
         let is_full = || sent.staged.waiting().len() > 2 * SEGMENTS_MAX;
         if is_full() {

@@ -140,6 +140,11 @@ async fn commit(meta: &Meta, before: &Identities, mut after: Records) -> Result<
     if changes.is_empty() {
         return Ok(true);
     }
+    let is_undeclared =
+        |(name, text): &&(String, Option<String>)| text.is_some() && crate::kinds::of_record(name).is_none();
+    if let Some((name, _)) = changes.iter().find(is_undeclared) {
+        return invalid(format!("this release does not know records like {name:?}"));
+    }
     let size = |(key, text): &(String, Option<String>)| key.len() + text.as_ref().map_or(0, String::len);
     if changes.iter().map(size).sum::<usize>() > CHANGE_BYTES_MAX
         || (after.bytes() > OLD_BYTES_MAX && !meta.has_version(IDENTITY_LOG).await?)
@@ -393,15 +398,23 @@ pub async fn set_key_disabled(meta: &Meta, access: &str, disabled: bool) -> Resu
     .await
 }
 
-/// Removes a user's access key, or a root key that was replaced.
+/// Removes a user's access key with `remove`, or a root key that was replaced.
 ///
 /// # Errors
 /// See [`create_user`].
-pub async fn delete_key(meta: &Meta, access: &str) -> Result<(), IdentityError> {
-    let remove = |records: &mut Records| Ok::<_, IdentityError>(records.remove(&format!("key/{access}")));
-    match change(meta, remove).await? {
-        Some(_) => Ok(()),
-        None => root_key::delete(meta, access).await,
+pub async fn delete_key(
+    meta: &Meta,
+    access: &str,
+    remove: fn(&mut Records, &str),
+) -> Result<(), IdentityError> {
+    let edit = |records: &mut Records| {
+        let existed = records.contains_key(&format!("key/{access}"));
+        remove(records, access);
+        Ok::<_, IdentityError>(existed)
+    };
+    match change(meta, edit).await? {
+        true => Ok(()),
+        false => root_key::delete(meta, access).await,
     }
 }
 

@@ -13,7 +13,7 @@ use utoipa::ToSchema;
 pub const RECORD: &str = "discovery";
 
 /// Which people and groups are suggested to a user.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Discovery {
     /// All users and groups.

@@ -17,7 +17,7 @@ pub(crate) const PREFIX: &str = "download-key/";
 const ACCESS_PREFIX: &str = "HF0";
 
 #[derive(Serialize, Deserialize)]
-struct DownloadKey {
+pub(crate) struct DownloadKey {
     issuer: String,
     secret: String,
     /// When the last of its links expires.

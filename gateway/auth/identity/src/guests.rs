@@ -20,9 +20,11 @@ pub struct Guest {
     /// This user can change the end date, as administrators can.
     pub invited_by: String,
     /// When all of the guest's access ends.
+    #[schema(required)]
     pub until_ms: Option<u64>,
     /// The end date that an administrator has set. The inviter cannot give a later one.
     #[serde(default)]
+    #[schema(required)]
     pub latest_ms: Option<u64>,
 }
 

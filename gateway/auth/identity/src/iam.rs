@@ -242,6 +242,8 @@ pub struct Account {
     users: Map<Arc<Principal>>,
     /// By name in lower case.
     groups: Map<Group>,
+    /// The groups that cannot be read. Any user may be a member, and be denied something there, so all are denied everything.
+    damaged_groups: Map<()>,
     /// `USER/GROUP`, with the group's name in lower case.
     memberships: Map<()>,
     /// `PARENT/SERVICE_ACCOUNT`, in lower case.
@@ -300,7 +302,12 @@ impl Account {
         match kind {
             "user" => self.index_user(records, name),
             "group" => {
-                for user in self.index_group(records, name) {
+                let was_intact = self.damaged_groups.is_empty();
+                let mut users = self.index_group(records, name);
+                if was_intact != self.damaged_groups.is_empty() {
+                    users = self.users.keys().cloned().collect();
+                }
+                for user in users {
                     self.index_user(records, &user.to_ascii_lowercase());
                 }
             }
@@ -377,6 +384,11 @@ impl Account {
     fn principal_of(&self, entity: Entity) -> Option<Principal> {
         let mut policies = self.policies_of(&entity);
         policies.extend(self.groups_of(&entity.name).flat_map(|group| group.policies.iter().cloned()));
+        policies.extend(
+            self.damaged_groups
+                .keys()
+                .map(|name| Read::default().named(format_args!("damaged group {name}"))),
+        );
         let mut limits = self.limits_of(&entity);
         limits.extend(entity.minio.iter().flat_map(MinioUser::limits));
         let mut own_arn = arn(&self.number, Kind::User, &entity.path, &entity.name);
@@ -415,6 +427,11 @@ impl Account {
     fn index_group(&mut self, records: &Records, name: &str) -> Vec<String> {
         let old = self.groups.get(name).map(|group| group.entity.clone());
         let new = self.entity(records, Kind::Group, name);
+        if new.is_none() && records.contains_key(&record_key(&self.number, Kind::Group, name)) {
+            self.damaged_groups.insert_mut(name.to_owned(), ());
+        } else {
+            self.damaged_groups.remove_mut(name);
+        }
         let [before, after] =
             [&old, &new].map(|group| group.as_ref().map(|group| group.members.clone()).unwrap_or_default());
         for user in before.difference(&after) {

@@ -14,7 +14,7 @@ use std::sync::Arc;
 use utoipa::ToSchema;
 
 /// The record that holds the cluster's [`Wrapper`] for new key versions.
-const WRAPPER_RECORD: &str = "key-service/wrapper";
+pub(crate) const WRAPPER_RECORD: &str = "key-service/wrapper";
 
 /// The key ID under which a key service is tested. No key has it.
 pub(crate) const PROBE_KEY: &str = "holdfast/probe";

@@ -34,6 +34,7 @@ pub mod iam_admin;
 mod identities;
 pub mod invitations;
 pub mod keyring;
+pub mod kinds;
 pub mod kms;
 pub mod link_policy;
 pub mod logins;

@@ -8,7 +8,7 @@ pub mod compromise;
 pub mod later;
 
 use crate::{
-    Identities, IdentityError, Records, User,
+    Identities, IdentityError, Key, OWNER_ACCOUNT, Records, User,
     administrators::{self, AdminRole},
     change::{change, read},
     download_keys, invitations,
@@ -51,14 +51,31 @@ fn revoked_key_record(access: &str, secret: &str) -> String {
 }
 
 /// Deletes an access key whose secret may be stolen, and remembers that.
-pub(crate) fn revoke_key(records: &mut Records, access: &str) {
+pub fn revoke_key(records: &mut Records, access: &str) {
     if let Some(key) = records.access_key(access) {
         records.insert(revoked_key_record(access, &key.secret), String::new());
     }
     records.remove(&format!("key/{access}"));
 }
 
-/// Whether a sign-out has ended this key pair. Nothing may then create it again automatically.
+/// Deletes an access key at its account's request. A key that the account did not make itself may be in a state file, so it
+/// is remembered. The others are not, because a user could fill the metadata by creating and deleting keys.
+pub fn delete_own_key(records: &mut Records, access: &str) {
+    let is_self_made = |key: Key| {
+        let is_of_other_account =
+            key.user.split_once(':').is_some_and(|(account, _)| account != OWNER_ACCOUNT);
+        is_of_other_account
+            || key.issuer.is_some_and(|by| {
+                by.starts_with("iam:") || by.starts_with("arn:") || by == issuer_of(&key.user)
+            })
+    };
+    match records.access_key(access).is_some_and(is_self_made) {
+        true => drop(records.remove(&format!("key/{access}"))),
+        false => revoke_key(records, access),
+    }
+}
+
+/// Whether this key pair was deleted or ended by a sign-out. Nothing may then create it again automatically.
 pub fn is_key_revoked(records: &Records, access: &str, secret: &str) -> bool {
     records.contains_key(&revoked_key_record(access, secret))
 }

@@ -15,7 +15,7 @@ const STEP_MS: u64 = 30_000;
 const RECOVERY_CODES: usize = 10;
 
 #[derive(Serialize, Deserialize)]
-struct Totp {
+pub(crate) struct Totp {
     /// 160 bits in base 32.
     secret: String,
     /// False until the user has entered a first code.

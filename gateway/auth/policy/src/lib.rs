@@ -11,6 +11,7 @@ mod locate;
 mod once;
 mod parse;
 mod pattern;
+mod resources;
 mod wildcards;
 
 pub use locate::check_identity_document;
@@ -168,11 +169,6 @@ impl Policy {
     /// The actions that statements name, as they are written.
     pub fn actions(&self) -> impl Iterator<Item = &str> {
         self.statements.iter().flat_map(|one| &one.actions.items).map(Pattern::text)
-    }
-
-    /// The resources that statements name, as they are written.
-    pub fn resources(&self) -> impl Iterator<Item = &str> {
-        self.statements.iter().flat_map(|one| &one.resources.items).map(Pattern::text)
     }
 
     /// # Errors

@@ -1,6 +1,6 @@
 //! Finds the line of an error in a policy document.
 
-use crate::{PolicyError, once::Once, parse};
+use crate::{Policy, PolicyError, once::Once, parse};
 use serde::de::{DeserializeSeed, Deserializer, Error, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use std::fmt;
 
@@ -19,15 +19,31 @@ impl Step {
 
 pub type Path = Vec<Step>;
 
-/// Checks a new policy of an identity, as a person wrote it.
+fn parse_new_at(text: &str, path: &mut Path) -> Result<Policy, PolicyError> {
+    let policy = parse::policy_at(text, parse::Of::Identity, path)?;
+    policy.find_unknown_action(path)?;
+    policy.find_malformed_resource(path)?;
+    Ok(policy)
+}
+
+impl Policy {
+    /// Reads a new policy of an identity. Every way of storing one runs these checks.
+    ///
+    /// # Errors
+    /// If it is malformed, or names an action or a resource that can never match.
+    pub fn new_of_identity(text: &str) -> Result<Self, PolicyError> {
+        parse_new_at(text, &mut Path::new())
+    }
+}
+
+/// [`Policy::new_of_identity`] for a text that a person wrote.
 ///
 /// # Errors
 /// A message that starts with the line of the first mistake, unless the whole document is too long.
 pub fn check_identity_document(text: &str) -> Result<(), String> {
     let mut path = Path::new();
-    let parsed = parse::policy_at(text, parse::Of::Identity, &mut path);
-    match parsed.and_then(|policy| policy.find_unknown_action(&mut path)) {
-        Ok(()) => Ok(()),
+    match parse_new_at(text, &mut path) {
+        Ok(_) => Ok(()),
         Err(error @ PolicyError::TooLong) => Err(error.to_string()),
         Err(error) => Err(match serde_json::from_str::<Once>(text) {
             Ok(_) => format!("line {}: {error}", line_of(text, &path)),

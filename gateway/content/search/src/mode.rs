@@ -1,15 +1,12 @@
 //! Decides which buckets and versions are indexed, and changes that setting.
 
-use holdfast_gateway_bucket::{BucketView, Result, encryption::Encryption};
+use holdfast_gateway_bucket::{BucketView, Result, encryption::Encryption, kinds::CONTENT_SEARCH};
 use holdfast_gateway_files::{Space, is_space};
 use holdfast_meta_raft_machine::{
     command::Command,
     records::{ENCRYPTION, Extra},
 };
 use serde::{Deserialize, Serialize};
-
-/// The bucket document that overrides the default, with `on` or `off`.
-pub const DOCUMENT: &str = "content-search";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Mode {
@@ -47,7 +44,7 @@ pub struct Setting {
 }
 
 fn choice(bucket: &BucketView) -> Option<bool> {
-    bucket.config.documents.get(DOCUMENT).map(|text| text == "on")
+    bucket.config.documents.get(CONTENT_SEARCH).map(|text| text == "on")
 }
 
 fn text_of(enabled: Option<bool>) -> Option<String> {
@@ -87,8 +84,8 @@ pub fn setting(bucket: &BucketView) -> Setting {
 ///
 /// # Errors
 /// If the bucket's configuration would be too large.
-pub fn command(bucket: &BucketView, enabled: Option<bool>) -> Result<Command> {
-    bucket.set_document(DOCUMENT, text_of(enabled))
+fn command(bucket: &BucketView, enabled: Option<bool>) -> Result<Command> {
+    bucket.set_document(CONTENT_SEARCH, text_of(enabled))
 }
 
 /// Turns content search on or off for a space, with an audit entry. `None` restores the default.

@@ -298,7 +298,11 @@ impl Accounts {
         if !self.list_access_keys(caller).await?.iter().any(|key| key.access_key == access_key) {
             return fail(ErrorKind::NotFound, "you have no such S3 key");
         }
-        let delete = change::delete_key(self.gateway().meta(), access_key);
+        let delete = change::delete_key(
+            self.gateway().meta(),
+            access_key,
+            holdfast_gateway_identity::revocation::delete_own_key,
+        );
         self.audited(caller, "key.delete", &[("access_key", access_key)], delete).await
     }
 }

@@ -7,9 +7,9 @@ use holdfast_core::chunker::ChunkerProfile;
 use holdfast_gateway_common::REGION;
 use holdfast_gateway_pipeline::{Engine, EngineError};
 use holdfast_meta_raft_machine::{
-    ask::{HeaderNow, UploadsAfter, UsageOf},
+    ask::{UploadsAfter, UsageOf},
     cluster_version::LARGE_CHUNKS,
-    command::{Command, ENDS_UPLOADS_SINCE, Request, UPLOADS_ENDED_MAX},
+    command::{Command, Request, UPLOADS_ENDED_MAX},
     records::{BucketConfig, BucketUsage},
 };
 use holdfast_meta_raft_server::{Meta, MetaError};
@@ -67,9 +67,7 @@ pub fn region_of(config: &BucketConfig) -> String {
 pub async fn remove(engine: &Engine, view: &BucketView) -> Result<(), EngineError> {
     let (meta, bucket) = (engine.meta(), view.bucket.id);
     // Uploads in progress are no objects: they go with the bucket, or before it where there are many.
-    let known = meta.ask(HeaderNow {}).await?.map_or(0, |header| header.cluster_version);
-    let go_along = if known >= ENDS_UPLOADS_SINCE { UPLOADS_ENDED_MAX } else { 0 };
-    let has_many = |usage: BucketUsage| usage.objects == 0 && usage.uploads > go_along;
+    let has_many = |usage: BucketUsage| usage.objects == 0 && usage.uploads > UPLOADS_ENDED_MAX;
     while meta.ask(UsageOf { bucket }).await?.is_some_and(has_many) {
         let uploads = meta.ask(UploadsAfter { bucket, after: None, limit: UPLOADS_A_TIME }).await?;
         let abort = |(key, id, _)| Request::idempotent(Command::AbortUpload { bucket, key, id });

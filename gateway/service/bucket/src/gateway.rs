@@ -241,8 +241,14 @@ impl BucketView {
     /// The command that stores a settings document with the bucket, or removes it.
     ///
     /// # Errors
-    /// If the bucket's documents would be too large.
+    /// If the setting is not declared, or the bucket's documents would be too large.
     pub fn set_document(&self, name: &str, text: Option<String>) -> Result<Command> {
+        if crate::kinds::of_key(name).is_none() {
+            return Err(GatewayError::new(
+                crate::ErrorKind::Invalid,
+                format!("this release has no setting {name:?}"),
+            ));
+        }
         let others = self.config.documents.iter().filter(|(other, _)| *other != name);
         let size = text.as_ref().map_or(0, String::len);
         let whole = others.map(|(_, text)| text.len()).sum::<usize>() + size;

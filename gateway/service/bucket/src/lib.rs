@@ -22,6 +22,7 @@ mod gateway;
 pub mod grants;
 pub mod heads;
 pub mod identity_signals;
+pub mod kinds;
 pub mod lifecycle;
 pub mod logging;
 pub mod minio_defaults;

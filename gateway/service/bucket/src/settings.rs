@@ -4,7 +4,12 @@ use super::{
     acl::{ACL, Acl},
     encryption, replication,
 };
-use crate::{lifecycle::rules::Rule, logging, minio_defaults::MinioDefaults, xml::from_xml};
+use crate::{
+    lifecycle::rules::Rule,
+    logging,
+    minio_defaults::{MINIO_DEFAULTS, MinioDefaults},
+    xml::from_xml,
+};
 use holdfast_gateway_policy::Policy;
 use holdfast_meta_raft_machine::records::{Bucket, BucketConfig, ENCRYPTION};
 use s3s::dto::{
@@ -89,6 +94,13 @@ fn block(text: &str) -> Block {
     })
 }
 
+impl Block {
+    /// The block of a stored document. A damaged one blocks everything.
+    pub fn of(text: Option<&String>) -> Self {
+        text.map_or(Self::default(), |text| block(text))
+    }
+}
+
 impl BucketView {
     pub fn new(bucket: Bucket, config: BucketConfig) -> Self {
         let document = |name: &str| config.documents.get(name);
@@ -99,14 +111,16 @@ impl BucketView {
             })
         });
         let defaults = MinioDefaults::of(&config);
-        let by_default =
-            defaults.as_ref().filter(|defaults| defaults.encrypt).map(|_| Ok(encryption::Default::System));
+        // Damaged defaults may have asked for encryption.
+        let encrypts =
+            defaults.as_ref().map_or(document(MINIO_DEFAULTS).is_some(), |defaults| defaults.encrypt);
+        let by_default = encrypts.then_some(Ok(encryption::Default::System));
         Self {
             has_minio_defaults: defaults.is_some(),
             account: String::new(),
             policy,
             acl: Acl::kept(document(ACL), &config.owner),
-            block: document("public-access-block").map_or(Block::default(), |text| block(text)),
+            block: Block::of(document("public-access-block")),
             ownership: document("ownership").map_or(Ownership::ObjectWriter, |text| ownership(text)),
             cors: document("cors")
                 .map_or_else(|| defaults.as_ref().map(MinioDefaults::cors), |text| from_xml(text)),

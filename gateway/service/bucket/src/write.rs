@@ -16,7 +16,6 @@ use holdfast_core::ids::{BucketId, NodeId, UploadId, VersionId};
 use holdfast_gateway_common::RequestIds;
 use holdfast_gateway_pipeline::upload::Ingested;
 use holdfast_meta_raft_machine::{
-    cluster_version::REQUEST_ORIGINS,
     command::{Command, Condition, NewObject, TreeChange},
     records::{AUTHOR, Attributes, ChecksumAlgorithm, Extra, MADE, Period, Versioning},
 };
@@ -106,7 +105,7 @@ impl Gateway {
         if let Writer::Client { auth, operation, request_ids } = writer
             && bucket.notifies
         {
-            let origin = self.origin_document(auth, operation, request_ids).await?;
+            let origin = Self::origin_document(auth, operation, request_ids);
             extra.documents.insert(MADE.to_owned(), origin);
         }
         Ok(PreparedVersion { bucket: bucket.bucket.id, key: key.to_vec(), extra })
@@ -121,15 +120,7 @@ impl Gateway {
     }
 
     /// The document from which an event learns which request made a version.
-    async fn origin_document(
-        &self,
-        auth: &AuthContext,
-        operation: &str,
-        ids: Option<&RequestIds>,
-    ) -> Result<String> {
-        if self.is_before(REQUEST_ORIGINS).await? {
-            return Ok(operation.to_owned());
-        }
+    fn origin_document(auth: &AuthContext, operation: &str, ids: Option<&RequestIds>) -> String {
         let requester = crate::auth::requester(&auth.who);
         let origin = Origin {
             operation: operation.to_owned(),
@@ -137,7 +128,7 @@ impl Gateway {
             address: auth.peer().map(|peer| peer.address.ip().to_canonical()),
             ids: ids.cloned(),
         };
-        Ok(serde_json::to_string(&origin).unwrap_or(origin.operation))
+        serde_json::to_string(&origin).unwrap_or(origin.operation)
     }
 }
 

@@ -12,7 +12,6 @@ use holdfast_gateway_common::seal::Seal;
 use holdfast_meta_raft_machine::{
     ask::{InlineBytes, KeyOfNode, LookedUp, VersionsOf},
     cluster_version::{NODE_INDEX, VERSION_MATCHING},
-    command::Command,
     records::{Extra, Version},
 };
 
@@ -121,15 +120,8 @@ impl Space {
     /// How new files in the space are encrypted.
     ///
     /// # Errors
-    /// If the caller may not use the space's key, or the cluster version is too low for encrypted files.
+    /// If the caller may not use the space's key.
     pub async fn encryption(&self) -> Result<Option<Encryption>> {
-        let encryption = Encryption::by_default(self.gateway(), Some(&self.auth), &self.bucket).await?;
-        if encryption.is_some() && self.gateway().is_before(Command::NAME_CHUNKS_SINCE).await? {
-            return fail(
-                ErrorKind::Invalid,
-                "the cluster is being upgraded: encrypted files can be saved after all hosts are upgraded",
-            );
-        }
-        Ok(encryption)
+        Encryption::by_default(self.gateway(), Some(&self.auth), &self.bucket).await
     }
 }

@@ -35,6 +35,7 @@ pub use holdfast_gateway_accounts::{
     AccessKeyInfo, Accounts, Callback, Caller, Credential, CredentialKind, LoginError, PairedDevice,
     PairingProof, SESSION_SECONDS, SignIn, SsoError, TwoStep, credentials_of,
 };
+pub use holdfast_gateway_bucket::kinds::{DISPLAY_NAME, parse_display_name};
 pub use holdfast_gateway_bucket::{
     ErrorKind, GatewayError, LinkLimit, Result, author::Author, checksum::Checksum, properties::Properties,
 };
@@ -60,7 +61,7 @@ pub use share::{Role, ShareInfo, parse_pinned};
 pub use space::Space;
 pub use spaces::people::{NewPerson, Person, checked_display_name};
 pub use spaces::personal_space::{create_first_space, remove_empty_personal_space};
-pub use spaces::space_label::{DISPLAY_NAME, SpaceKind, SpaceLabel, display_name_of, parse_display_name};
+pub use spaces::space_label::{SpaceKind, SpaceLabel, display_name_of};
 pub use spaces::space_overview::SpaceOverview;
 pub use spaces::space_settings::is_space;
 pub use spaces::space_watch::SpaceWatch;

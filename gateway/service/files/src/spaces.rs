@@ -20,6 +20,7 @@ use holdfast_gateway_bucket::{
     Action, AuthContext, ErrorKind, Result, buckets,
     create::{CreateError, NewBucket, Sender, create_bucket},
     encryption::BY_SYSTEM,
+    kinds::{CONFLICTS, STRATEGIES},
     lifecycle::{KEPT_MAX, SPACING},
 };
 use holdfast_gateway_identity::{Who, shown, teams::TeamRole};
@@ -49,10 +50,6 @@ const LOOKUPS_AT_ONCE: usize = 32;
 /// A space's ownership controls, as S3 writes them.
 pub const OWNERSHIP: &str = "<OwnershipControls><Rule><ObjectOwnership>BucketOwnerEnforced</ObjectOwnership></Rule>\
     </OwnershipControls>";
-
-/// The document of a space that says what becomes of files that two devices change at once.
-pub(crate) const CONFLICTS: &str = "sync-conflicts";
-const STRATEGIES: [&str; 4] = ["", "copy", "last-writer", "manual"];
 
 /// A space that a user can open.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -117,7 +114,7 @@ impl NewSpace {
                 "versions must be kept for at least 1 day, and their spacing must be at most \
                  {SPACING_MAX} seconds"
             )
-        } else if !STRATEGIES.contains(&self.conflicts.as_str()) {
+        } else if !self.conflicts.is_empty() && !STRATEGIES.contains(&self.conflicts.as_str()) {
             "the conflict strategy must be copy, last-writer or manual".to_owned()
         } else if !(1..=VERSIONS_MAX).contains(&self.versions) {
             format!("the number of versions to keep must be 1 to {VERSIONS_MAX}")

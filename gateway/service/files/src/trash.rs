@@ -12,7 +12,6 @@ use crate::{AdminRole, Operation, Space, activity::file_events::event, fail};
 use holdfast_core::ids::VersionId;
 use holdfast_gateway_bucket::{ErrorKind, Result};
 use holdfast_meta_raft_machine::{
-    ask::HeaderNow,
     command::{Command, Demand, Outcome, Precondition, Rejection, Request},
     list::VersionShown,
     records::{FileAction, VersionName},
@@ -118,8 +117,6 @@ impl Space {
         mut after: Vec<u8>,
         only: Option<&BTreeMap<Vec<u8>, VersionId>>,
     ) -> Result<EmptyTrashReport> {
-        let known = self.meta().ask(HeaderNow {}).await?.map_or(0, |header| header.cluster_version);
-        let knows_markers = known >= Demand::DELETED_SINCE;
         let mut marker = (!after.is_empty()).then_some(VersionName::BEHIND_ALL);
         let mut emptied = EmptyTrashReport::default();
         // The marker under which a file's versions are, as long as there are more of them; and the key that was ended last.
@@ -135,10 +132,7 @@ impl Space {
             for version in shown {
                 if !version.latest {
                     if let Some(marker) = &open {
-                        let demand = match knows_markers {
-                            true => Demand::Deleted(version.id, marker.id),
-                            false => Demand::Noncurrent(version.id),
-                        };
+                        let demand = Demand::Deleted(version.id, marker.id);
                         removals.push((version, demand));
                     }
                     continue;

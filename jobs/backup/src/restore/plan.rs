@@ -8,7 +8,8 @@ use holdfast_gateway_bucket::{
     GatewayError,
     buckets::is_hidden,
     create::{NewBucket, Sender, create_bucket},
-    lifecycle::{SPACING, lifecycle_of, rules::Rule},
+    kinds,
+    lifecycle::{lifecycle_of, rules::Rule},
     policy,
 };
 use holdfast_gateway_common::clock::unix_ms;
@@ -16,16 +17,13 @@ use holdfast_meta_raft_machine::{
     ask::{LinksOf, LookAt, NamesIn, SharesOf, UploadLinksOf, VersionListing},
     list::{ListRequest, VersionItem},
     query,
-    records::{Bucket, BucketConfig, ENCRYPTION, PROTECTION, Versioning},
-    trash::{PURGE_RESERVED, former_path},
+    records::{Bucket, BucketConfig, Versioning},
+    trash::former_path,
 };
 use holdfast_meta_raft_server::Meta;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use utoipa::ToSchema;
-
-/// The settings that a new bucket takes over. The others grant access, send data elsewhere or delete it.
-const KEPT_SETTINGS: [&str; 5] = [ENCRYPTION, PROTECTION, "ownership", SPACING, PURGE_RESERVED];
 
 const MAY_EXPIRE: &str =
     "has a lifecycle rule that expires objects. Restored files keep their dates, so it may delete them again";
@@ -259,7 +257,8 @@ async fn create_like(
         ..then.clone()
     };
     config.documents.retain(|name, _| {
-        KEPT_SETTINGS.contains(&name.as_str()) || (name == "display-name" && job.to_bucket == job.bucket)
+        kinds::of_key(name).is_some_and(|kind| kind.is_copied)
+            || (name == kinds::DISPLAY_NAME && job.to_bucket == job.bucket)
     });
     job.notes.push(format!(
         "Created the bucket {} for {}. It has no policy, members, shares, links, quota, default retention or rules.",

@@ -4,26 +4,19 @@ use holdfast_core::{
     ids::BucketId,
     kv::{KvError, View},
 };
-use holdfast_gateway_bucket::{
-    BucketView,
-    acl::{Acl, To},
-    grants::{ADMIN_LINK_POLICY, OWNER_LINK_POLICY},
-    policy, root_access,
-};
+use holdfast_gateway_bucket::kinds;
 use holdfast_gateway_identity::{
     change::Pair,
     revocation::later::{self, Report, Snapshot},
 };
 use holdfast_meta_raft_machine::{
     ask::{AccessKeys, Question},
-    command::{Command, ConfigChange, LinkEdit, ShareChange},
+    command::{Command, LinkEdit, ShareChange},
     people, query,
-    records::{ACL, AccessKey, AdminToken, Bucket, BucketConfig, Link},
+    records::{AccessKey, AdminToken, Bucket, BucketConfig, Link},
     trash,
 };
 use std::collections::BTreeMap;
-
-const PUBLIC_ACCESS_BLOCK: &str = "public-access-block";
 
 #[derive(Clone)]
 pub(super) struct Grants {
@@ -236,69 +229,9 @@ impl BucketGrants {
         }
     }
 
-    fn blocks(&self) -> [bool; 4] {
-        let block = BucketView::new(self.bucket.clone(), self.config.clone()).block;
-        [
-            block.block_public_acls,
-            block.ignore_public_acls,
-            block.block_public_policy,
-            block.restrict_public_buckets,
-        ]
-    }
-
     fn carry_settings(&mut self, before: &Self, after: &Self, out: &mut Output<'_>) {
-        if before.config.owner != after.config.owner {
-            out.review(format!("bucket {} was handed to another owner", self.bucket.name));
-        }
-        for name in [
-            policy::DOCUMENT,
-            ACL,
-            PUBLIC_ACCESS_BLOCK,
-            ADMIN_LINK_POLICY,
-            OWNER_LINK_POLICY,
-            root_access::DOCUMENT,
-            "ownership",
-        ] {
-            let [own, old, new] = [&*self, before, after].map(|of| of.config.documents.get(name));
-            if old == new || own == new {
-                continue;
-            }
-            let stricter = match name {
-                policy::DOCUMENT => later::only_restricts(own.map(String::as_str), new.map(String::as_str))
-                    .then(|| new.cloned()),
-                ACL => {
-                    let owner = &self.config.owner;
-                    let [mut acl, old, new] = [own, old, new].map(|text| Acl::kept(text, owner));
-                    let count = acl.grants.len();
-                    acl.grants.retain(|grant| {
-                        grant.to == To::User(owner.clone())
-                            || new.grants.contains(grant)
-                            || !old.grants.contains(grant)
-                    });
-                    (acl.grants.len() < count).then(|| Some(serde_json::json!(acl).to_string()))
-                }
-                PUBLIC_ACCESS_BLOCK => self
-                    .blocks()
-                    .into_iter()
-                    .zip(after.blocks())
-                    .all(|(own, new)| new || !own)
-                    .then(|| new.cloned()),
-                ADMIN_LINK_POLICY | OWNER_LINK_POLICY => later::stricter_link_rules(own, new).map(Some),
-                root_access::DOCUMENT => new.is_none().then_some(None),
-                _ => None,
-            };
-            let what = format!("the setting {name} of bucket {}", self.bucket.name);
-            let Some(text) = stricter else {
-                out.review(format!("{what} was changed"));
-                continue;
-            };
-            self.config.documents.remove(name);
-            self.config.documents.extend(text.clone().map(|text| (name.to_owned(), text)));
-            let change = ConfigChange::Document(name.to_owned(), text);
-            out.revoke(
-                Command::ConfigureBucket { bucket: self.bucket.id, change },
-                format!("{what} was tightened"),
-            );
-        }
+        let (bucket, later) = (self.bucket.id, [&before.config, &after.config]);
+        let changes = kinds::carry_over(&self.bucket.name, &mut self.config, later, out.report);
+        out.commands.extend(changes.into_iter().map(|change| Command::ConfigureBucket { bucket, change }));
     }
 }

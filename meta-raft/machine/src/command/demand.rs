@@ -1,6 +1,5 @@
 //! The conditions under which a version is removed permanently.
 
-use crate::cluster_version;
 use holdfast_core::ids::VersionId;
 use serde::{Deserialize, Serialize};
 
@@ -17,11 +16,4 @@ pub enum Demand {
     Current,
     /// This one, as long as what it is of is deleted by this marker.
     Deleted(VersionId, VersionId),
-}
-
-impl Demand {
-    /// The first cluster version that knows [`Demand::Current`].
-    pub const CURRENT_SINCE: u32 = cluster_version::LIFECYCLE_EXPIRATION;
-    /// And [`Demand::Deleted`].
-    pub const DELETED_SINCE: u32 = cluster_version::DELETE_MARKER_PRECONDITION;
 }

@@ -9,21 +9,6 @@ use crate::{
 };
 
 impl Command {
-    /// The cluster version that knows what chunks are before they are sealed.
-    pub const NAME_CHUNKS_SINCE: u32 = cluster_version::PLAINTEXT_CHUNK_IDS;
-
-    /// The one that knows [`TreeChange::Redescribe`].
-    pub const REDESCRIBE_SINCE: u32 = cluster_version::CONDITIONAL_FILE_ATTRIBUTES;
-
-    /// The one that keeps segments for a commit that is still to come.
-    pub const KEEP_SEGMENTS_SINCE: u32 = cluster_version::STAGED_SEGMENTS;
-
-    /// The first cluster version whose journals say when [`Command::ChangeTree`] renamed something, and from what.
-    pub const DATES_RENAMES_SINCE: u32 = cluster_version::RENAME_HISTORY;
-
-    /// The one that knows [`TreeChange::TouchDirectory`].
-    pub const DIRECTORY_TIMES_SINCE: u32 = cluster_version::DIRECTORY_MTIMES;
-
     /// The first cluster version that knows the command, and what it holds.
     pub fn since_version(&self) -> u32 {
         self.kind_since()

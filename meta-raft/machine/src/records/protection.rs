@@ -35,9 +35,14 @@ impl Period {
     pub const OF_NEW_SPACES: Self = Self { days: 30, max_bytes: None };
     pub const DAYS_MAX: u32 = 3650;
 
-    /// `None` if nobody has chosen one.
+    /// `None` if nobody has chosen one. A damaged one is the longest, so that it erases nothing.
     pub fn of(config: &BucketConfig) -> Option<Self> {
-        let mut words = config.documents.get(PROTECTION)?.split(' ');
+        let longest = Self { days: Self::DAYS_MAX, max_bytes: None };
+        config.documents.get(PROTECTION).map(|text| Self::parse(text).unwrap_or(longest))
+    }
+
+    pub fn parse(document: &str) -> Option<Self> {
+        let mut words = document.split(' ');
         Some(Self {
             days: words.next()?.parse().ok()?,
             max_bytes: words.next().and_then(|word| word.parse().ok()),

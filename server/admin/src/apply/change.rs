@@ -1,20 +1,29 @@
 //! One change of `holdfast apply`, and how it is made.
 
 use super::iam::IamStep;
-use crate::{AdminError, Code, links::store_policy, submit};
+use crate::{
+    AdminError,
+    buckets::find,
+    links::store_policy,
+    settings::{self, s3::S3Route},
+    submit,
+};
 use holdfast_core::{chunker::ChunkerProfile, text::in_one_line};
-use holdfast_gateway_bucket::create::{NewBucket, Sender, create_bucket};
+use holdfast_gateway_bucket::{
+    create::{NewBucket, Sender, create_bucket},
+    kinds::Kind,
+};
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_identity::{
-    OWNER_ACCOUNT, administrators,
+    OWNER_ACCOUNT, Records, administrators,
     change::{self, NewUser, Pair},
     discovery::{self, Discovery},
     groups, iam_admin,
     link_policy::LinkPolicyChange,
     rate_limits::{self, LimitKind, RateLimit},
+    teams::{self, MemberChange, TeamRole},
 };
 use holdfast_meta_raft_machine::{
-    ask::BucketNamed,
     command::{Command, ConfigChange},
     records::BucketConfig,
 };
@@ -59,6 +68,8 @@ pub(super) enum Step {
     DeleteKey,
     CreateBucket(BucketConfig, ChunkerProfile),
     ConfigureBucket(ConfigChange),
+    SetSetting(&'static Kind, String),
+    SetTeamRole(String, Option<TeamRole>),
     SetClusterLinkPolicy(LinkPolicyChange),
     SetBucketLinkPolicy(LinkPolicyChange),
     SetLimit(LimitKind, RateLimit),
@@ -79,6 +90,11 @@ pub(super) struct UserUpdate {
     pub policies: Option<BTreeSet<String>>,
 }
 
+/// The file itself has dropped the key, so a later file may bring it back.
+fn forget_key(records: &mut Records, access: &str) {
+    records.remove(&format!("key/{access}"));
+}
+
 impl Step {
     /// Whether the step takes the console away from the user that it changes.
     pub(super) fn ends_console_access(&self) -> bool {
@@ -90,7 +106,13 @@ impl Step {
         )
     }
 
-    pub(super) async fn make(&self, meta: &Meta, name: &str, issuer: &str) -> Result<(), AdminError> {
+    pub(super) async fn make(
+        &self,
+        meta: &Meta,
+        s3: S3Route<'_>,
+        name: &str,
+        issuer: &str,
+    ) -> Result<(), AdminError> {
         match self {
             Self::PutPolicy(document) => change::put_policy(meta, name, document).await?,
             Self::DeletePolicy => change::delete_policy(meta, name).await?,
@@ -118,15 +140,22 @@ impl Step {
             Self::DeleteUser => change::delete_user(meta, name).await?,
             Self::CreateKey { user, secret, replaces } => {
                 if *replaces {
-                    change::delete_key(meta, name).await?;
+                    change::delete_key(meta, name, forget_key).await?;
                 }
                 let pair = Pair { access: name.to_owned(), secret: secret.clone() };
                 change::create_key(meta, user, Some(pair), issuer, unix_ms()).await?;
             }
-            Self::DeleteKey => change::delete_key(meta, name).await?,
+            Self::DeleteKey => change::delete_key(meta, name, forget_key).await?,
             Self::CreateBucket(config, chunker) => {
                 let bucket = NewBucket { name: name.to_owned(), chunker: *chunker, config: config.clone() };
                 create_bucket(meta, bucket, Sender::Administrator).await?;
+            }
+            Self::SetSetting(kind, text) => settings::set(meta, s3, name, kind, text).await?,
+            Self::SetTeamRole(subject, role) => {
+                let view = find(meta, name).await?;
+                let (bucket, owner) = (view.bucket.id, &view.config.owner);
+                teams::set_member(meta, &MemberChange { bucket, owner, subject, role: *role, by: None })
+                    .await?;
             }
             Self::SetClusterLinkPolicy(change) => store_policy(meta, None, *change).await?,
             Self::SetBucketLinkPolicy(change) => store_policy(meta, Some(name), *change).await?,
@@ -143,12 +172,7 @@ impl Step {
             }
             Self::SetDiscovery(mode) => discovery::set(meta, *mode).await?,
             Self::ConfigureBucket(change) => {
-                let bucket = meta.ask(BucketNamed { name: name.to_owned() }).await?;
-                let bucket = bucket
-                    .ok_or_else(|| {
-                        AdminError::new(Code::BucketNotFound, "the bucket was deleted in the meantime")
-                    })?
-                    .id;
+                let bucket = find(meta, name).await?.bucket.id;
                 submit(meta, Command::ConfigureBucket { bucket, change: change.clone() }).await?;
             }
         }

@@ -6,6 +6,7 @@ use holdfast_gateway_identity::{
     discovery::Discovery,
     link_policy::LinkPolicyChange,
     rate_limits::{LimitKind, RateLimit},
+    teams::TeamRole,
 };
 use holdfast_server_config::{
     flags::Quota,
@@ -121,6 +122,13 @@ struct DeclaredBucket {
     quota: Option<BucketQuotaChange>,
     #[serde(skip_serializing_if = "Option::is_none")]
     links: Option<LinkRulesChange>,
+    /// By their names in the reference of bucket settings. An empty text removes one.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    settings: BTreeMap<String, String>,
+    /// For each listed role of a team space, all users and groups that have it.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schema(value_type = BTreeMap<String, Vec<String>>)]
+    roles: BTreeMap<TeamRole, BTreeSet<String>>,
 }
 
 /// `None` if nothing is declared, so that older servers accept the request.
@@ -168,6 +176,8 @@ impl From<State> for DeclaredState {
                     .or(bucket.quota_objects)
                     .map(|_| BucketQuotaChange::new(bucket.quota, bucket.quota_objects)),
                 links: declared_links(bucket.links),
+                settings: bucket.settings,
+                roles: bucket.roles,
             }),
             groups: map_values(state.groups, |group| DeclaredGroup {
                 members: group.members,
@@ -201,7 +211,17 @@ impl TryFrom<DeclaredState> for State {
     fn try_from(declared: DeclaredState) -> Result<Self, AdminError> {
         let mut buckets = BTreeMap::new();
         for (name, bucket) in declared.buckets {
-            let DeclaredBucket { owner, versioning, object_lock, chunk_size, policy, quota, links } = bucket;
+            let DeclaredBucket {
+                owner,
+                versioning,
+                object_lock,
+                chunk_size,
+                policy,
+                quota,
+                links,
+                settings,
+                roles,
+            } = bucket;
             let BucketQuotaChange { bytes, objects, no_bytes, no_objects } = quota.unwrap_or_default();
             let (quota, quota_objects) = (wanted_quota(bytes, no_bytes), wanted_quota(objects, no_objects));
             let chunker = chunk_size.map(|text| text.parse()).transpose();
@@ -218,6 +238,8 @@ impl TryFrom<DeclaredState> for State {
                     quota,
                     quota_objects,
                     links: link_change(links),
+                    settings,
+                    roles,
                 },
             );
         }

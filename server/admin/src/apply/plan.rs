@@ -2,9 +2,10 @@
 
 mod members;
 mod restrictions;
+mod settings;
 
 use super::change::{Change, Step, UserUpdate};
-use crate::{AdminError, Code, apply::Prune, error::fail};
+use crate::{AdminError, apply::Prune};
 use bytesize::ByteSize;
 use holdfast_core::chunker::ChunkerProfile;
 use holdfast_gateway_bucket::{BucketView, buckets, policy};
@@ -23,17 +24,26 @@ use holdfast_server_config::{
     flags::Quota,
     state::{self, State},
 };
-use std::{collections::BTreeSet, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 /// A change, and the operation that makes it.
 pub(super) struct Planned {
     pub change: Change,
     pub step: Step,
+    /// The entry of the file that asks for it, such as `user ann`.
+    pub entry: String,
 }
 
 pub(super) struct Plan {
     pub steps: Vec<Planned>,
     pub warnings: Vec<String>,
+    /// Why entries cannot be applied. The steps leave those out, and what depends on them.
+    pub conflicts: Vec<String>,
+    /// Warnings about keys that were left out.
+    pub revoked: Vec<String>,
 }
 
 struct Planner<'a> {
@@ -41,20 +51,31 @@ struct Planner<'a> {
     prune: &'a [Prune],
     records: Records,
     identities: Arc<Identities>,
+    /// The entries whose steps have failed before, with the errors.
+    failed: &'a BTreeMap<String, String>,
     changes: Vec<Planned>,
     conflicts: Vec<String>,
+    /// The entries that are left out.
+    skipped: BTreeSet<String>,
+    /// The numbers of changes and of conflicts when the last entry ended.
+    ended: (usize, usize),
 }
 
 /// The changes that make the cluster match `state`, in an order that grants no access too early.
 ///
 /// # Errors
-/// With every part of the file that cannot be applied.
-pub(super) async fn plan(meta: &Meta, state: &State, prune: &[Prune]) -> Result<Plan, AdminError> {
+/// If the metadata service does not answer.
+pub(super) async fn plan(
+    meta: &Meta,
+    state: &State,
+    prune: &[Prune],
+    failed: &BTreeMap<String, String>,
+) -> Result<Plan, AdminError> {
     let identities = current(meta).await?;
-    let (changes, conflicts) = Default::default();
+    let (records, (changes, conflicts, skipped, ended)) = (identities.records.clone(), Default::default());
     let mut planner =
-        Planner { state, prune, records: identities.records.clone(), identities, changes, conflicts };
-    let mut warnings = Vec::from_iter(planner.unrestricted_users_warning());
+        Planner { state, prune, records, identities, failed, changes, conflicts, skipped, ended };
+    let (mut warnings, mut revoked) = (Vec::from_iter(planner.unrestricted_users_warning()), Vec::new());
     if let Some(mode) = state.discovery.filter(|mode| *mode != Discovery::of_cluster(&planner.records)) {
         planner.push(
             "discovery.update",
@@ -63,61 +84,36 @@ pub(super) async fn plan(meta: &Meta, state: &State, prune: &[Prune]) -> Result<
             Step::SetDiscovery(mode),
         );
     }
+    planner.end_entry("discovery", "");
     planner.cluster_link_policy();
+    planner.require_support(meta, "the link rules").await?;
+    planner.end_entry("links", "");
     planner.policies();
     for (name, wanted) in &state.users {
         let quota = meta.ask(AccountOf { owner: name.clone() }).await?.map(|account| account.quota);
         planner.user(name, wanted, quota);
+        planner.end_entry("user", name);
     }
     planner.groups(meta).await?;
     planner.iam();
     for (access, wanted) in &state.keys {
-        if is_key_revoked(&planner.records, access, &wanted.secret) {
-            warnings.push(format!(
-                "the key {access} was skipped, because a sign-out has revoked it: give it a new secret"
+        let is_stored = planner.records.access_key(access).is_some_and(|key| key.secret == wanted.secret);
+        if !is_stored && is_key_revoked(&planner.records, access, &wanted.secret) {
+            revoked.push(format!(
+                "the key {access} was skipped, because it was deleted or a sign-out has revoked it: give it a new secret, \
+                 or remove it from the file"
             ));
         } else {
             planner.key(access, wanted);
+            planner.end_entry("key", access);
         }
     }
     for (name, wanted) in &state.buckets {
-        let look = meta.ask(LookAt { bucket: name.clone(), seen: None, key: None }).await?;
-        let owner = look
-            .bucket
-            .as_ref()
-            .and(look.config.as_ref())
-            .map(|config| &config.owner)
-            .or(wanted.owner.as_ref());
-        let has_policy =
-            look.config.as_ref().is_some_and(|config| config.documents.contains_key(policy::DOCUMENT));
-        if !wanted.policy.as_ref().map_or(has_policy, |text| !text.is_empty()) {
-            warn_about_other_users(state, name, owner.map_or("", String::as_str), &mut warnings);
-        }
-        let stored = look.bucket.as_ref().and(look.config.clone()).unwrap_or_default();
-        match look.bucket {
-            Some(bucket) => {
-                planner.existing_bucket(&BucketView::new(bucket, look.config.unwrap_or_default()), wanted)
-            }
-            None => {
-                let chunker = wanted.chunker.unwrap_or(ChunkerProfile::V1);
-                if !buckets::supports_chunker(meta, chunker).await? {
-                    planner.conflicts.push(format!("bucket {name}: {}", buckets::LARGE_CHUNKS_NEED_UPGRADE));
-                }
-                planner.new_bucket(name, wanted, chunker);
-            }
-        }
-        planner.bucket_restrictions(name, wanted, &stored);
+        planner.bucket(meta, name, wanted, &mut warnings).await?;
     }
     planner.limits(meta).await?;
-    planner.require_support(meta).await?;
     planner.deletions();
-    if !planner.conflicts.is_empty() {
-        return fail(
-            Code::StateConflict,
-            format!("the file cannot be applied:\n  {}", planner.conflicts.join("\n  ")),
-        );
-    }
-    Ok(Plan { steps: planner.changes, warnings })
+    Ok(Plan { steps: planner.changes, warnings, conflicts: planner.conflicts, revoked })
 }
 
 fn owner_name(owner: &str) -> &str {
@@ -143,14 +139,78 @@ fn warn_about_other_users(state: &State, bucket: &str, owner: &str, warnings: &m
 impl Planner<'_> {
     fn push(&mut self, action: &'static str, target: &str, detail: impl Into<String>, step: Step) {
         let change = Change { action: action.to_owned(), target: target.to_owned(), detail: detail.into() };
-        self.changes.push(Planned { change, step });
+        self.changes.push(Planned { change, step, entry: String::new() });
+    }
+
+    /// Ends an entry of the file. If it has a conflict, none of its changes is made.
+    fn end_entry(&mut self, kind: &str, name: &str) {
+        let (entry, (first_change, first_conflict)) = (format!("{kind} {name}"), self.ended);
+        let changes = &mut self.changes[first_change..];
+        changes.iter_mut().for_each(|planned| planned.entry.clone_from(&entry));
+        self.conflicts.extend(self.failed.get(&entry).filter(|_| !changes.is_empty()).cloned());
+        if self.conflicts.len() > first_conflict {
+            self.changes.truncate(first_change);
+            self.skipped.insert(entry);
+        }
+        self.ended = (self.changes.len(), self.conflicts.len());
+    }
+
+    /// Whether an entry that `needed_by` depends on was left out, which is a conflict too.
+    fn is_skipped(&mut self, entry: &str, needed_by: &str) -> bool {
+        let is_skipped = self.skipped.contains(entry);
+        self.conflicts.extend(is_skipped.then(|| format!("{needed_by}: it depends on {entry}")));
+        is_skipped
     }
 
     fn require_user(&mut self, user: &str, needed_by: &str) {
         let stays = self.identities.has_user(user) && !self.prune.contains(&Prune::Users);
-        if !stays && !self.state.users.contains_key(user) {
+        if !self.is_skipped(&format!("user {user}"), needed_by)
+            && !stays
+            && !self.state.users.contains_key(user)
+        {
             self.conflicts.push(format!("{needed_by}: the user {user:?} is unknown: add a [[user]]"));
         }
+    }
+
+    async fn bucket(
+        &mut self,
+        meta: &Meta,
+        name: &str,
+        wanted: &state::Bucket,
+        warnings: &mut Vec<String>,
+    ) -> Result<(), AdminError> {
+        let look = meta.ask(LookAt { bucket: name.to_owned(), seen: None, key: None }).await?;
+        let id = look.bucket.as_ref().map(|bucket| bucket.id);
+        let mut config = match look.bucket {
+            Some(bucket) => {
+                let view = BucketView::new(bucket, look.config.unwrap_or_default());
+                self.existing_bucket(&view, wanted);
+                view.config
+            }
+            None => {
+                let chunker = wanted.chunker.unwrap_or(ChunkerProfile::V1);
+                if !buckets::supports_chunker(meta, chunker).await? {
+                    self.conflicts.push(format!("bucket {name}: {}", buckets::LARGE_CHUNKS_NEED_UPGRADE));
+                }
+                self.new_bucket(name, wanted, chunker)
+            }
+        };
+        if !wanted
+            .policy
+            .as_ref()
+            .map_or(config.documents.contains_key(policy::DOCUMENT), |text| !text.is_empty())
+        {
+            warn_about_other_users(self.state, name, &config.owner, warnings);
+        }
+        if wanted.versioning == Some(true) || wanted.object_lock == Some(true) {
+            config.versioning = Versioning::Enabled;
+        }
+        self.bucket_restrictions(name, wanted, &config);
+        self.bucket_settings(name, wanted, &config);
+        self.require_support(meta, &format!("bucket {name}")).await?;
+        self.end_entry("bucket", name);
+        self.team_roles(name, id, &config.owner, &wanted.roles);
+        Ok(())
     }
 
     fn policies(&mut self) {
@@ -161,6 +221,7 @@ impl Planner<'_> {
                 None => "policy.create",
             };
             self.push(action, name, "", Step::PutPolicy(document.clone()));
+            self.end_entry("policy", name);
         }
     }
 
@@ -179,10 +240,12 @@ impl Planner<'_> {
         if existing.is_none() {
             self.push("user.create", name, "", Step::CreateUser);
         }
-        for policy in
-            wanted.policies.iter().flatten().filter(|policy| !self.state.policies.contains_key(*policy))
-        {
-            if self.records.policy(policy).is_none() || self.prune.contains(&Prune::Policies) {
+        for policy in wanted.policies.iter().flatten() {
+            let stays = self.records.policy(policy).is_some() && !self.prune.contains(&Prune::Policies);
+            if !stays
+                && !self.is_skipped(&format!("policy {policy}"), &format!("user {name}"))
+                && !self.state.policies.contains_key(policy)
+            {
                 self.conflicts
                     .push(format!("user {name}: the policy {policy:?} is unknown: add a [[policy]]"));
             }
@@ -227,8 +290,11 @@ impl Planner<'_> {
         if let Some(user) = members::iam_user_name(&wanted.user) {
             return self.iam_key(access, user, wanted);
         }
-        self.require_user(&wanted.user, &format!("key {access}"));
         let stored = self.records.access_key(access);
+        // A new secret is set even if the user's entry is left out, because the old one may have leaked.
+        if stored.is_none() || self.prune.contains(&Prune::Users) {
+            self.require_user(&wanted.user, &format!("key {access}"));
+        }
         let step = Step::CreateKey {
             user: wanted.user.clone(),
             secret: wanted.secret.clone(),
@@ -247,7 +313,7 @@ impl Planner<'_> {
         }
     }
 
-    fn new_bucket(&mut self, name: &str, wanted: &state::Bucket, chunker: ChunkerProfile) {
+    fn new_bucket(&mut self, name: &str, wanted: &state::Bucket, chunker: ChunkerProfile) -> BucketConfig {
         let mut config =
             BucketConfig { owner: wanted.owner.clone().unwrap_or_default(), ..BucketConfig::default() };
         if let Some(group) = groups::name_of(&config.owner) {
@@ -275,7 +341,8 @@ impl Planner<'_> {
         if chunker != ChunkerProfile::V1 {
             parts.push(format!("{} chunks", chunker.name()));
         }
-        self.push("bucket.create", name, parts.join(", "), Step::CreateBucket(config, chunker));
+        self.push("bucket.create", name, parts.join(", "), Step::CreateBucket(config.clone(), chunker));
+        config
     }
 
     fn existing_bucket(&mut self, view: &BucketView, wanted: &state::Bucket) {
@@ -292,10 +359,6 @@ impl Planner<'_> {
             (wanted.object_lock == Some(false) && config.object_lock, "Object Lock cannot be turned off"),
             (suspends && config.object_lock, "Object Lock needs versioning"),
             (suspends && !view.replication.is_empty(), "its replication rules need versioning"),
-            (
-                view.block.block_public_policy && new_policy.is_some_and(|text| is_public(text, name)),
-                "its public access block forbids a public policy",
-            ),
         ];
         self.conflicts.extend(
             conflicts.iter().filter(|(applies, _)| *applies).map(|(_, why)| format!("bucket {name}: {why}")),

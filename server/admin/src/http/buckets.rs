@@ -4,10 +4,10 @@ use super::{Answer, Problem};
 use crate::{
     Admin,
     buckets::{
-        BucketRename, BucketSetting, BucketShown, MinioDefaultsChange, NewBucket, OfOwner, PolicyDraft,
-        PolicyVerdict,
+        BucketRename, BucketShown, MinioDefaultsChange, NewBucket, OfOwner, PolicyDraft, PolicyVerdict,
     },
     hand_over::{BucketHandOver, HandOverEffects, HandedOver},
+    settings::{self, BucketSetting, SettingFaults},
     users::Search,
 };
 use axum::{
@@ -22,6 +22,7 @@ pub fn routes() -> OpenApiRouter<Admin> {
         .routes(routes!(bucket, rename_bucket, delete_bucket))
         .routes(routes!(preview_hand_over, hand_bucket_over))
         .routes(routes!(bucket_setting, set_bucket_setting))
+        .routes(routes!(check_settings))
         .routes(routes!(set_minio_defaults))
         .routes(routes!(check_policy_text))
 }
@@ -90,8 +91,7 @@ async fn hand_bucket_over(
     admin.hand_bucket_over(name, order).await.map(Json)
 }
 
-/// A setting, by its S3 subresource: cors, encryption, lifecycle, notification, object-lock, policy, publicAccessBlock,
-/// replication, tagging or versioning.
+/// A setting, by its name in the reference of bucket settings, or by its S3 subresource.
 #[utoipa::path(get, path = "/v1/buckets/{bucket}/settings/{setting}", params(("bucket" = String, Path), ("setting" = String, Path)),
     responses((status = 200, body = BucketSetting), (status = 404, body = Problem)))]
 async fn bucket_setting(
@@ -101,7 +101,7 @@ async fn bucket_setting(
     admin.bucket_setting(which).await.map(Json)
 }
 
-/// Replaces a setting, or removes it with null. S3's rules apply. Returns the stored document.
+/// Replaces a setting, or removes it with null. Returns the stored document.
 #[utoipa::path(put, path = "/v1/buckets/{bucket}/settings/{setting}", params(("bucket" = String, Path), ("setting" = String, Path)),
     request_body = BucketSetting, responses((status = 200, body = BucketSetting), (status = 400, body = Problem)))]
 async fn set_bucket_setting(
@@ -110,6 +110,12 @@ async fn set_bucket_setting(
     Json(new): Json<BucketSetting>,
 ) -> Answer<BucketSetting> {
     admin.set_bucket_setting(which, new).await.map(Json)
+}
+
+/// Reads all stored settings, credentials and policies, and lists those that are damaged or malformed.
+#[utoipa::path(get, path = "/v1/setting-faults", responses((status = 200, body = SettingFaults)))]
+async fn check_settings(State(admin): State<Admin>) -> Answer<SettingFaults> {
+    settings::check(&admin.metadata()).await.map(Json)
 }
 
 /// Gives a bucket MinIO's standard behavior, or takes it away.

@@ -184,7 +184,7 @@ fn keys_of(records: &Records, user: &Entity) -> Vec<String> {
 pub(super) fn remove_users(records: &mut Records, users: &[Entity]) -> Result<(), Error> {
     for user in users {
         for access in keys_of(records, user) {
-            records.remove(&format!("key/{access}"));
+            holdfast_gateway_identity::revocation::delete_own_key(records, &access);
         }
         records.remove(&path(Kind::User, &user.name));
     }

@@ -8,5 +8,6 @@ mod devices;
 mod mail;
 mod routes;
 mod search;
+mod settings;
 mod shares;
 mod support;

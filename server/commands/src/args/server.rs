@@ -36,7 +36,11 @@ fn calls_server(words: &[&str]) -> bool {
     match words {
         ["backup", command] => *command != "rollback",
         ["apply" | "migrate", ..]
-        | ["cluster", "token" | "recovery-key" | "check-recovery-key" | "rotate-keys", ..] => true,
+        | [
+            "cluster",
+            "token" | "recovery-key" | "check-recovery-key" | "check-settings" | "rotate-keys",
+            ..,
+        ] => true,
         [first, ..] => OperatorCommand::has_subcommand(first) || UsersCommand::has_subcommand(first),
         [] => false,
     }

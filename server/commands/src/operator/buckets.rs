@@ -1,9 +1,13 @@
 //! `holdfast bucket` and `holdfast group`.
 
-use super::Connection;
+use super::{Connection, show::say};
 use clap::Subcommand;
-use holdfast_server_admin::client::{encoded, with_query};
-use holdfast_server_node::system::SystemError;
+use holdfast_core::text::in_one_line;
+use holdfast_server_admin::{
+    client::{encoded, with_query},
+    settings::SettingFaults,
+};
+use holdfast_server_node::system::{SystemError, refuse};
 use hyper::Method;
 use serde_json::{Value, json};
 
@@ -30,7 +34,7 @@ pub enum BucketCommand {
         #[arg(long)]
         owner: Option<String>,
     },
-    /// Show one bucket
+    /// Show one bucket and all its settings
     Show {
         /// Bucket name
         name: String,
@@ -134,13 +138,38 @@ impl Connection {
         Ok(())
     }
 
+    /// # Errors
+    /// If a stored setting is damaged or malformed.
+    pub async fn check_settings(&self) -> Result<(), SystemError> {
+        let faults: SettingFaults = self.client.get("/v1/setting-faults").await?;
+        let lines = Vec::from_iter(faults.damaged.iter().chain(&faults.malformed_policies));
+        match self.json {
+            true => say(format!("{:#}", json!(faults))),
+            false if lines.is_empty() => say("All settings, credentials and policies are valid."),
+            false => lines.iter().for_each(|line| say(in_one_line(line))),
+        }
+        match lines.len() {
+            0 => Ok(()),
+            count => refuse(format!("faults found: {count}. Set each of them again, or delete it")),
+        }
+    }
+
     pub(super) async fn bucket_command(&self, command: BucketCommand) -> Result<(), SystemError> {
         let path = |name: &str| format!("/v1/buckets/{}", encoded(name));
         let bucket = match command {
             BucketCommand::List { owner } => {
                 return self.list_all("/v1/buckets", owner, &BUCKET_COLUMNS).await;
             }
-            BucketCommand::Show { name } => self.client.get(&path(&name)).await?,
+            BucketCommand::Show { name } => {
+                let bucket: Value = self.client.get(&path(&name)).await?;
+                let settings =
+                    bucket["settings"].as_object().filter(|_| !self.json).cloned().unwrap_or_default();
+                self.print(&BUCKET_COLUMNS, vec![bucket]);
+                for (name, value) in settings {
+                    say(in_one_line(&format!("{name}: {}", value.as_str().unwrap_or_default())));
+                }
+                return Ok(());
+            }
             BucketCommand::Create { name, owner, space, versioning, object_lock } => {
                 let new = json!({"name": name, "owner": owner, "space": space, "versioning": versioning, "object_lock": object_lock});
                 self.client.send(Method::POST, "/v1/buckets", &new).await?

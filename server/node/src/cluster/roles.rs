@@ -186,6 +186,9 @@ pub async fn run(
     if let (Some(node), Some(gateway)) = (&running.node, &gateway) {
         host.local_s3.get_or_init(|| LocalS3::new(gateway.clone()));
         member::start_workers(&host, &node.handle(), gateway, &mut running.duties)?;
+        running.duties.spawn(
+            host.watch.monitor.clone().watch_settings(Meta::Remote(host.remote.clone()), node.handle()),
+        );
     }
     running
         .duties
@@ -197,9 +200,11 @@ pub async fn run(
             Some(result) = running.duties.join_next() => return flatten(result),
         }
     }
-    if let Some(file) = host.config.apply.as_ref().filter(|_| gateway.is_some()) {
+    if let (Some(file), Some(gateway)) = (&host.config.apply, &gateway) {
         let is_leader = running.node.as_ref().is_some_and(|node| node.handle().leads());
-        apply::at_start(&Meta::Remote(host.remote.clone()), file, &host.config.name, is_leader).await;
+        let (meta, s3) = (Meta::Remote(host.remote.clone()), LocalS3::new(gateway.clone()));
+        let problems = apply::at_start(&meta, &s3, file, &host.config.name, is_leader).await;
+        host.watch.monitor.report_state_file(&problems);
     }
     let mut serving = None;
     let mut ready = ready;
@@ -309,6 +314,7 @@ async fn start(
         admission: admission.clone(),
         admin: admin.clone(),
         history: history.clone(),
+        s3: Arc::clone(&local_s3),
         inspector: Arc::new(Inspector::new(registry.clone(), config.summary())),
     });
     let served = holdfast_net::serve(listener, handler.clone(), BufferPool::for_shards(IDLE_BUFFERS));

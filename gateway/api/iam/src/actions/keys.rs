@@ -7,7 +7,7 @@ use holdfast_gateway_identity::{
     Key,
     change::Pair,
     iam::Kind,
-    revocation::{end_sessions_of_key, issuer_of},
+    revocation::{delete_own_key, end_sessions_of_key, issuer_of},
 };
 
 /// Access keys of one user, as in AWS.
@@ -70,7 +70,7 @@ fn change(call: &Call<'_>, records: &mut Records) -> Outcome {
     let mut key =
         found.ok_or_else(|| Refusal::missing(format!("The Access Key with id {access} cannot be found.")))?;
     if call.action == "DeleteAccessKey" {
-        records.remove(&path);
+        delete_own_key(records, access);
         return Ok(Xml::default());
     }
     key.disabled = match call.need("Status")? {

@@ -4,13 +4,14 @@
 //! reported for review.
 
 use crate::{
+    User,
     change::{ID_LETTERS, Pair, random_text},
-    guests::GuestPolicy,
+    discovery::Discovery,
     iam,
-    link_policy::{self, LinkPolicy},
+    kinds::{self, Restore},
+    link_policy::LinkPolicy,
     record::Record,
-    root_key::{self, RootKey},
-    sign_on,
+    root_key::RootKey,
     teams::TeamRole,
 };
 use holdfast_gateway_common::clock::unix_ms;
@@ -61,14 +62,17 @@ pub fn carry_over(restored: &mut Snapshot, before: &Snapshot, after: &Snapshot, 
     for name in before.keys().chain(after.keys().filter(|name| !before.contains_key(*name))) {
         let (before, after) = (before.get(name), after.get(name));
         if before != after && restored.get(name) != after {
-            Change { name, before, after, old: parse(before), new: parse(after), restored, report }.apply();
+            Change { name, id: "", before, after, old: parse(before), new: parse(after), restored, report }
+                .apply();
         }
     }
 }
 
 /// A later change of one record, as text and as JSON.
-struct Change<'a> {
+pub(crate) struct Change<'a> {
     name: &'a str,
+    /// The part of the name after the kind's prefix.
+    id: &'a str,
     before: Option<&'a String>,
     after: Option<&'a String>,
     old: Value,
@@ -77,7 +81,7 @@ struct Change<'a> {
     report: &'a mut Report,
 }
 
-impl Change<'_> {
+impl<'a> Change<'a> {
     fn own(&self) -> Value {
         parse(self.restored.get(self.name))
     }
@@ -112,85 +116,161 @@ impl Change<'_> {
     }
 
     fn apply(mut self) {
-        let (is_removed, later) = (self.after.is_none(), self.after.cloned());
-        let has_user = |user: &str| self.restored.contains_key(&format!("user/{user}"));
-        match Vec::from_iter(self.name.splitn(4, '/'))[..] {
-            ["revoked", ..] if !is_removed => self.set(later, ""),
-            ["cutoff", ..] if self.new.as_u64() > self.own().as_u64() => self.set(later, ""),
-            ["totp", user] if has_user(user) && self.new["enabled"] == true => self.one_time_codes(user),
-            ["signon", "user", user] if has_user(user) && !self.new["removed"].is_null() => {
-                self.set(later, &format!("user {user} was removed at the provider"));
-            }
-            [link_policy::RECORD] => {
-                if let Some(rules) = stricter_link_rules(self.restored.get(self.name), self.after) {
-                    self.set(Some(rules), "the link rules were tightened");
-                }
-            }
-            ["team", subject, owner, _] => {
-                let role = |record: &Value| serde_json::from_value::<TeamRole>(record.clone()).ok();
-                let implied = (subject == owner).then_some(TeamRole::Manager);
-                if role(&self.new).or(implied) < role(&self.own()).or(implied) {
-                    self.set(
-                        later,
-                        &format!("the role of {subject} in a space of {owner} was lowered or removed"),
-                    );
-                }
-            }
-            [GuestPolicy::PREFIX] if self.own()["enabled"] != true => {}
-            [GuestPolicy::PREFIX] if self.new["enabled"] != true => self.set(later, "guests were turned off"),
-            [GuestPolicy::PREFIX] => self.review("the domains of guests were changed".to_owned()),
-            _ if self.name == root_key::RECORD => self.root_keys(),
-            _ if self.name == sign_on::RECORD => self.review("the sign-on settings were changed".to_owned()),
-            _ if self.before.is_none() || !self.restored.contains_key(self.name) => {}
-            ["user", user] => self.user(user),
-            ["key", access] => self.access_key(access),
-            ["device", user, _] if is_removed => {
-                self.set(None, &format!("device {} of {user} was removed", self.old["name"]))
-            }
-            ["login", user, _] if is_removed && self.old["kind"] != "browser" => {
-                self.set(None, &format!("app password {} of {user} was removed", self.old["name"]));
-            }
-            ["login", user, _] if is_removed => self.set(None, &format!("a browser session of {user} ended")),
-            ["administrator", user] if self.after.is_none_or(|role| !role.is_empty()) => {
-                self.set(later, &format!("the role of {user} was lowered"));
-            }
-            ["member", user, group] if is_removed => {
-                self.set(None, &format!("user {user} left the group {group}"))
-            }
-            ["code" | "invitation" | "setup", ..] => self.set(None, ""),
-            ["download-key", ..] | ["scim", "member" | "in", ..] if is_removed => self.set(None, ""),
-            ["scim", "token", token] => self.set(None, &format!("SCIM token {token} was revoked")),
-            ["scim", "user", _] if self.new["fields"]["active"] != true => {
-                if let Value::Object(mut fields) = self.own()["fields"].clone() {
-                    fields.insert("active".to_owned(), json!(false));
-                    self.set_field("fields", fields.into(), "");
-                }
-            }
-            ["kms", ..] if self.is_disabled() => {
-                self.set_field(
-                    "disabled",
-                    json!(true),
-                    &format!("encryption key {} was disabled", self.old["id"]),
-                );
-            }
-            ["policy", name]
-                if !is_removed
-                    && only_restricts(self.restored.get(self.name).map(String::as_str), later.as_deref()) =>
-            {
-                self.set(later, &format!("policy {name} was tightened"));
-            }
-            [kind @ ("policy" | "remote" | "webhook"), name] => {
-                self.review(format!("{kind} {name} was changed or deleted"))
-            }
-            ["iam", account, kind, name] => {
-                self.iam(kind, &format!("IAM {kind} {name} of account {account}"))
-            }
-            _ => {}
+        let (rule, id) = match kinds::of_record(self.name) {
+            Some((kind, id)) => (&kind.restore, id),
+            None => (&Restore::List("the record"), self.name),
+        };
+        self.id = id;
+        match rule {
+            Restore::Undo => {}
+            Restore::List(noun) if id.is_empty() => self.review(format!("{noun} changed")),
+            Restore::List(noun) if self.before.is_none() => self.review(format!("{noun} {id} was created")),
+            Restore::List(noun) => self.review(format!("{noun} {id} was changed or deleted")),
+            Restore::Rule(rule) => rule(&mut self),
         }
     }
 
-    fn one_time_codes(&mut self, user: &str) {
-        let own = self.own();
+    /// Whether the restored time has the record. A credential that came later is simply not restored.
+    fn is_restored(&self) -> bool {
+        self.before.is_some() && self.restored.contains_key(self.name)
+    }
+
+    fn is_removed(&self) -> bool {
+        self.is_restored() && self.after.is_none()
+    }
+
+    /// Whether the restored time has the user whom the record is about.
+    fn has_user(&self) -> bool {
+        self.restored.contains_key(&User::key(self.id))
+    }
+
+    /// The first two parts of the record's id.
+    fn id_parts(&self) -> [&'a str; 2] {
+        let mut parts = self.id.split('/');
+        [(); 2].map(|()| parts.next().unwrap_or_default())
+    }
+
+    fn repeat_if(&mut self, is_stricter: bool, sentence: &str) {
+        if is_stricter {
+            self.set(self.after.cloned(), sentence);
+        }
+    }
+
+    pub(crate) fn keep_later(&mut self) {
+        self.repeat_if(self.after.is_some(), "");
+    }
+
+    pub(crate) fn repeat_removal(&mut self) {
+        self.repeat_if(self.is_removed(), "");
+    }
+
+    /// It was used or replaced.
+    pub(crate) fn single_use(&mut self) {
+        if self.is_restored() {
+            self.set(None, "");
+        }
+    }
+
+    pub(crate) fn cut_off(&mut self) {
+        self.repeat_if(self.new.as_u64() > self.own().as_u64(), "");
+    }
+
+    pub(crate) fn provider_status(&mut self) {
+        let sentence = format!("user {} was removed at the provider", self.id);
+        self.repeat_if(self.has_user() && !self.new["removed"].is_null(), &sentence);
+    }
+
+    pub(crate) fn link_rules(&mut self) {
+        if let Some(rules) = stricter_link_rules(self.restored.get(self.name), self.after) {
+            self.set(Some(rules), "the link rules were tightened");
+        }
+    }
+
+    pub(crate) fn team_role(&mut self) {
+        let [subject, owner] = self.id_parts();
+        let role = |record: &Value| serde_json::from_value::<TeamRole>(record.clone()).ok();
+        let implied = (subject == owner).then_some(TeamRole::Manager);
+        let sentence = format!("the role of {subject} in a space of {owner} was lowered or removed");
+        self.repeat_if(role(&self.new).or(implied) < role(&self.own()).or(implied), &sentence);
+    }
+
+    pub(crate) fn guest_policy(&mut self) {
+        match [self.own()["enabled"] == true, self.new["enabled"] == true] {
+            [false, _] => {}
+            [true, false] => self.set(self.after.cloned(), "guests were turned off"),
+            [true, true] => self.review("the domains of guests were changed".to_owned()),
+        }
+    }
+
+    pub(crate) fn discovery(&mut self) {
+        let [own, new] = [self.own(), self.new.clone()]
+            .map(|mode| serde_json::from_value::<Discovery>(mode).unwrap_or_default());
+        self.repeat_if(new > own, "users may find fewer people");
+    }
+
+    pub(crate) fn device(&mut self) {
+        let [user, _] = self.id_parts();
+        self.repeat_if(self.is_removed(), &format!("device {} of {user} was removed", self.old["name"]));
+    }
+
+    pub(crate) fn login(&mut self) {
+        let [user, _] = self.id_parts();
+        let sentence = match self.old["kind"] == "browser" {
+            true => format!("a browser session of {user} ended"),
+            false => format!("app password {} of {user} was removed", self.old["name"]),
+        };
+        self.repeat_if(self.is_removed(), &sentence);
+    }
+
+    pub(crate) fn administrator(&mut self) {
+        let is_lower = self.is_restored() && self.after.is_none_or(|role| !role.is_empty());
+        self.repeat_if(is_lower, &format!("the role of {} was lowered", self.id));
+    }
+
+    pub(crate) fn membership(&mut self) {
+        let [user, group] = self.id_parts();
+        self.repeat_if(self.is_removed(), &format!("user {user} left the group {group}"));
+    }
+
+    pub(crate) fn scim_token(&mut self) {
+        if self.is_restored() {
+            self.set(None, &format!("SCIM token {} was revoked", self.id));
+        }
+    }
+
+    pub(crate) fn scim_user(&mut self) {
+        if self.is_restored()
+            && self.new["fields"]["active"] != true
+            && let Value::Object(mut fields) = self.own()["fields"].clone()
+        {
+            fields.insert("active".to_owned(), json!(false));
+            self.set_field("fields", fields.into(), "");
+        }
+    }
+
+    pub(crate) fn encryption_key(&mut self) {
+        if self.is_restored() && self.is_disabled() {
+            self.set_field(
+                "disabled",
+                json!(true),
+                &format!("encryption key {} was disabled", self.old["id"]),
+            );
+        }
+    }
+
+    pub(crate) fn policy(&mut self) {
+        let Some(own) = self.restored.get(self.name).filter(|_| self.before.is_some()) else { return };
+        match self.after.filter(|later| only_restricts(Some(own), Some(later))) {
+            Some(later) => self.set(Some(later.clone()), &format!("policy {} was tightened", self.id)),
+            None => self.review(format!("policy {} was changed or deleted", self.id)),
+        }
+    }
+
+    pub(crate) fn one_time_codes(&mut self) {
+        let (own, user) = (self.own(), self.id);
+        if !self.has_user() || self.new["enabled"] != true {
+            return;
+        }
         if own["enabled"] != true {
             return self.set(self.after.cloned(), &format!("user {user} set up two-step verification"));
         }
@@ -230,7 +310,7 @@ impl Change<'_> {
             .is_ok_and(|policy| only_restricts(Some(policy.document()), None))
     }
 
-    fn root_keys(&mut self) {
+    pub(crate) fn root_keys(&mut self) {
         let Pair { access, secret } = Pair::random();
         let keys = json!([RootKey { access, secret, created_ms: unix_ms(), expires_ms: None }]);
         let current = |keys: &Value| keys.as_array().and_then(|keys| keys.last().cloned());
@@ -243,8 +323,11 @@ impl Change<'_> {
         }
     }
 
-    fn access_key(&mut self, access: &str) {
-        let key = format!("access key {access} of {}", self.old["user"].as_str().unwrap_or_default());
+    pub(crate) fn access_key(&mut self) {
+        if !self.is_restored() {
+            return;
+        }
+        let key = format!("access key {} of {}", self.id, self.old["user"].as_str().unwrap_or_default());
         if self.has_changed("secret") {
             self.set(None, &format!("{key} was deleted or replaced"));
         } else if self.is_disabled() {
@@ -252,7 +335,11 @@ impl Change<'_> {
         }
     }
 
-    fn user(&mut self, user: &str) {
+    pub(crate) fn user(&mut self) {
+        let user = self.id;
+        if !self.is_restored() {
+            return;
+        }
         if self.after.is_none() {
             return self.set_field(
                 "disabled",
@@ -287,7 +374,11 @@ impl Change<'_> {
         }
     }
 
-    fn iam(&mut self, kind: &str, what: &str) {
+    pub(crate) fn iam(&mut self) {
+        let Some((account, kind, name)) = iam::parts(self.name).filter(|_| self.is_restored()) else {
+            return;
+        };
+        let what = format!("IAM {kind} {name} of account {account}");
         if self.after.is_none() && ["role", "oidc-provider"].contains(&kind) {
             return self.set(None, &format!("{what} was deleted"));
         }
@@ -340,6 +431,7 @@ mod tests {
                 json!({"attached": []}),
             ),
             ("policy/p", json!({"Statement": allow}), json!({"Statement": [allow, deny]})),
+            ("discovery", json!("groups"), json!("exact")),
             ("totp/bob", Value::Null, json!({"enabled": true})),
             ("signon/user/bob", json!({}), json!({"removed": "gone"})),
         ];
@@ -372,13 +464,15 @@ mod tests {
         let codes = carried("totp/bob", &old, &new).0;
         assert!(codes["enabled"] == true && codes["secret"] != "old" && codes["secret"] != "new");
         assert_eq!(codes["recovery_hashes"], json!([]));
-        let keys = carried(root_key::RECORD, &Value::Null, &json!([{"access": "new"}])).0;
+        let keys = carried(crate::root_key::RECORD, &Value::Null, &json!([{"access": "new"}])).0;
         assert!(keys[0]["access"].is_string() && keys[0]["access"] != "new" && keys[1].is_null());
     }
 
     #[test]
     fn a_change_that_may_grant_access_is_only_reported() {
-        for name in ["user/a", "iam/1/group/g", "signon/settings", "remote/r"] {
+        for name in
+            ["user/a", "iam/1/group/g", "signon/settings", "remote/r", "mail", "limit/user/a", "undeclared"]
+        {
             let before = json!({"attached": ["p"]});
             assert_eq!(carried(name, &before, &json!({"attached": []})), (before, 0, 1), "{name}");
         }

@@ -17,7 +17,7 @@ pub(crate) const PREFIX: &str = "scim/token/";
 const TOKENS_MAX: usize = 10;
 
 #[derive(Serialize, Deserialize)]
-struct Stored {
+pub(crate) struct Stored {
     hash: String,
     created_ms: u64,
     issuer: String,

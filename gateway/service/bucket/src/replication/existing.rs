@@ -7,8 +7,8 @@ use holdfast_meta_raft_machine::records::BucketConfig;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-const REQUEST: &str = "replication-existing/";
-const PROGRESS: &str = "replication-existing-progress/";
+pub(crate) const REQUEST: &str = "replication-existing/";
+pub(crate) const PROGRESS: &str = "replication-existing-progress/";
 
 /// The error while a leader of an older release could ignore a request.
 pub const NEEDS_UPGRADE: &str = "Existing objects cannot be replicated until every host is upgraded";

@@ -9,7 +9,7 @@ use holdfast_core::{ids::NodeId, limits::JOURNAL_RECORDS_MAX, seats::Seat};
 use holdfast_gateway_bucket::{ErrorKind, Result};
 use holdfast_meta_raft_machine::{
     ask::RenamesSince,
-    command::{Command, Rejection, TreeChange},
+    command::{Rejection, TreeChange},
     renames::{LINES, Rename},
 };
 use scope::{Astray, Scope, Step};
@@ -53,7 +53,7 @@ impl NameRestore {
         let (mut steps, mut astray, mut newer) = match std::mem::replace(&mut self.phase, Phase::Done) {
             Phase::Done => return Ok(None),
             Phase::Reading { mut scope, before, pages_left } => {
-                if pages_left == 0 || self.space.gateway().is_before(Command::DATES_RENAMES_SINCE).await? {
+                if pages_left == 0 {
                     report.is_cut = true;
                 } else {
                     let query =

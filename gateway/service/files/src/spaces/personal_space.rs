@@ -11,6 +11,7 @@ use holdfast_core::ids::BucketId;
 use holdfast_gateway_bucket::{
     Action, AuthContext, ErrorKind, Result,
     create::{CreateError, NewBucket, Sender, create_bucket},
+    kinds::PERSONAL,
 };
 use holdfast_gateway_identity::User;
 use holdfast_meta_raft_machine::{
@@ -20,8 +21,6 @@ use holdfast_meta_raft_machine::{
     records::{Bucket, BucketConfig, Versioning},
 };
 use holdfast_meta_raft_server::Meta;
-
-const PERSONAL: &str = "personal";
 
 /// Names with a suffix that are tried after the plain ones. Other users cannot predict them, so one is nearly always enough.
 const SUFFIXED_NAMES: u8 = 3;

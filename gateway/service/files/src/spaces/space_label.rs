@@ -1,21 +1,16 @@
 //! How a space is presented: its display name, its kind, and whether other people can see it.
 
-use crate::{Files, Space, fail, link::stored_links, tree::spelling::composed};
+use crate::{Files, Space, fail, link::stored_links};
 use holdfast_core::ids::BucketId;
 use holdfast_gateway_bucket::{
     ErrorKind, Result,
     acl::{ACL, Acl, To},
+    kinds::{DISPLAY_NAME, parse_display_name},
     policy,
 };
 use holdfast_meta_raft_machine::{cluster_version::PERSONAL_SPACES, command::Command, records::BucketConfig};
 use icu_normalizer::DecomposingNormalizerBorrowed;
 use serde_json::Value;
-
-/// The bucket document that holds a space's display name.
-pub const DISPLAY_NAME: &str = "display-name";
-
-/// Characters of a display name, so that it fits a sidebar and a folder name.
-const DISPLAY_NAME_MAX: usize = 60;
 
 /// Bytes of a derived bucket name, which leaves room for a suffix.
 const STEM_BYTES_MAX: usize = 50;
@@ -68,26 +63,6 @@ impl SpaceLabel {
 /// The display name of the bucket `name`, or else that name.
 pub fn display_name_of(name: &str, config: &BucketConfig) -> String {
     config.documents.get(DISPLAY_NAME).map_or(name, String::as_str).to_owned()
-}
-
-/// A display name as it is stored: composed, and without spaces at its ends. `None` if it is blank.
-///
-/// # Errors
-/// `Invalid` if it is too long, or has control characters or characters that change the direction of text.
-pub fn parse_display_name(text: &str) -> Result<Option<String>> {
-    let name = composed(text.trim());
-    let is_forbidden = |letter: char| {
-        letter.is_control()
-            || matches!(u32::from(letter), 0x61c | 0x200e | 0x200f | 0x2028..=0x202e | 0x2066..=0x2069)
-    };
-    if name.chars().count() > DISPLAY_NAME_MAX || name.chars().any(is_forbidden) {
-        let message = format!(
-            "a space's display name must be one line of at most {DISPLAY_NAME_MAX} characters, without control \
-             characters or marks that change the direction of text"
-        );
-        return fail(ErrorKind::Invalid, message);
-    }
-    Ok(Some(name).filter(|name| !name.is_empty()))
 }
 
 /// `Café Team` becomes `cafe-team`. The result is never empty, but can be too short for a bucket's name.
@@ -170,8 +145,8 @@ mod tests {
         {
             assert_eq!(parse_display_name(text).expect(text).as_deref(), stored);
         }
-        assert!(parse_display_name(&"語".repeat(DISPLAY_NAME_MAX)).is_ok());
-        for bad in ["a\nb", "a\u{202e}b", "a\u{2066}b", "a\u{2028}b", &"x".repeat(DISPLAY_NAME_MAX + 1)] {
+        assert!(parse_display_name(&"語".repeat(60)).is_ok());
+        for bad in ["a\nb", "a\u{202e}b", "a\u{2066}b", "a\u{2028}b", &"x".repeat(61)] {
             assert!(parse_display_name(bad).is_err(), "{bad:?}");
         }
     }

@@ -114,7 +114,6 @@ impl Space {
             Change::SetDirectoryTime { node, path, mtime_ns } => {
                 refuse_root(&path)?;
                 let path = self.key_for(Operation::Write, &path)?;
-                self.refuse_before(Command::DIRECTORY_TIMES_SINCE).await?;
                 TreeChange::TouchDirectory { node, path, mtime_ns }
             }
             Change::RemoveFile { path, on } => {

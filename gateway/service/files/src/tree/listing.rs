@@ -1,13 +1,13 @@
 //! Lists the names in a space, and follows their changes through the journal.
 
-use crate::{FolderInfo, Properties, Space, fail, spaces::CONFLICTS, tree::folder_info::Folders};
+use crate::{FolderInfo, Properties, Space, fail, tree::folder_info::Folders};
 use holdfast_boxed::boxed;
 use holdfast_core::ids::{NodeId, VersionId};
+use holdfast_gateway_bucket::kinds::CONFLICTS;
 use holdfast_gateway_bucket::{ErrorKind, Result};
 use holdfast_gateway_common::meter::Meter;
 use holdfast_meta_raft_machine::{
     ask::{DirectoryTimes, JournalFrom, NamesAfter, NamesChanged, NamesIn},
-    command::Command,
     names::{FileShown, NameChange, Named, NamesPage},
     records::JournalRecord,
 };
@@ -231,7 +231,7 @@ impl Space {
         {
             return Ok(folders);
         }
-        if nodes.is_empty() || self.gateway().is_before(Command::DIRECTORY_TIMES_SINCE).await? {
+        if nodes.is_empty() {
             return Ok(Folders::new());
         }
         let times = self.meta().ask(DirectoryTimes { bucket: self.bucket.bucket.id, wanted }).await?;

@@ -1,14 +1,10 @@
 //! A file's time and mode. They are one document, and change without a new version: who changes the one leaves the other as it is
 //! by then.
 
-use crate::{Properties, Space, fail};
+use crate::{Properties, Space};
 use holdfast_core::ids::{NodeId, VersionId};
-use holdfast_gateway_bucket::{ErrorKind, Result};
-use holdfast_meta_raft_machine::{
-    ask::VersionsOf,
-    command::{Command, TreeChange},
-    records::FILE,
-};
+use holdfast_gateway_bucket::Result;
+use holdfast_meta_raft_machine::{ask::VersionsOf, command::TreeChange, records::FILE};
 
 /// A file's path, and its newest version.
 type Newest = (Vec<u8>, (NodeId, VersionId));
@@ -16,10 +12,6 @@ type Newest = (Vec<u8>, (NodeId, VersionId));
 impl Space {
     /// The change that gives a file another mode.
     pub(crate) async fn marked(&self, file: Newest, wanted: Properties) -> Result<TreeChange> {
-        if self.gateway().is_before(Command::REDESCRIBE_SINCE).await? {
-            let (path, on) = file;
-            return Ok(TreeChange::Describe { path, on, name: FILE.to_owned(), text: wanted.to_document() });
-        }
         let Properties { mtime_ns, executable, link, .. } = wanted;
         let change =
             |was: Properties| Properties { mtime_ns: was.mtime_ns.or(mtime_ns), executable, link, ..was };
@@ -28,19 +20,7 @@ impl Space {
 
     /// The change that gives it another time.
     pub(crate) async fn touched(&self, file: Newest, mtime_ns: i64) -> Result<TreeChange> {
-        self.refuse_before(Command::REDESCRIBE_SINCE).await?;
         self.redescribed(file, |was| Properties { mtime_ns: Some(mtime_ns), ..was }).await
-    }
-
-    /// Refuses a change that is known from a cluster version on, as a gateway of an earlier one does.
-    pub(crate) async fn refuse_before(&self, version: u32) -> Result<()> {
-        match self.gateway().is_before(version).await? {
-            true => fail(
-                ErrorKind::Malformed,
-                "the cluster is being upgraded: try again after all hosts are upgraded",
-            ),
-            false => Ok(()),
-        }
     }
 
     async fn redescribed(

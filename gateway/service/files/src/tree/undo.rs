@@ -6,14 +6,11 @@ use crate::{
 };
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_bucket::{ErrorKind, Result};
-use holdfast_meta_raft_machine::{command::Command, renames::Rename};
+use holdfast_meta_raft_machine::renames::Rename;
 
 impl Space {
     /// Whether the journal records that `node` was moved away from the key `from`, which has no slash at its end.
     async fn was_moved_from(&self, node: NodeId, from: &[u8]) -> Result<bool> {
-        if self.gateway().is_before(Command::DATES_RENAMES_SINCE).await? {
-            return Ok(false);
-        }
         let plain = |key: &[u8]| crate::composed(String::from_utf8_lossy(key).trim_end_matches('/'));
         let wanted = plain(from);
         let is_the_move = |rename: Rename| match rename {

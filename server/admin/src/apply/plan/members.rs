@@ -23,7 +23,8 @@ pub(super) fn iam_user_name(user: &str) -> Option<&str> {
 
 impl Planner<'_> {
     pub(super) fn has_group(&self, name: &str) -> bool {
-        self.state.groups.contains_key(name) || groups::exists(&self.records, name)
+        groups::exists(&self.records, name)
+            || self.state.groups.contains_key(name) && !self.skipped.contains(&format!("group {name}"))
     }
 
     pub(super) async fn groups(&mut self, meta: &Meta) -> Result<(), AdminError> {
@@ -41,65 +42,76 @@ impl Planner<'_> {
                 let shown = bytes.map_or_else(|| "none".to_owned(), |bytes| ByteSize(bytes).to_string());
                 self.push("group.update", name, format!("quota {shown}"), Step::SetGroupQuota(bytes));
             }
-            if let Some(members) = &wanted.members {
+            self.end_entry("group", name);
+            if let Some(members) = wanted.members.as_ref().filter(|_| self.has_group(name)) {
                 self.members(name, members);
             }
         }
         Ok(())
     }
 
+    /// Each member is an entry of its own, so that one unknown name keeps nobody in the group.
     fn members(&mut self, group: &str, wanted: &BTreeSet<String>) {
         let stored: BTreeSet<String> = self.identities.members_of(group, None).collect();
         for user in stored.difference(wanted) {
             if !groups::is_mapped(&self.records, group, user) {
                 self.push("group.update", group, format!("remove {user}"), Step::RemoveMember(user.clone()));
+                self.end_entry("member", &format!("{user} of {group}"));
             }
         }
         for user in wanted.difference(&stored) {
-            // No file can list the users who come from a provider, and they are never pruned.
-            if self.identities.user(user).is_none_or(|known| known.user.external.is_none()) {
-                self.require_user(user, &format!("group {group}"));
-            }
+            self.require_member(user, &format!("group {group}"));
             self.push("group.update", group, format!("add {user}"), Step::AddMember(user.clone()));
+            self.end_entry("member", &format!("{user} of {group}"));
+        }
+    }
+
+    /// No file can list the users who come from a provider, and they are never pruned.
+    pub(super) fn require_member(&mut self, user: &str, needed_by: &str) {
+        if self.identities.user(user).is_none_or(|known| known.user.external.is_none()) {
+            self.require_user(user, needed_by);
         }
     }
 
     pub(super) fn iam(&mut self) {
         let state = self.state;
-        self.require_distinct("policy", state.iam.policies.keys());
-        self.require_distinct("user", state.iam.users.keys());
-        self.require_distinct("group", state.iam.groups.keys());
         for (name, document) in &state.iam.policies {
-            let action = match iam::policy(&self.records, name) {
-                Some(stored) if is_same_json(stored.document(), document) => continue,
-                Some(_) => "iam-policy.update",
-                None => "iam-policy.create",
-            };
-            self.push(action, name, "", Step::Iam(IamStep::Policy(document.clone())));
+            self.require_distinct("policy", name, state.iam.policies.keys());
+            let stored = iam::policy(&self.records, name);
+            if stored.as_ref().is_none_or(|stored| !is_same_json(stored.document(), document)) {
+                let action = if stored.is_some() { "iam-policy.update" } else { "iam-policy.create" };
+                self.push(action, name, "", Step::Iam(IamStep::Policy(document.clone())));
+            }
+            self.end_entry("IAM policy", name);
         }
         for (name, wanted) in &state.iam.users {
+            self.require_distinct("user", name, state.iam.users.keys());
             let was_disabled = iam::entity(&self.records, Kind::User, name).is_some_and(|user| user.disabled);
             self.iam_entity(Kind::User, name, wanted.policies.as_ref(), None);
             if let Some(disabled) = wanted.disabled.filter(|disabled| *disabled != was_disabled) {
                 let detail = if disabled { "disabled" } else { "enabled" };
                 self.push("iam-user.update", name, detail, Step::SetIamUserDisabled(disabled));
             }
+            self.end_entry("IAM user", name);
         }
         for (name, wanted) in &state.iam.groups {
+            self.require_distinct("group", name, state.iam.groups.keys());
             self.iam_entity(Kind::Group, name, wanted.policies.as_ref(), wanted.members.as_ref());
+            self.end_entry("IAM group", name);
         }
     }
 
-    fn require_distinct<'n>(&mut self, kind: &str, names: impl Iterator<Item = &'n String>) {
-        let mut seen = BTreeSet::new();
-        for name in names.filter(|name| !seen.insert(name.to_ascii_lowercase())) {
+    fn require_distinct<'n>(&mut self, kind: &str, name: &str, mut all: impl Iterator<Item = &'n String>) {
+        if all.any(|other| other != name && other.eq_ignore_ascii_case(name)) {
             self.conflicts
                 .push(format!("IAM {kind} {name}: it is declared twice, because IAM names ignore case"));
         }
     }
 
     fn require_iam_user(&mut self, user: &str, needed_by: &str) {
-        if !self.state.iam.users.contains_key(user) && iam::entity(&self.records, Kind::User, user).is_none()
+        if !self.is_skipped(&format!("IAM user {user}"), needed_by)
+            && !self.state.iam.users.contains_key(user)
+            && iam::entity(&self.records, Kind::User, user).is_none()
         {
             self.conflicts
                 .push(format!("{needed_by}: the IAM user {user:?} is unknown: add an [[iam_user]]"));
@@ -121,7 +133,7 @@ impl Planner<'_> {
                 self.state.iam.policies.contains_key(policy) || minio::policies::built_in(policy).is_some();
             let is_new = is_defined && iam::policy(&self.records, policy).is_none();
             let arn = iam::policy_arn(&self.records, policy).filter(|_| !is_new);
-            if arn.is_none() && !is_new {
+            if arn.is_none() && !self.is_skipped(&format!("IAM policy {policy}"), &title) && !is_new {
                 self.conflicts
                     .push(format!("{title}: the policy {policy:?} is unknown: add an [[iam_policy]]"));
             }
@@ -154,7 +166,9 @@ impl Planner<'_> {
     }
 
     pub(super) fn iam_key(&mut self, access: &str, user: &str, wanted: &state::Key) {
-        self.require_iam_user(user, &format!("key {access}"));
+        if self.records.access_key(access).is_none() {
+            self.require_iam_user(user, &format!("key {access}"));
+        }
         let step = Step::Iam(IamStep::Key { user: user.to_owned(), secret: wanted.secret.clone() });
         match self.records.access_key(access) {
             None => self.push("key.create", access, format!("user {}", wanted.user), step),

@@ -37,8 +37,11 @@ fn link_difference(wanted: LinkPolicyChange, stored: LinkPolicy) -> Option<Strin
     Some(Vec::from_iter(parts.into_iter().flatten()).join(", ")).filter(|detail| !detail.is_empty())
 }
 
-/// The cluster version that one of this module's steps needs.
+/// The cluster version that a step needs.
 fn needed_version(step: &Step) -> Option<u32> {
+    if let Step::SetSetting(kind, _) = step {
+        return Some(kind.since);
+    }
     let is_quota = matches!(step, Step::ConfigureBucket(ConfigChange::Document(name, _)) if name == QUOTA);
     let is_link_policy = matches!(step, Step::SetClusterLinkPolicy(_) | Step::SetBucketLinkPolicy(_));
     let needs = [
@@ -115,19 +118,21 @@ impl Planner<'_> {
                 or_none(rates.requests_per_second)
             );
             self.push("limit.update", name, detail, Step::SetLimit(*kind, *rates));
+            self.require_support(meta, &title).await?;
+            self.end_entry("limit", &key);
         }
         Ok(())
     }
 
-    /// Refuses the whole file during a rolling upgrade, so that no bucket is created without its restrictions.
-    pub(super) async fn require_support(&mut self, meta: &Meta) -> Result<(), AdminError> {
-        let needed = self.changes.iter().filter_map(|Planned { step, .. }| needed_version(step)).max();
+    /// Refuses the current entry during a rolling upgrade, so that no bucket is created without its restrictions.
+    pub(super) async fn require_support(&mut self, meta: &Meta, entry: &str) -> Result<(), AdminError> {
+        let needed =
+            self.changes[self.ended.0..].iter().filter_map(|Planned { step, .. }| needed_version(step)).max();
         if let Some(version) = needed
             && !meta.has_version(version).await?
         {
-            self.conflicts.push(format!(
-                "bucket quotas, link policies and limits need cluster version {version}: finish upgrading all hosts"
-            ));
+            self.conflicts
+                .push(format!("{entry}: this needs cluster version {version}: finish upgrading all hosts"));
         }
         Ok(())
     }

@@ -12,11 +12,12 @@ use crate::{
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use holdfast_core::roles::Role;
+use holdfast_gateway_server::LocalS3;
 use holdfast_meta_raft_server::{MetaService, check_caller};
 use holdfast_net::{Answer, Caller, Handler, at_once};
 use holdfast_proto as proto;
 use holdfast_proto::{Failure, call::Method, failure::Code, reply};
-use holdfast_server_admin::{http::console, inspect::Inspector};
+use holdfast_server_admin::{http::console, inspect::Inspector, settings};
 use holdfast_storage_node_server::ShardService;
 use std::sync::{Arc, OnceLock};
 
@@ -33,6 +34,8 @@ pub(super) struct Services {
     pub admission: Arc<OnceLock<Admission>>,
     /// Set once a metadata member runs.
     pub admin: Arc<OnceLock<axum::Router>>,
+    /// Set once a metadata member has a pool.
+    pub s3: Arc<OnceLock<LocalS3>>,
     pub inspector: Arc<Inspector>,
     pub history: Arc<History>,
 }
@@ -55,6 +58,9 @@ impl Handler for Services {
         }
         if let Method::ReplaceIdentity(new) = method {
             return self.replace_identity(from, new).unwrap_or_else(|refused| at_once(Err(refused)));
+        }
+        if let Method::Setting(request) = method {
+            return self.setting(from, request, payload).unwrap_or_else(|refused| at_once(Err(refused)));
         }
         if let Method::Inspect(_) = method {
             return self.inspect(from, payload).unwrap_or_else(|refused| at_once(Err(refused)));
@@ -112,6 +118,19 @@ impl Services {
         Ok(Box::pin(
             async move { answer.await.map_err(|error| Failure::new(Code::Internal, error.to_string()))? },
         ))
+    }
+
+    fn setting(
+        &self,
+        from: Caller,
+        request: proto::SettingRequest,
+        body: Bytes,
+    ) -> Result<BoxFuture<'static, Answer>, Failure> {
+        if !self.check(from)?.has(Role::Operator) {
+            return Err(Failure::new(Code::Denied, "only an operator may send a bucket's setting"));
+        }
+        let s3 = self.s3.clone();
+        Ok(Box::pin(async move { settings::s3::answer(s3.get(), request, body).await }))
     }
 
     fn replace_identity(
@@ -209,6 +228,7 @@ dir = "{0}/disk"
             admission: Arc::default(),
             identity: OnceLock::new(),
             inspector: Arc::default(),
+            s3: Arc::default(),
             admin: Arc::new(OnceLock::from(axum::Router::new())),
         };
         (node, services)
@@ -255,6 +275,9 @@ dir = "{0}/disk"
                 && is_denied(&services, 2, &roles, &inspect).await
         );
         assert!(!is_denied(&services, 0, &[Role::Operator], &inspect).await);
+        let setting = Method::Setting(proto::SettingRequest::default());
+        assert!(is_denied(&services, 1004, &roles, &setting).await);
+        assert!(!is_denied(&services, 0, &[Role::Operator], &setting).await);
         let replace = Method::ReplaceIdentity(proto::ReplaceIdentity::default());
         assert!(is_denied(&services, 1004, &roles, &replace).await);
         assert!(is_denied(&services, 2, &[Role::Operator], &replace).await);

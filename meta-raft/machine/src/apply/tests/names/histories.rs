@@ -117,7 +117,7 @@ fn no_directory_comes_to_a_name_under_which_deleted_ones_stay() {
 fn renames_are_told_from_the_last_to_the_first_since_the_cluster_dates_them() {
     use crate::renames::{Rename, renames};
     let mut machine = Machine::new();
-    machine.run(0, Command::RaiseClusterVersion { version: Command::DATES_RENAMES_SINCE - 1 });
+    machine.run(0, Command::RaiseClusterVersion { version: crate::cluster_version::RENAME_HISTORY - 1 });
     machine.change(make(b"undated/"));
     machine.run(0, Command::RaiseClusterVersion { version: CLUSTER_VERSION });
     let Outcome::Changed(made) = machine.change(make(b"d/")) else { panic!("it is made") };

@@ -74,7 +74,7 @@ fn a_time_goes_to_the_directory_that_was_meant_and_keeps_none_that_keys_imply() 
 
 #[test]
 fn no_directory_has_a_time_before_all_members_know_of_that() {
-    let mut machine = at_version(Command::DIRECTORY_TIMES_SINCE - 1);
+    let mut machine = at_version(crate::cluster_version::DIRECTORY_MTIMES - 1);
     machine.change(make(b"d/"));
     let node = first(&machine).node;
     assert!(machine.change(touch(node, b"d/", 1)).accepted().is_err());
