@@ -1,5 +1,8 @@
 //! A client of the web API.
 
+#[path = "schema.rs"]
+mod schema;
+
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use holdfast_e2e::{
     client::{Response, exchange},
@@ -114,7 +117,15 @@ impl Web {
     /// A request for any path on the web port.
     pub fn raw(&self, method: &str, target: &str, body: &[u8]) -> Response {
         let head = self.head(method, target, body.len());
-        exchange(&self.address, head.as_bytes(), body, method == "HEAD").expect("the server answers")
+        let response =
+            exchange(&self.address, head.as_bytes(), body, method == "HEAD").expect("the server answers");
+        // Benchmarks use this client too, and must not measure the check.
+        if env!("CARGO_CRATE_NAME") == "web"
+            && let Err(error) = schema::check(method, target, &response)
+        {
+            panic!("the reply to {method} {target} breaks its schema: {error}\n{}", response.text());
+        }
+        response
     }
 
     pub fn send(&self, method: &str, path: &str, body: &[u8]) -> Response {

@@ -44,7 +44,7 @@ pub(super) fn render(api: OpenApi) -> String {
 /// The request in which null removes a setting.
 const TAKES_NULL: &str = "LinkChange";
 
-/// utoipa describes an `Option` as nullable, but this API leaves the field out.
+/// utoipa describes an `Option` as nullable, but this API leaves the field out unless it is `#[schema(required)]`.
 fn remove_nulls(value: &mut Value) {
     if let Some([only, null]) = value.get("type").and_then(Value::as_array).map(Vec::as_slice)
         && null == "null"
@@ -57,6 +57,9 @@ fn remove_nulls(value: &mut Value) {
     {
         *value = (*only).clone();
     }
+    let required = Vec::from_iter(value["required"].as_array().into_iter().flatten().filter_map(|name| {
+        Some((name.as_str()?.to_owned(), value["properties"].get(name.as_str()?)?.clone()))
+    }));
     match value {
         Value::Array(items) => items.iter_mut().for_each(remove_nulls),
         Value::Object(fields) => {
@@ -66,5 +69,8 @@ fn remove_nulls(value: &mut Value) {
                 .for_each(|(_, field)| remove_nulls(field));
         }
         Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => {}
+    }
+    for (name, field) in required.into_iter().filter(|(_, field)| field["type"].is_array()) {
+        value["properties"][name] = field;
     }
 }

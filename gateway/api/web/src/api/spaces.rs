@@ -61,7 +61,9 @@ struct Space {
     bytes: u64,
     files: u64,
     /// The space's own quota. Versions, the trash and unfinished uploads count towards it.
+    #[schema(required)]
     quota_bytes: Option<u64>,
+    #[schema(required)]
     quota_files: Option<u64>,
 }
 
