@@ -1,6 +1,9 @@
 //! The backup of a single host: its commands, restores from it, and the files of a directory target.
 
-use super::{ACCESS_KEY, SECRET_KEY, Server, eventually, files, holdfast, hosts::operate, resource_settings};
+use super::{
+    ACCESS_KEY, SECRET_KEY, SOON, Server, eventually, files, holdfast, hosts::operate, resource_settings,
+    wait::until_output,
+};
 use serde_json::Value;
 use std::{
     ffi::OsStr,
@@ -56,15 +59,17 @@ pub fn until_refilled(server: &Server) {
 
 /// Waits until the health has a reason with this code, and returns its message.
 pub fn until_reported(server: &Server, code: &str) -> String {
-    let mut message = None;
-    eventually(code, || {
-        let (_, text) = operate(&server.data, &["status", "--json"]);
-        let status: Value = serde_json::from_str(&text).unwrap_or_default();
+    reported_within(SOON, server, code)
+}
+
+pub fn reported_within(limit: Duration, server: &Server, code: &str) -> String {
+    let message = |status: &Value| {
         let mut reasons = status["health"]["reasons"].as_array().into_iter().flatten();
-        message = reasons.find(|reason| reason["code"] == code).map(|reason| reason["message"].to_string());
-        message.is_some()
-    });
-    message.unwrap_or_default()
+        reasons.find(|reason| reason["code"] == code).map(|reason| reason["message"].to_string())
+    };
+    let run = || operate(&server.data, &["status", "--json"]);
+    let status = until_output(limit, run, |status| message(status).is_some());
+    message(&status.unwrap_or_else(|error| panic!("{code}: {error}"))).unwrap_or_default()
 }
 
 /// The two things that an operator keeps off site. An S3 target has the root key of all test servers.

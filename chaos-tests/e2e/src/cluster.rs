@@ -1,10 +1,10 @@
 //! A cluster of real processes on this machine, through the script that people use too.
 
-use super::{Client, SOON};
+use super::{Client, SOON, wait::until_output};
 use std::{
     path::{Path, PathBuf},
     process::Command,
-    time::Instant,
+    time::Duration,
 };
 
 /// A cluster; its processes are killed when it is dropped.
@@ -104,16 +104,12 @@ impl Cluster {
 
     /// Waits until the status is as `wanted`.
     pub fn until(&self, what: &str, wanted: impl Fn(&serde_json::Value) -> bool) {
-        let start = Instant::now();
-        let mut last = String::new();
-        while start.elapsed() < SOON {
-            let (good, text) = self.run("run", &["status", "--json"]);
-            if good && serde_json::from_str(&text).is_ok_and(|status| wanted(&status)) {
-                return;
-            }
-            last = text;
-        }
-        panic!("{what} does not come about: {last}\n{}", self.logs());
+        self.within(SOON, what, wanted);
+    }
+
+    pub fn within(&self, limit: Duration, what: &str, wanted: impl Fn(&serde_json::Value) -> bool) {
+        until_output(limit, || self.run("run", &["status", "--json"]), wanted)
+            .unwrap_or_else(|error| panic!("{what}: {error}\n{}", self.logs()));
     }
 
     pub fn until_healthy(&self) {

@@ -1,6 +1,6 @@
 //! Hosts that each have all roles and two disks, as a small installation has them.
 
-use super::{Client, SOON, free_address, harness, holdfast};
+use super::{Client, SOON, free_address, harness, holdfast, wait::until_output};
 use serde_json::Value;
 use std::{
     ops::{Deref, DerefMut},
@@ -178,20 +178,18 @@ impl Operator {
 
     /// Waits until the JSON output of a command is as `wanted`.
     pub fn until_shown(&self, what: &str, args: &[&str], wanted: impl Fn(&Value) -> bool) {
-        let start = Instant::now();
-        loop {
-            let (_, text) = operate(&self.dir, &[args, &["--json"]].concat());
-            if serde_json::from_str(&text).is_ok_and(|shown| wanted(&shown)) {
-                return;
-            }
-            assert!(start.elapsed() < SOON, "it did not come about: {what}\n{text}");
-            std::thread::park_timeout(Duration::from_millis(200));
-        }
+        let run = || operate(&self.dir, &[args, &["--json"]].concat());
+        until_output(SOON, run, wanted).unwrap_or_else(|error| panic!("{what}: {error}"));
     }
 
     /// Waits until the status is as `wanted`.
     pub fn until(&self, what: &str, wanted: impl Fn(&Value) -> bool) {
-        self.until_shown(what, &["status"], wanted);
+        self.within(SOON, what, wanted);
+    }
+
+    pub fn within(&self, limit: Duration, what: &str, wanted: impl Fn(&Value) -> bool) {
+        let run = || operate(&self.dir, &["status", "--json"]);
+        until_output(limit, run, wanted).unwrap_or_else(|error| panic!("{what}: {error}"));
     }
 
     pub fn until_healthy(&self) {

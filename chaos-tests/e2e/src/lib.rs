@@ -21,18 +21,19 @@ pub mod random;
 pub mod smtp;
 pub mod suites;
 pub mod token_issuer;
+mod wait;
 
 pub use binaries::{binary, holdfast, workspace_root};
 pub use holdfast_chaos_tests_cluster::{
     client::{self, Client},
     harness,
 };
+pub use wait::{SOON, eventually, promised};
 
 use std::{
     io::{BufRead, BufReader},
     path::{Path, PathBuf},
     process::{Child, Command, Stdio},
-    time::{Duration, Instant},
 };
 
 pub const ACCESS_KEY: &str = "test-access-key";
@@ -78,9 +79,6 @@ fn reserve(port: u32) -> bool {
     let name = SocketAddr::from_abstract_name(format!("holdfast-test-port-{port}"));
     name.and_then(|name| UnixDatagram::bind_addr(&name)).map(std::mem::forget).is_ok()
 }
-
-/// How long anything that must come about by itself may take on a slow machine.
-pub const SOON: Duration = Duration::from_secs(240);
 
 /// Lines of a log that a failed test shows.
 const LOG_TAIL: usize = 60;
@@ -292,15 +290,6 @@ fn counted(metrics: &str) -> String {
 
 pub fn log_of(data: &Path) -> String {
     std::fs::read_to_string(data.with_extension("log")).unwrap_or_default()
-}
-
-/// Asks until the answer is yes; panics with `what` where it never is.
-pub fn eventually(what: &str, mut check: impl FnMut() -> bool) {
-    let start = Instant::now();
-    while !check() {
-        assert!(start.elapsed() < SOON, "it did not come about: {what}");
-        std::thread::park_timeout(Duration::from_millis(50));
-    }
 }
 
 /// User and system time of a process, in seconds.

@@ -92,7 +92,7 @@ fn the_disks_and_the_target_heal_each_other_and_an_absent_target_blocks_nothing(
     let before = shipped_bytes(&backup::status(&server));
     client.put("/box/new", &noise(3, SMALL));
     client.put("/box/second-copy", &noise(2, LARGE));
-    let warning = backup::until_reported(&server, "backup_failing");
+    let warning = backup::reported_within(holdfast_e2e::promised(30), &server, "backup_failing");
     assert!(warning.contains("is the disk mounted?"), "{warning}");
     client.put("/box/newer", &noise(4, SMALL));
     assert!(!target.exists(), "the backup wrote where its disk is not mounted");

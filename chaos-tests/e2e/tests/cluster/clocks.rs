@@ -138,7 +138,7 @@ fn a_jump_of_all_clocks_leaves_a_gateway_ready() {
     let (operator, hosts, clocks) = cluster_with_clocks(dir.path());
     eventually("all hosts are ready", || hosts.iter().all(is_ready));
     clocks.iter().for_each(|clock| clock.set(40 * DAY).unwrap());
-    operator.until("a warning", |status| {
+    operator.within(holdfast_e2e::promised(5), "a warning", |status| {
         assert!(hosts.iter().any(is_ready));
         reason(status, "clock_jump").is_some()
     });
@@ -158,7 +158,7 @@ fn a_leader_with_a_wrong_clock_hands_over_and_a_jump_of_all_clocks_leaves_no_tra
     clocks[0].set(40 * DAY).unwrap();
     versions.push(write(&client));
     assert_eq!(survivors(&client, &versions), (2, 2));
-    operator.until("another leader", |status| {
+    operator.within(holdfast_e2e::promised(5), "another leader", |status| {
         status["leader"].as_u64() > Some(1) && reason(status, "clock_skew").is_some()
     });
     assert!(operator.refused(&["meta", "transfer-leader", "h1"]).contains("clock"));
@@ -170,17 +170,19 @@ fn a_leader_with_a_wrong_clock_hands_over_and_a_jump_of_all_clocks_leaves_no_tra
         host.stop();
         assert!(!host.log().contains("handed over the metadata leadership successor=1"));
         host.start(&[]);
-        operator.until("another leader", |status| status["leader"].as_u64() > Some(1));
+        operator.within(holdfast_e2e::promised(5), "another leader", |status| {
+            status["leader"].as_u64() > Some(1)
+        });
     }
 
     // A wrong majority must not take the one host out of service that accepts right signatures.
     clocks.iter().zip([0, 3600, 3600]).for_each(|(clock, seconds)| clock.set(seconds).unwrap());
-    operator.until("a warning", |status| reason(status, "clock_jump").is_some());
+    operator.within(holdfast_e2e::promised(5), "a warning", |status| reason(status, "clock_jump").is_some());
     eventually("the host with the right clock is ready", || is_ready(&hosts[0]));
 
     clocks.iter().for_each(|clock| clock.set(100 * DAY).unwrap());
     hosts.iter_mut().for_each(|host| host.until_logged("host certificate renewed"));
-    operator.until("a warning", |status| reason(status, "clock_jump").is_some());
+    operator.within(holdfast_e2e::promised(5), "a warning", |status| reason(status, "clock_jump").is_some());
     assert_eq!(survivors(&at(100, client.clone()), &versions), (2, 2));
     hosts.iter_mut().for_each(|host| host.kill());
     clocks.iter().for_each(|clock| clock.set(0).unwrap());

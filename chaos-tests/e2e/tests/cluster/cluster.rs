@@ -135,7 +135,7 @@ fn nothing_acknowledged_is_lost_while_hosts_die_and_devices_come_and_go() {
     let leads = cluster.leader();
     cluster.script("kill", &[&leads]);
     load.more(50);
-    cluster.until("another leader", |status| status["members_down"] == 1);
+    cluster.within(holdfast_e2e::promised(5), "another leader", |status| status["members_down"] == 1);
     // Of the other two, neither can be spared.
     assert!(cluster.refused(&["node", "remove", &cluster.leader()]).contains("would lose its quorum"));
     cluster.script("start", &[&leads]);

@@ -203,7 +203,9 @@ fn maintenance_keeps_a_stopped_host_in_until_it_expires() {
     assert_eq!(curl(&cluster, Some(token.trim()), "PUT", "/v1/maintenance/storage-1", body).0, 200);
     cluster.script("kill", &["storage-1"]);
     // A host is down after five seconds, which is later than out_after.
-    cluster.until("the host is down", |status| reason(status, "host_down").is_some());
+    cluster.within(holdfast_e2e::promised(5), "the host is down", |status| {
+        reason(status, "host_down").is_some()
+    });
     let status = cluster.status();
     assert!(!is_out(&status) && reason(&status, "maintenance").is_some(), "{status}");
     cluster.order(&["maintenance", "start", "storage-1", "--for", "1s"]);

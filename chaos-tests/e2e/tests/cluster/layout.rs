@@ -134,7 +134,9 @@ fn a_returning_host_keeps_its_slots_and_its_last_copies_are_not_removed() {
     eventually("the groups get other devices", || table() != before);
 
     hosts[2].stop();
-    operator.until("unreadable groups", |status| has_code(status, "groups_unreadable"));
+    operator.within(holdfast_e2e::promised(5), "unreadable groups", |status| {
+        has_code(status, "groups_unreadable")
+    });
     let device = device_of(&operator.json(&["status"]), "h4")["device"].to_string();
     for command in [
         &["node", "remove", "h4", "--force"][..],

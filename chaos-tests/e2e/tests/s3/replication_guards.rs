@@ -144,7 +144,7 @@ fn a_later_rule_cannot_write_into_the_bucket_of_the_backup() {
     assert_eq!(configure(&client, "box", "arn:aws:s3:second::offsite", "", "").status, 200);
     remember(&here, "second", &far, &[]);
     client.put("/box/stray", b"x");
-    let warning = backup::until_reported(&near, "replication_failing");
+    let warning = backup::reported_within(holdfast_e2e::promised(10), &near, "replication_failing");
     assert!(warning.contains("backup. Replicate to"), "{warning}");
     assert!(far.client().list("offsite", "stray").is_empty());
 }
