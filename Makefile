@@ -2,7 +2,7 @@
 
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
-.PHONY: help run server hf setup setup-test rocksdb web manual build programs build-tests dist windows check-cross \
+.PHONY: help run server hf setup setup-test rocksdb web manual reference build programs build-tests dist windows check-cross \
 	test test-changed test-all test-rust test-partitions test-sim test-sdk test-web test-deploy quick lint lint-format lint-rust lint-web lint-scripts deny \
 	sim torment scale chaos rehearse fuzz bench bench-web bench-peers bench-scale
 
@@ -95,6 +95,9 @@ build-tests: setup-test web
 
 manual: ## Build docs/ as a book with search in target/manual, and check its links
 	@deploy/manual.sh "$(or $(CARGO_TARGET_DIR),target)/manual"
+
+reference: setup-test ## Rewrite the manual's generated tables and the admin API's OpenAPI document
+	@export UPDATE_REFERENCE=1 && $(NEXTEST) --workspace --tests --profile all -E 'test(/the_reference/)'
 
 dist: ## Build tarballs, Debian packages and a container image in target/dist
 	@deploy/dist.sh

@@ -74,6 +74,10 @@ RULES: dict[str, Selection] = {
     "docs/operations/requests.md": MANUAL | e2e("cluster", "diagnosis"),
     "docs/operations/restore-files.md": MANUAL | e2e("cluster", "restore_files"),
     "docs/operations/sizing.md": MANUAL | rust_tests("package(holdfast-server-health)"),
+    "docs/reference/admin-api-routes.md": MANUAL | rust_tests("package(holdfast-server-admin)"),
+    "docs/reference/holdfast.md": MANUAL | rust_tests("package(holdfast-server-commands)"),
+    "docs/reference/configuration.md": MANUAL | rust_tests("package(holdfast-server-config)"),
+    "docs/reference/state-file.md": MANUAL | rust_tests("package(holdfast-server-config)"),
     "docs/reference/bucket-settings.md": MANUAL | rust_tests("package(holdfast-gateway-bucket)"),
     "docs/reference/upgrade-notes.md": MANUAL | rust_tests("package(holdfast-meta-raft-planner)"),
     # The web app's types are generated from these two.

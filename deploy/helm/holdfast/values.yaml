@@ -1,4 +1,5 @@
-# docs/operations/kubernetes.md explains these values.
+# All values of the chart. docs/operations/kubernetes.md is the guide.
+# As a subchart, Holdfast takes the same values under its name or alias, and accepts `enabled` for a dependency's condition.
 
 nameOverride: ""
 fullnameOverride: ""
@@ -9,18 +10,20 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# Values of the node label `zoneLabel`. Each zone gets one StatefulSet. Choose before the first install; later, only append.
+# Values of the node label `zoneLabel`. Each zone gets one StatefulSet, and each pod the place ZONE/ZONE/POD.
+# Choose before the first install. Later, only append, and only to three or more zones with three members, or five with five.
 zones: []
 zoneLabel: topology.kubernetes.io/zone
-# Pods in each zone, or in total without zones. The default is 3 without zones, and else 1.
+# Pods in each zone, or in total without zones. The default is 3 without zones, and else 1. The guide says how to change it.
 replicas: null
-# How many pods keep the metadata: 3 or 5. Choose before the first install.
+# How many pods keep the metadata: 3 or 5, taken from the zones in turn. It cannot change later.
 members: 3
-# Erasure profile K+M of the first pool. The default fits the number of zones, pods and disks.
+# Erasure profile K+M of the first pool. The default fits the number of zones, pods and disks. Later, use `holdfast pool set`.
 erasureProfile: ""
 
-# Kubernetes does not let an upgrade change these. An empty storageClass means the default class.
+# Kubernetes does not let an upgrade change these: resize the claims, or add pods. An empty storageClass means the default class.
 persistence:
+  # Use SSDs.
   metadata:
     size: 10Gi
     storageClass: ""
@@ -37,10 +40,11 @@ persistence:
 existingSecret: ""
 
 # Further configuration keys, such as `gc_grace: 2h`, `search_engine: opensearch` or `trusted_proxies: [10.0.0.0/8]`.
+# `public_url` defaults to the Ingress's S3 host.
 config: {}
 log:
   level: info
-  format: json
+  format: json # or text
 
 # Wraps the encryption keys with Vault or OpenBao, using the Kubernetes login. Other vault_ keys go into `config`.
 vault:
@@ -55,7 +59,7 @@ serviceAccountName: ""
 
 # Applied when a pod starts. Removing an entry deletes nothing.
 state:
-  policies: [] # name, document
+  policies: [] # name, and document with the policy as YAML
   users: [] # name, displayName, administrator, disabled, quota, policies, passwordFrom: {name, key}
   keys: [] # accessKey, user, secretFrom: {name, key}
   buckets: [] # name, owner, versioning, objectLock, policy
@@ -71,7 +75,7 @@ service:
 sync:
   # HOST:PORT of the sync port as clients reach it. The default is the web app's host with port 9002.
   publicAddress: ""
-  # Moves the sync port from the main Service to a Service of its own.
+  # Moves the sync port from the main Service to a Service of its own, NAME-sync. The main Service then has only TCP ports.
   service:
     enabled: false
     type: LoadBalancer
@@ -91,7 +95,7 @@ ingress:
   tlsSecret: ""
 
 # These two need the Prometheus Operator.
-serviceMonitor:
+serviceMonitor: # Its job is holdfast/NAMESPACE/NAME.
   enabled: false
   interval: 30s
   labels: {}
@@ -103,6 +107,7 @@ prometheusRule:
 
 podDisruptionBudget:
   enabled: true
+  # Pods that a node drain may evict at a time. It does not hold back an upgrade.
   maxUnavailable: 1
 
 # RollingUpdate or OnDelete. The default is OnDelete with several zones, because their StatefulSets would roll at the same time.

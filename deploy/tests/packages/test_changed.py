@@ -63,6 +63,8 @@ def test_a_page_selects_the_rust_tests_that_read_it() -> None:
     reads = re.compile(r'(?:include_str!\(|\.join\(|"CARGO_MANIFEST_DIR"\),)\s*"[./]*(docs/[^"]+\.(?:md|json))"')
     sources = [ROOT / name for name in run("git", "-c", f"safe.directory={ROOT}", "-C", ROOT, "ls-files", "*.rs").splitlines()]
     found = [(source, page) for source in sources if source.exists() for page in reads.findall(source.read_text())]
+    tables = re.compile(r'xtask::(?:check_table|column)\("([^"]+)"')
+    found += [(source, f"docs/{page}") for source in sources if source.exists() for page in tables.findall(source.read_text())]
     assert found
     for source, page in found:
         directory = next(parent for parent in source.parents if (parent / "Cargo.toml").exists())

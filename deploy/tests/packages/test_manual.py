@@ -32,7 +32,7 @@ def test_the_web_app_links_to_pages_that_exist(book: Path) -> None:
 
 
 def test_each_health_code_has_an_anchor(book: Path) -> None:
-    codes = re.findall(r'(?m)^    \w+ "(\w+)" \w+,$', (ROOT / "server/health/src/lib.rs").read_text())
+    codes = re.findall(r'(?m)^    \w+ "(\w+)" ', (ROOT / "server/health/src/codes.rs").read_text())
     assert "no_quorum" in codes
     assert [code for code in codes if not exists(book, f"reference/health.html#{code}")] == []
 
@@ -42,3 +42,11 @@ def test_a_directory_with_other_files_is_not_replaced(work: Path) -> None:
     with pytest.raises(Failure, match="not a built manual"):
         run(SCRIPT, work)
     assert (work / "notes.txt").exists()
+
+
+def test_the_manual_lists_the_metrics_that_the_server_has() -> None:
+    sources = [file for part in ("gateway", "meta-raft", "server", "storage-node") for file in (ROOT / part).rglob("*.rs")]
+    texts = [file.read_text() for file in sources if re.search(r"/(metrics|monitor/\w+)\.rs$", str(file))]
+    in_code = {name for text in texts for name in re.findall(r'"(holdfast_\w+)"', text)}
+    first_cells = re.findall(r"(?m)^\|[^|]*", (ROOT / "docs/reference/metrics.md").read_text())
+    assert set(re.findall(r"`(holdfast_\w+)`", "".join(first_cells))) == in_code

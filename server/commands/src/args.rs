@@ -4,6 +4,8 @@ mod apply;
 mod audit;
 mod health;
 mod quotas;
+#[cfg(test)]
+mod reference;
 mod server;
 mod sharing;
 mod tools;

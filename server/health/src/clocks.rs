@@ -74,8 +74,7 @@ fn span(ms: i64) -> humantime::FormattedDuration {
 
 pub(super) fn check(live: &Liveness<'_>) -> Vec<Reason> {
     // A wrong clock costs no redundancy, so it must not hold up a rolling restart.
-    let reason =
-        |message: String| Reason { is_problem: false, ..Reason::new(Code::ClockSkew, message, ACTION) };
+    let reason = |message: String| Reason::new(Code::ClockSkew, message, ACTION);
     let offsets = offsets(live);
     let wrong: Vec<_> = offsets.iter().filter(|(_, ms)| ms.unsigned_abs() > AGREEMENT_MS).collect();
     if 2 * wrong.len() >= offsets.len()

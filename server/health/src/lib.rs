@@ -9,6 +9,7 @@ pub mod capacity;
 pub mod changes;
 mod checks;
 pub mod clocks;
+mod codes;
 mod delivery;
 pub mod disk_faults;
 mod facts;
@@ -30,9 +31,11 @@ mod settings;
 pub(crate) mod tests;
 pub mod tolerance;
 
+pub use codes::Code;
 pub use facts::{Facts, GroupState, Liveness};
 
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use codes::Severity;
+use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 /// How urgently an operator must act.
@@ -54,134 +57,6 @@ impl Level {
             Self::Warning => "warning",
             Self::Critical => "critical",
         }
-    }
-}
-
-macro_rules! codes {
-    ($($variant:ident $name:literal $level:ident,)*) => {
-        /// The kinds of reasons. Their names are stable. `docs/reference/health.md` explains each.
-        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-        pub enum Code { $($variant),* }
-
-        impl Code {
-            pub const ALL: &[Self] = &[$(Self::$variant),*];
-
-            /// Stands for a code of a later release. The reason keeps its own level, message and action.
-            pub const UNKNOWN: Self = Self::MixedVersions;
-
-            pub fn name(self) -> &'static str {
-                match self { $(Self::$variant => $name),* }
-            }
-
-            pub fn level(self) -> Level {
-                match self { $(Self::$variant => Level::$level),* }
-            }
-        }
-    };
-}
-
-// Reports list reasons in this order.
-codes! {
-    NoQuorum "no_quorum" Critical,
-    MetadataUnavailable "metadata_unavailable" Critical,
-    PartitionUnavailable "partition_unavailable" Critical,
-    NoPool "no_pool" Critical,
-    BackupSuperseded "backup_superseded" Critical,
-    DataLost "data_lost" Critical,
-    GroupsUnreadable "groups_unreadable" Critical,
-    PacksUnreadable "packs_unreadable" Critical,
-    WritesRefused "writes_refused" Critical,
-    MetadataFull "metadata_full" Critical,
-    NoGateway "no_gateway" Critical,
-    CertificateExpired "certificate_expired" Critical,
-    AcmeOverdue "acme_overdue" Critical,
-    HistoryConflict "history_conflict" Warning,
-    HostDuplicated "host_duplicated" Warning,
-    HostDown "host_down" Warning,
-    HostUnreachable "host_unreachable" Warning,
-    KeyServiceFailing "key_service_failing" Warning,
-    MemberStopped "member_stopped" Warning,
-    MemberStalled "member_stalled" Warning,
-    MemberJoining "member_joining" Warning,
-    TwoVoters "two_voters" Warning,
-    MetadataDiskSlow "metadata_disk_slow" Warning,
-    PartitionDegraded "partition_degraded" Warning,
-    ClockSkew "clock_skew" Warning,
-    ClockJump "clock_jump" Warning,
-    DeviceDown "device_down" Warning,
-    DeviceHung "device_hung" Warning,
-    DeviceSlow "device_slow" Warning,
-    DeviceReadErrors "device_read_errors" Warning,
-    DeviceOut "device_out" Warning,
-    DeviceFull "device_full" Warning,
-    DeviceNearlyFull "device_nearly_full" Warning,
-    RebuildHeld "rebuild_held" Warning,
-    NoRebuildRoom "no_rebuild_room" Warning,
-    MetadataDiskFull "metadata_disk_full" Warning,
-    MetadataDiskNearlyFull "metadata_disk_nearly_full" Warning,
-    SyncConnectionsNearLimit "sync_connections_near_limit" Warning,
-    GroupsAtRisk "groups_at_risk" Warning,
-    GroupsDegraded "groups_degraded" Warning,
-    GroupsMoving "groups_moving" Warning,
-    PoolChanging "pool_changing" Warning,
-    PacksDegraded "packs_degraded" Warning,
-    PlacementStuck "placement_stuck" Warning,
-    ArchiveBehind "archive_behind" Warning,
-    BackupDiverged "backup_diverged" Warning,
-    BackupFailing "backup_failing" Warning,
-    BackupBehind "backup_behind" Warning,
-    BackupReseeding "backup_reseeding" Warning,
-    BackupDamaged "backup_damaged" Warning,
-    BackupUnverified "backup_unverified" Warning,
-    KeyRotationUnfinished "key_rotation_unfinished" Warning,
-    BackupStopped "backup_stopped" Warning,
-    BackupHistoryLost "backup_history_lost" Warning,
-    BackupDrillFailed "backup_drill_failed" Warning,
-    BackupDrillOverdue "backup_drill_overdue" Warning,
-    BackupPacksLost "backup_packs_lost" Warning,
-    BackupNotPruned "backup_not_pruned" Warning,
-    BackupJobsPaused "backup_jobs_paused" Warning,
-    BackupRefilling "backup_refilling" Warning,
-    JobPaused "job_paused" Warning,
-    ReplicationFailing "replication_failing" Warning,
-    ReplicationIncomplete "replication_incomplete" Warning,
-    EventsFailing "events_failing" Warning,
-    DeliveryBehind "delivery_behind" Warning,
-    MailFailing "mail_failing" Warning,
-    SearchFailing "search_failing" Warning,
-    SettingsDamaged "settings_damaged" Warning,
-    PolicyMalformed "policy_malformed" Warning,
-    StateFileNotApplied "state_file_not_applied" Warning,
-    CollectionStopped "collection_stopped" Warning,
-    AcmeFailing "acme_failing" Warning,
-    AcmePending "acme_pending" Warning,
-    CertificateExpiring "certificate_expiring" Warning,
-    MixedVersions "mixed_versions" Warning,
-    Maintenance "maintenance" Warning,
-    LayoutUnsafe "layout_unsafe" Warning,
-    LayoutImprovable "layout_improvable" Warning,
-    LayoutBlocksWrites "layout_blocks_writes" Warning,
-    QuorumInOneZone "quorum_in_one_zone" Warning,
-    HostsNearLimit "hosts_near_limit" Warning,
-    DevicesNearLimit "devices_near_limit" Warning,
-    MetadataNearLimit "metadata_near_limit" Warning,
-    PartitionAdvised "partition_advised" Warning,
-    ClockGap "clock_gap" Warning,
-    SpacesUnprotected "spaces_unprotected" Warning,
-    ProtectionFull "protection_full" Warning,
-    RecoveryKeyUnchecked "recovery_key_unchecked" Warning,
-}
-
-impl Serialize for Code {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.serialize_str(self.name())
-    }
-}
-
-impl<'de> Deserialize<'de> for Code {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let name = String::deserialize(deserializer)?;
-        Ok(Self::ALL.iter().copied().find(|code| code.name() == name).unwrap_or(Self::UNKNOWN))
     }
 }
 
@@ -208,74 +83,16 @@ pub struct Reason {
 
 impl Reason {
     pub fn new(code: Code, message: impl Into<String>, action: impl Into<String>) -> Self {
-        let advisory = matches!(
-            code,
-            Code::LayoutImprovable
-                | Code::LayoutBlocksWrites
-                | Code::QuorumInOneZone
-                | Code::HostsNearLimit
-                | Code::DevicesNearLimit
-                | Code::MetadataNearLimit
-                | Code::PartitionAdvised
-                | Code::ClockGap
-                | Code::SpacesUnprotected
-                | Code::ProtectionFull
-                | Code::RecoveryKeyUnchecked
-        );
-        // Rolling restarts wait for `healthy`, so it must not depend on what costs no redundancy.
-        let costs_no_redundancy = matches!(
-            code,
-            Code::DeviceOut
-                | Code::DeviceNearlyFull
-                | Code::NoRebuildRoom
-                | Code::MetadataDiskNearlyFull
-                | Code::MetadataDiskSlow
-                | Code::ClockJump
-                | Code::SyncConnectionsNearLimit
-                | Code::ArchiveBehind
-                | Code::TwoVoters
-                | Code::BackupDiverged
-                | Code::BackupFailing
-                | Code::BackupBehind
-                | Code::BackupReseeding
-                | Code::BackupDamaged
-                | Code::BackupUnverified
-                | Code::BackupHistoryLost
-                | Code::BackupStopped
-                | Code::KeyRotationUnfinished
-                | Code::BackupDrillFailed
-                | Code::BackupDrillOverdue
-                | Code::BackupPacksLost
-                | Code::BackupNotPruned
-                | Code::BackupJobsPaused
-                | Code::BackupRefilling
-                | Code::JobPaused
-                | Code::ReplicationFailing
-                | Code::ReplicationIncomplete
-                | Code::EventsFailing
-                | Code::DeliveryBehind
-                | Code::MailFailing
-                | Code::SearchFailing
-                | Code::SettingsDamaged
-                | Code::PolicyMalformed
-                | Code::StateFileNotApplied
-                | Code::AcmeOverdue
-                | Code::AcmeFailing
-                | Code::AcmePending
-                | Code::CertificateExpiring
-                | Code::MixedVersions
-                | Code::Maintenance
-        );
         Self {
             code,
             level: code.level(),
-            advisory,
+            advisory: code.severity() == Severity::Advice,
             message: message.into(),
             action: action.into(),
             host: None,
             device: None,
             path: None,
-            is_problem: !advisory && !costs_no_redundancy,
+            is_problem: !code.stays_healthy(),
         }
     }
 

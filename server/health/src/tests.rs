@@ -214,11 +214,14 @@ fn a_lost_metadata_archive_is_a_warning_until_it_is_written_again() {
 }
 
 #[test]
-fn every_code_is_documented() {
-    let manual = include_str!("../../../docs/reference/health.md");
+fn the_reference_lists_the_codes() {
+    let mut table = "| Code | Level | Meaning | `healthy` |\n|---|---|---|---|\n".to_owned();
     for code in Code::ALL {
-        assert!(manual.contains(&format!("`{}`", code.name())), "{}", code.name());
+        let severity = format!("{:?}", code.severity()).to_lowercase();
+        table +=
+            &format!("| `{}` | {severity} | {} | {} |\n", code.name(), code.meaning(), code.stays_healthy());
     }
+    xtask::check_table("reference/health.md", &table);
 }
 
 #[test]

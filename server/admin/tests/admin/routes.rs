@@ -128,8 +128,24 @@ fn the_reference_is_the_openapi_document() {
     }
     let reference: Value =
         serde_json::from_slice(&std::fs::read(path).expect("the reference")).expect("JSON");
-    assert!(
-        reference == json!(http::description()),
-        "the API changed: run this test with UPDATE_REFERENCE=1"
-    );
+    assert!(reference == json!(http::description()), "the API changed: run `make reference`");
+}
+
+#[test]
+fn the_reference_lists_the_routes() {
+    let mut table = "| Route | Purpose | Query parameters |\n|---|---|---|\n".to_owned();
+    for (path, methods) in json!(http::description())["paths"].as_object().expect("paths") {
+        for method in
+            ["get", "post", "put", "patch", "delete"].into_iter().filter(|method| methods[method].is_object())
+        {
+            let route = &methods[method];
+            let purpose = route["summary"].as_str().expect("each route has a doc comment").replace('\n', " ");
+            let query =
+                route["parameters"].as_array().into_iter().flatten().filter(|one| one["in"] == "query");
+            let names =
+                Vec::from_iter(query.map(|one| format!("`{}`", one["name"].as_str().expect("a name"))));
+            table += &format!("| `{} {path}` | {purpose} | {} |\n", method.to_uppercase(), names.join(", "));
+        }
+    }
+    xtask::check_table("reference/admin-api-routes.md", &table);
 }

@@ -191,9 +191,8 @@ fn smallest(backup: &str, label: &str, space: f64) -> Option<String> {
     None
 }
 
-/// With `UPDATE_REFERENCE=1`, it writes the table first.
 #[test]
-fn the_sizing_guide_lists_the_smallest_set_ups() {
+fn the_reference_in_the_sizing_guide_lists_the_smallest_set_ups() {
     const HEAD: &str = "| Backup | Hosts | Profile | Disk space for each byte | Metadata members | Nines |\n\
                         |---|---|---|---|---|---|\n";
     let mut rows = Vec::new();
@@ -201,13 +200,5 @@ fn the_sizing_guide_lists_the_smallest_set_ups() {
         rows.extend([2.0, 1.75, 1.5].into_iter().filter_map(|space| smallest(backup, label, space)));
     }
     rows.dedup();
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/operations/sizing.md");
-    let page = std::fs::read_to_string(path).unwrap();
-    let (before, rest) = page.split_once(HEAD).unwrap();
-    let (listed, after) = rest.split_at(rest.find("\n\n").unwrap() + 1);
-    if std::env::var_os("UPDATE_REFERENCE").is_some() {
-        std::fs::write(path, format!("{before}{HEAD}{}{after}", rows.concat())).unwrap();
-    } else {
-        assert_eq!(listed, rows.concat(), "the model changed: run this test with UPDATE_REFERENCE=1");
-    }
+    xtask::check_table("operations/sizing.md", &(HEAD.to_owned() + &rows.concat()));
 }

@@ -201,14 +201,7 @@ fn what_is_shown_can_be_set_again() {
     }
 }
 
-/// With `UPDATE_REFERENCE=1`, it writes the table first.
 #[test]
 fn the_reference_lists_the_declarations() {
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/reference/bucket-settings.md");
-    let page = std::fs::read_to_string(path).expect("the page");
-    let wanted = page.split("| Name |").next().unwrap_or_default().to_owned() + &reference();
-    match std::env::var_os("UPDATE_REFERENCE") {
-        Some(_) => std::fs::write(path, wanted).expect("the page is written"),
-        None => assert!(page == wanted, "a declaration changed: run this test with UPDATE_REFERENCE=1"),
-    }
+    xtask::check_table("reference/bucket-settings.md", &reference());
 }
