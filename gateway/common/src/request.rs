@@ -8,11 +8,19 @@ use std::{
 
 /// The client of a request, and whether its connection is encrypted. Behind a [trusted proxy](crate::proxy) these are the facts
 /// that the proxy reports. Policies, rate limits, cookies and logs all read them here.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Peer {
     /// The port is 0 if a proxy does not report it.
     pub address: SocketAddr,
     pub tls: Option<Tls>,
+}
+
+impl Peer {
+    /// The admin API, when it reads or changes a bucket's setting in its own process. No connection has this address.
+    pub const ADMIN_API: Self = Self {
+        address: SocketAddr::new(std::net::IpAddr::V4(std::net::Ipv4Addr::UNSPECIFIED), 0),
+        tls: Some(Tls::AtProxy),
+    };
 }
 
 /// What is known of a client's TLS.

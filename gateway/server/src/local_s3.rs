@@ -11,10 +11,18 @@ use holdfast_gateway_s3::{Domains, ExtraRoutes, Front, RequestBody, slow_down};
 use http_body_util::{BodyExt, Full};
 use hyper::{Method, Request, Response, StatusCode, header::HeaderValue, service::service_fn};
 use hyper_util::rt::TokioIo;
-use std::{error::Error, net::Ipv4Addr, sync::Arc};
+use std::{
+    error::Error,
+    net::{IpAddr, Ipv4Addr, SocketAddr},
+    sync::Arc,
+};
 
 const REQUESTS_MAX: usize = 64;
 const PIPE_BYTES: usize = 64 << 10;
+
+/// Nothing crosses a network, so policies that demand TLS are met.
+const LOCAL: Peer =
+    Peer { address: SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0), tls: Some(Tls::AtProxy) };
 
 pub struct LocalS3 {
     front: Front,
@@ -86,7 +94,7 @@ impl LocalS3 {
         let mut request = Request::builder().method(method).uri(target).body(Full::new(Bytes::from(body)))?;
         *request.headers_mut() = headers;
         let request = request.map(|body| body.map_err(std::io::Error::other).boxed_unsync());
-        let response = self.exchange(request).await?;
+        let response = self.exchange_as(subresource.map_or(LOCAL, |_| Peer::ADMIN_API), request).await?;
         Ok((response.status(), response.into_body().collect().await?.to_bytes()))
     }
 
@@ -99,10 +107,16 @@ impl LocalS3 {
         &self,
         request: Request<http_body_util::combinators::UnsyncBoxBody<Bytes, std::io::Error>>,
     ) -> hyper::Result<Response<hyper::body::Incoming>> {
+        self.exchange_as(LOCAL, request).await
+    }
+
+    async fn exchange_as(
+        &self,
+        peer: Peer,
+        request: Request<http_body_util::combinators::UnsyncBoxBody<Bytes, std::io::Error>>,
+    ) -> hyper::Result<Response<hyper::body::Incoming>> {
         let (near, far) = tokio::io::duplex(PIPE_BYTES);
-        // Nothing crosses a network, so policies that demand TLS are met.
-        let (front, peer) =
-            (self.front.clone(), Peer { address: (Ipv4Addr::LOCALHOST, 0).into(), tls: Some(Tls::AtProxy) });
+        let front = self.front.clone();
         let answer = service_fn(move |request| {
             let front = front.clone();
             async move { front.answer(peer, request).await }

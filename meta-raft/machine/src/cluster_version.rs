@@ -308,3 +308,6 @@ pub const CANCELLED_REPLACEMENTS: u32 = 30;
 
 /// The metadata records that the operator has a copy of the recovery key.
 pub const CHECKED_RECOVERY_KEY: u32 = 30;
+
+/// A damaged protection period counts as the longest, instead of as none.
+pub const CAUTIOUS_PROTECTION: u32 = 30;

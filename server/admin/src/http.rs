@@ -89,7 +89,11 @@ impl SignedIn {
             ["buckets", _, "changes"] => true,
             // No person has the root key's name. `mc admin trace` uses it.
             ["trace"] => self.user != holdfast_gateway_identity::OWNER,
-            ["webhooks" | "restores"] | ["buckets", _, "settings", "notification"] => self.read_only,
+            ["webhooks" | "restores"] => self.read_only,
+            ["buckets", _, "settings", name] => {
+                self.read_only
+                    && holdfast_gateway_bucket::kinds::named(name).is_some_and(|kind| kind.is_secret)
+            }
             _ => false,
         }
     }

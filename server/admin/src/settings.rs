@@ -78,6 +78,10 @@ pub(crate) async fn set(
             ("", Removal::Put(empty)) => (Method::PUT, *empty),
             (text, _) => (Method::PUT, text),
         };
+        // A policy's conditions can hold secrets, such as a referrer.
+        if !kind.is_secret && kind.key != policy::DOCUMENT {
+            add_detail(kind.name, if body.is_empty() { "none" } else { body });
+        }
         return s3.send(meta, method, (bucket, document.subresource), body).await.map(drop);
     }
     let stored = kind.parse(text, &view.config).map_err(AdminError::invalid)?;

@@ -3,12 +3,18 @@
 //! A key is known because the code asks for it. [`File::finish`] reports all other keys as unknown. Environment variables
 //! can override the top-level keys.
 
+#[cfg(test)]
+mod reference;
+
 use super::{
     ConfigError,
     environment::{self, Variables},
 };
 use holdfast_core::text::in_one_line;
-use std::path::{Path, PathBuf};
+use std::{
+    collections::BTreeSet,
+    path::{Path, PathBuf},
+};
 use toml::{
     Spanned,
     de::{DeTable, DeValue},
@@ -32,10 +38,17 @@ impl Table<'_> {
         self.known.iter().any(|known| known == key)
     }
 
+    fn has_unknown_key(&self) -> bool {
+        self.entries.keys().any(|key| !self.knows(key.get_ref()))
+    }
+
     fn similar(&self, key: &str) -> Option<&str> {
         similar(key, &Vec::from_iter(self.known.iter().map(String::as_str)))
     }
 }
+
+/// The kind of a `[[table]]`, its name if it has one, and its position.
+pub type InvalidTable = (&'static str, Option<String>, usize);
 
 struct Finding {
     line: Option<usize>,
@@ -338,13 +351,24 @@ impl<'a> File<'a> {
         }
     }
 
-    /// The positions of the `[[tables]]` with an error. `None` after a syntax error, which can move keys to another table.
-    pub fn invalid_tables(&self) -> Option<Vec<usize>> {
-        let is_invalid = |table: &&Table<'_>| {
-            table.has_error || table.entries.keys().any(|key| !table.knows(key.get_ref()))
+    /// The `[[tables]]` with an error, and those with the same name. `None` after a syntax error, which can move keys to
+    /// another table.
+    pub fn invalid_tables(&self) -> Option<Vec<InvalidTable>> {
+        let name_of = |table: &Table<'_>| {
+            let name = table.entries.get("name").or(table.entries.get("access_key"))?;
+            name.get_ref().as_str().map(str::to_owned)
         };
-        let invalid = self.nested.iter().map(|(_, table)| table).filter(is_invalid);
-        self.broken.is_empty().then(|| invalid.filter_map(|table| table.header).collect())
+        let invalid = self.nested.iter().filter(|(_, table)| table.has_error || table.has_unknown_key());
+        let invalid = BTreeSet::from_iter(invalid.map(|(kind, table)| (*kind, name_of(table))));
+        let tables =
+            self.nested.iter().filter_map(|(kind, table)| Some((*kind, name_of(table), table.header?)));
+        let tables = tables.filter(|(kind, name, _)| invalid.contains(&(*kind, name.clone())));
+        self.broken.is_empty().then(|| tables.collect())
+    }
+
+    /// Whether the top of the file has an unknown key or table.
+    pub fn has_unknown_key(&self) -> bool {
+        self.table.has_unknown_key()
     }
 
     /// Reports `key`, if the file has it, as an error with its own explanation instead of as unknown.
@@ -391,6 +415,8 @@ impl<'a> File<'a> {
     /// # Errors
     /// With all errors and warnings in the order of their lines, if there is an error.
     pub fn finish<T>(mut self, config: T) -> Result<Checked<T>, ConfigError> {
+        #[cfg(test)]
+        reference::note_keys(&self);
         for (at, text) in self.unknown_keys() {
             self.report(Some(at), true, &text);
         }

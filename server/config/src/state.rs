@@ -38,7 +38,12 @@ pub struct State {
     pub groups: BTreeMap<String, Group>,
     pub iam: Iam,
     pub discovery: Option<Discovery>,
+    /// The entries with an error, such as `user ann` or `IAM group staff`.
+    pub left_out: BTreeSet<String>,
 }
+
+/// Stands for an entry whose kind or name cannot be read, so that it may restrict anybody.
+pub const UNKNOWN_ENTRY: &str = "an entry that cannot be read";
 
 pub struct User {
     pub display_name: Option<String>,
@@ -153,13 +158,21 @@ impl State {
     fn valid_part(name: &str, text: &str, dir: &Path) -> (Self, Vec<String>) {
         let mut file = File::new(name, text);
         let state = Self::read_tables(&mut file, dir);
+        let unknown = file.has_unknown_key().then(|| UNKNOWN_ENTRY.to_owned());
         match (file.invalid_tables(), file.finish(state)) {
             (_, Ok(checked)) => (checked.logged(), Vec::new()),
             (None, Err(errors)) => (Self::default(), errors.0),
             (Some(invalid), Err(errors)) => {
                 let mut file = File::new(name, text);
-                file.skipped = invalid;
-                (Self::read_tables(&mut file, dir), errors.0)
+                file.skipped = invalid.iter().map(|(_, _, at)| *at).collect();
+                let entries = invalid.iter().map(|(kind, name, _)| match name {
+                    Some(name) => format!("{} {name}", kind.replace("iam_", "IAM ")),
+                    None => UNKNOWN_ENTRY.to_owned(),
+                });
+                (
+                    Self { left_out: entries.chain(unknown).collect(), ..Self::read_tables(&mut file, dir) },
+                    errors.0,
+                )
             }
         }
     }

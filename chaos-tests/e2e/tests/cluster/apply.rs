@@ -1,5 +1,7 @@
 //! `holdfast apply`.
 
+mod at_start;
+
 use crate::common::{Client, Server, hosts::operate};
 use std::{fs, path::Path};
 
@@ -176,17 +178,10 @@ fn every_setting_and_the_roles_of_a_team_can_be_declared_and_removed() {
     let dir = tempfile::tempdir().unwrap();
     let server = started(dir.path());
     server.order(&["webhook", "create", "hook", "http://127.0.0.1:1/"]);
-    server.order(&[
-        "remote",
-        "create",
-        "far",
-        "--url",
-        "http://127.0.0.1:1",
-        "--access-key",
-        "key",
-        "--secret-key",
-        "a-secret-key",
-    ]);
+    let far = Server::start(&dir.path().join("far"), &[]);
+    far.order(&["bucket", "create", "copy", "--versioning"]);
+    let keys = ["--access-key", crate::common::ACCESS_KEY, "--secret-key", crate::common::SECRET_KEY];
+    server.order(&[&["remote", "create", "far", "--url", &format!("http://{}", far.s3)], &keys[..]].concat());
     let documents = [
         (
             "public_access_block",
@@ -222,7 +217,7 @@ fn every_setting_and_the_roles_of_a_team_can_be_declared_and_removed() {
         ),
         (
             "logging",
-            "<BucketLoggingStatus><LoggingEnabled><TargetBucket>logs</TargetBucket><TargetPrefix>a/</TargetPrefix></LoggingEnabled></BucketLoggingStatus>",
+            "<BucketLoggingStatus><LoggingEnabled><TargetBucket>records</TargetBucket><TargetPrefix>a/</TargetPrefix></LoggingEnabled></BucketLoggingStatus>",
         ),
         (
             "cors",
@@ -242,9 +237,11 @@ fn every_setting_and_the_roles_of_a_team_can_be_declared_and_removed() {
         assert!(succeeded, "{output}");
         assert_eq!(apply(&server, dir.path(), text, &[]).1.lines().next(), Some("Nothing to change."));
     };
-    let mut state = "[[bucket]]\nname = 'logs'\npolicy = '{\"Statement\": {\"Effect\": \"Allow\", \"Principal\": \
-        {\"Service\": \"logging.s3.amazonaws.com\"}, \"Action\": \"s3:PutObject\", \"Resource\": \"arn:aws:s3:::logs/*\"}}'\n\
-        [[bucket]]\nname = 'project'\nversioning = true\nprotection = '90d, 2TB'\npurge_reserved = true\n\
+    let mut state = "[[bucket]]\nname = 'records'\npolicy = '{\"Statement\": {\"Effect\": \"Allow\", \"Principal\": \
+        {\"Service\": \"logging.s3.amazonaws.com\"}, \"Action\": \"s3:PutObject\", \"Resource\": \"arn:aws:s3:::records/*\"}}'\n\
+        [[bucket]]\nname = 'project'\nobject_lock = true\nprotection = '90d, 2TB'\npurge_reserved = true\n\
+        policy = '{\"Statement\": {\"Effect\": \"Deny\", \"Principal\": \"*\", \"Action\": \"s3:Put*\", \
+        \"Resource\": \"arn:aws:s3:::project\"}}'\n\
         content_search = false\nminio_defaults = true\ndisplay_name = 'The Project'\nconflicts = 'manual'\n"
         .to_owned();
     for (name, document) in documents {
@@ -260,7 +257,20 @@ fn every_setting_and_the_roles_of_a_team_can_be_declared_and_removed() {
         "display_name: The Project",
     ];
     assert!(values.iter().all(|line| shown.contains(line)), "{shown}");
-    assert!(documents.iter().all(|(name, _)| shown.contains(&format!("\n{name}: <"))), "{shown}");
+    let start = |name: &str| format!("\n{name}: {}", if name == "notification" { "(hidden)" } else { "<" });
+    assert!(documents.iter().all(|(name, _)| shown.contains(&start(name))), "{shown}");
+    assert!(server.order(&["audit", "list"]).contains("<Days>9</Days>"));
+    for (entry, cause) in [
+        (
+            format!("public_access_block = '{}'", documents[0].1.replace("Policy>", "Policey>")),
+            "not a valid document",
+        ),
+        ("default_retention_file = 'default_retention'".to_owned(), "needs `object_lock = true`"),
+    ] {
+        let (succeeded, output) =
+            apply(&server, dir.path(), &format!("[[bucket]]\nname = 'other'\n{entry}"), &[]);
+        assert!(!succeeded && output.contains(cause), "{output}");
+    }
     assert!(server.client().request("GET", "/project", &[("encryption", "")], b"").text().contains("AES256"));
     server.order(&["cluster", "check-settings"]);
     run(&documents
@@ -280,58 +290,6 @@ fn every_setting_and_the_roles_of_a_team_can_be_declared_and_removed() {
         assert!(expected.iter().all(|part| planned.contains(part)), "{planned}");
         run(&format!("{team}{roles}"));
     }
-}
-
-#[test]
-fn at_a_start_a_deleted_key_stays_deleted_and_a_bad_entry_is_only_a_warning() {
-    let dir = tempfile::tempdir().unwrap();
-    let (data, file) = (dir.path().join("data"), dir.path().join("state.toml"));
-    let key = |user: &str| {
-        format!("[[key]]\nuser = '{user}'\naccess_key = '{user}-key'\nsecret_key_file = '{user}'\n")
-    };
-    let people = "[[user]]\nname = 'shop'\n[[user]]\nname = 'leaked'\n[[user]]\nname = 'leaver'\n";
-    let first = [people, &key("shop"), &key("leaked"), &key("leaver")].concat();
-    for user in ["shop", "leaked", "leaver", "typo"] {
-        fs::write(dir.path().join(user), "the-first-secret").unwrap();
-    }
-    let start = |text: &str| {
-        fs::write(&file, text).unwrap();
-        let mut command = std::process::Command::new(crate::common::holdfast());
-        command.arg("server").envs(crate::common::resource_settings());
-        command
-            .env("HOLDFAST_ACCESS_KEY", crate::common::ACCESS_KEY)
-            .env("HOLDFAST_SECRET_KEY", crate::common::SECRET_KEY);
-        command.env("HOLDFAST_APPLY", &file).env("HOLDFAST_DATA", &data);
-        command
-            .envs(["S3", "METRICS", "SYNC", "WEB"].map(|port| (format!("HOLDFAST_{port}"), "127.0.0.1:0")));
-        Server::spawn(command, &data)
-    };
-    let works = |server: &Server, user: &str, secret: &str| {
-        Client::with_keys(&server.s3, &format!("{user}-key"), secret).request("GET", "/", &[], b"").status
-            == 200
-    };
-    let server = start(&format!("{first}[[group]]\nname = 'staff'\nmembers = ['leaver', 'leaked']\n"));
-    assert!(works(&server, "leaked", "the-first-secret"));
-    server.order(&["key", "delete", "leaked-key"]);
-    server.order(&["user", "delete", "leaver"]);
-    server.stop();
-
-    fs::write(dir.path().join("shop"), "the-second-secret").unwrap();
-    let more = "[[group]]\nname = 'staff'\nmembers = ['leaver', 'shop']\n[[user]]\nname = 'typo'\npolices = ['none']\n\
-        [[bucket]]\nname = 'refused'\ncors = '<CORSConfiguration><CORSRule><AllowedOrigin>*</AllowedOrigin>\
-        <AllowedMethod>FETCH</AllowedMethod></CORSRule></CORSConfiguration>'\n[[bucket]]\nname = 'zoo'\n";
-    let server = start(&[&first, more, &key("typo")].concat());
-    assert!(works(&server, "shop", "the-second-secret"));
-    assert!(["shop", "leaked", "leaver", "typo"].iter().all(|user| !works(
-        &server,
-        user,
-        "the-first-secret"
-    )));
-    let members = server.order(&["group", "members", "staff"]);
-    assert!(members.contains("shop") && !members.contains("leaked"), "{members}");
-    server.order(&["bucket", "show", "zoo"]);
-    let warning = crate::common::backup::until_reported(&server, "state_file_not_applied");
-    assert!(warning.contains("did you mean `policies`?") && warning.contains("more)"), "{warning}");
 }
 
 #[test]

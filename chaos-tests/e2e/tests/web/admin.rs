@@ -12,6 +12,16 @@ fn every_admin_route_refuses_strangers_and_users_and_changes_nothing_for_a_read_
     ok(admin.admin("PATCH", "/users/auditor", json!({ "role": "read_only" })));
     ok(admin.admin("POST", "/user-groups", json!({ "name": "design" })));
     let key = ok(admin.admin("POST", "/keys", json!({ "user": "alice" })));
+    ok(admin.admin("POST", "/webhooks", json!({ "name": "hidden-hook", "url": "http://127.0.0.1:1/" })));
+    let events = "<NotificationConfiguration><QueueConfiguration><Queue>arn:aws:sqs:us-east-1:000000000000:hidden-hook</Queue>\
+                  <Event>s3:ObjectCreated:*</Event></QueueConfiguration></NotificationConfiguration>";
+    ok(admin.admin("PUT", "/buckets/docs/settings/notification", json!({ "document": events })));
+    for setting in ["notification", "root_access"] {
+        assert_eq!(
+            auditor.admin("GET", &format!("/buckets/docs/settings/{setting}"), Value::Null).status,
+            403
+        );
+    }
     let (stranger, script) = (Web::stranger(world.web()), admin.program("admin"));
     let mut other_site = admin.clone();
     other_site.headers.retain(|(name, _)| name == "cookie");
@@ -42,6 +52,7 @@ fn every_admin_route_refuses_strangers_and_users_and_changes_nothing_for_a_read_
             } else if method == "GET" || route == "/v1/policy-check" {
                 assert!(![401, 403, 500].contains(&answer.status), "{method} {route}: {}", answer.text());
                 assert!(!answer.text().contains(key["secret_key"].as_str().unwrap()), "{route}");
+                assert!(!answer.text().contains(":hidden-hook"), "{route}");
             } else {
                 assert_eq!([answer.status, call(&other_site).status], [403, 403], "{method} {route}");
             }
@@ -55,7 +66,7 @@ fn every_admin_route_refuses_strangers_and_users_and_changes_nothing_for_a_read_
     let documented = std::fs::read(workspace_root().join("docs/reference/admin-api.json")).unwrap();
     assert!(
         serde_json::from_slice::<Value>(&documented).unwrap() == document,
-        "the API changed: run the tests of holdfast-server-admin with UPDATE_REFERENCE=1"
+        "the API changed: run `make reference`"
     );
 }
 

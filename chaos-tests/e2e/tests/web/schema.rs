@@ -64,9 +64,19 @@ pub fn check(method: &str, target: &str, response: &Response) -> Result<(), Stri
     let location =
         format!("{}#/paths/{template}/{method}/responses/{status}/content/application~1json/schema", api.url);
     let body: Value = serde_json::from_slice(&response.body).map_err(|error| error.to_string())?;
+    validate(&location, &body).or_else(|error| match response.status {
+        // The web port refuses a request for the admin API in the web API's form.
+        401 | 403 | 429 | 503 => {
+            validate(&format!("{}#/components/schemas/Problem", WEB.url), &body).map_err(|_| error)
+        }
+        _ => Err(error),
+    })
+}
+
+fn validate(location: &str, body: &Value) -> Result<(), String> {
     COMPILED.with_borrow_mut(|(compiler, schemas)| {
-        let schema = compiler.compile(&location, schemas).map_err(|error| format!("{error:#}"))?;
-        schemas.validate(&body, schema).map_err(|error| format!("{error:#}"))
+        let schema = compiler.compile(location, schemas).map_err(|error| format!("{error:#}"))?;
+        schemas.validate(body, schema).map_err(|error| format!("{error:#}"))
     })
 }
 

@@ -10,7 +10,7 @@ pub mod later;
 use crate::{
     Identities, IdentityError, Key, OWNER_ACCOUNT, Records, User,
     administrators::{self, AdminRole},
-    change::{change, read},
+    change::{change, read, write},
     download_keys, invitations,
     sign_on::{self, SignOn},
 };
@@ -58,6 +58,20 @@ pub fn revoke_key(records: &mut Records, access: &str) {
     records.remove(&format!("key/{access}"));
 }
 
+/// The value of a record in `revoked/` for a secret that was only replaced.
+const REPLACED: &str = "replaced";
+
+/// Gives a key another secret, and changes nothing else. The old secret can return, but not after the key was deleted.
+///
+/// # Errors
+/// If the key does not exist.
+pub fn replace_secret(records: &mut Records, access: &str, secret: &str) -> Result<(), IdentityError> {
+    let name = format!("key/{access}");
+    let key: Key = read(records, &name, "access key")?;
+    records.insert(revoked_key_record(access, &key.secret), REPLACED.to_owned());
+    write(records, name, &Key { secret: secret.to_owned(), ..key })
+}
+
 /// Deletes an access key at its account's request. A key that the account did not make itself may be in a state file, so it
 /// is remembered. The others are not, because a user could fill the metadata by creating and deleting keys.
 pub fn delete_own_key(records: &mut Records, access: &str) {
@@ -66,7 +80,9 @@ pub fn delete_own_key(records: &mut Records, access: &str) {
             key.user.split_once(':').is_some_and(|(account, _)| account != OWNER_ACCOUNT);
         is_of_other_account
             || key.issuer.is_some_and(|by| {
-                by.starts_with("iam:") || by.starts_with("arn:") || by == issuer_of(&key.user)
+                by.starts_with("iam:")
+                    || by.starts_with("arn:")
+                    || by == issuer_of(&key.user) && !may_issue(records, &by)
             })
     };
     match records.access_key(access).is_some_and(is_self_made) {
@@ -77,7 +93,8 @@ pub fn delete_own_key(records: &mut Records, access: &str) {
 
 /// Whether this key pair was deleted or ended by a sign-out. Nothing may then create it again automatically.
 pub fn is_key_revoked(records: &Records, access: &str, secret: &str) -> bool {
-    records.contains_key(&revoked_key_record(access, secret))
+    let record = records.get(&revoked_key_record(access, secret));
+    record.is_some_and(|value| value != REPLACED || records.access_key(access).is_none())
 }
 
 /// Fails while a host runs that would ignore a record of cluster version `version`.

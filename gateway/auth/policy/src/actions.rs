@@ -30,6 +30,12 @@ fn catalogue() -> impl Iterator<Item = (&'static str, &'static str)> {
     lines.map(|line| line.split_once(' ').unwrap_or((line, "")))
 }
 
+/// Whether the pattern matches actions, and all of them act on objects.
+pub(crate) fn is_only_for_objects(action: &Pattern) -> bool {
+    let mut matched = catalogue().filter(|(name, _)| action.matches_ignoring_case(name)).peekable();
+    matched.peek().is_some() && matched.all(|(_, kind)| kind == "object")
+}
+
 /// Whether a pattern matches an action, or could match one of a service whose actions are not listed.
 fn is_known(action: &Pattern) -> bool {
     let is_of_other_service = |(service, name): (&str, &str)| {

@@ -17,6 +17,8 @@ pub use values::{
 use holdfast_meta_raft_machine::{cluster_version::INITIAL, records::BucketConfig};
 use std::{collections::BTreeMap, fmt::Write, sync::OnceLock};
 
+pub const DEFAULT_RETENTION: &str = "object-lock";
+
 pub struct Kind {
     /// The name in [`BucketConfig::documents`], which is a stored format. With a final slash, it is the prefix of several.
     pub key: &'static str,
@@ -34,6 +36,8 @@ pub struct Kind {
     pub is_copied: bool,
     /// The noun of its S3 operations, if the audit log records them.
     pub audited_as: Option<&'static str>,
+    /// Whether it can hold credentials. Lists, the audit log and read-only administrators then do not get it.
+    pub is_secret: bool,
 }
 
 /// How an operator sets a kind.
@@ -114,7 +118,7 @@ pub fn settable() -> impl Iterator<Item = &'static Kind> {
 pub fn shown(config: &BucketConfig) -> BTreeMap<String, String> {
     let entry = |(key, text): (&String, &String)| {
         let kind = of_key(key).filter(|kind| !matches!(kind.input, Input::Internal))?;
-        Some((kind.name_of(key), kind.show(text)))
+        Some((kind.name_of(key), if kind.is_secret { "(hidden)".to_owned() } else { kind.show(text) }))
     };
     config.documents.iter().filter_map(entry).collect()
 }
@@ -141,6 +145,7 @@ impl Kind {
         restore: Restore::List,
         is_copied: false,
         audited_as: None,
+        is_secret: false,
     };
 
     /// The name of one of this kind's documents.

@@ -2,10 +2,12 @@
 
 use super::{Step, Tx, undo_log::size_of_record};
 use crate::{
-    cluster_version::PROTECTION_PERIOD,
+    cluster_version::{CAUTIOUS_PROTECTION, PROTECTION_PERIOD},
     command::{Demand, Outcome, ProtectionChange, Rejection},
     protection::{Section, last_number, owner_key, pin_key, segment_key},
-    records::{BucketConfig, DeletedBucket, HeldVersion, Period, Pin, Protection, Stamp, UNDELETES},
+    records::{
+        BucketConfig, DeletedBucket, HeldVersion, PROTECTION, Period, Pin, Protection, Stamp, UNDELETES,
+    },
 };
 use holdfast_core::{
     codec,
@@ -49,7 +51,11 @@ impl<V: View + ?Sized> Tx<'_, V> {
     /// Brings the state in line with the bucket's configuration.
     pub(super) fn adopt_period(&mut self, bucket: BucketId) -> Step<()> {
         let (config, known) = (self.config(bucket)?, self.undo_log(bucket).state()?);
-        let period = Period::of(&config).unwrap_or_default();
+        let period = match self.header.cluster_version < CAUTIOUS_PROTECTION {
+            true => config.documents.get(PROTECTION).and_then(|text| Period::parse(text)),
+            false => Period::of(&config),
+        };
+        let period = period.unwrap_or_default();
         if self.header.cluster_version < PROTECTION_PERIOD || (known.is_none() && period.days == 0) {
             return Ok(());
         }

@@ -21,6 +21,7 @@ use holdfast_gateway_identity::{
     groups, iam_admin,
     link_policy::LinkPolicyChange,
     rate_limits::{self, LimitKind, RateLimit},
+    revocation,
     teams::{self, MemberChange, TeamRole},
 };
 use holdfast_meta_raft_machine::{
@@ -63,8 +64,8 @@ pub(super) enum Step {
     CreateKey {
         user: String,
         secret: String,
-        replaces: bool,
     },
+    ReplaceSecret(String),
     DeleteKey,
     CreateBucket(BucketConfig, ChunkerProfile),
     ConfigureBucket(ConfigChange),
@@ -90,9 +91,12 @@ pub(super) struct UserUpdate {
     pub policies: Option<BTreeSet<String>>,
 }
 
-/// The file itself has dropped the key, so a later file may bring it back.
+/// The file itself has dropped the key, so a later file may bring it back, unless somebody had disabled it.
 fn forget_key(records: &mut Records, access: &str) {
-    records.remove(&format!("key/{access}"));
+    match records.access_key(access).is_some_and(|key| key.disabled) {
+        true => revocation::revoke_key(records, access),
+        false => drop(records.remove(&format!("key/{access}"))),
+    }
 }
 
 impl Step {
@@ -138,10 +142,10 @@ impl Step {
                 submit(meta, Command::SetQuota { owner: name.to_owned(), bytes: *bytes }).await?
             }
             Self::DeleteUser => change::delete_user(meta, name).await?,
-            Self::CreateKey { user, secret, replaces } => {
-                if *replaces {
-                    change::delete_key(meta, name, forget_key).await?;
-                }
+            Self::ReplaceSecret(secret) => {
+                change::change(meta, |records| revocation::replace_secret(records, name, secret)).await?
+            }
+            Self::CreateKey { user, secret } => {
                 let pair = Pair { access: name.to_owned(), secret: secret.clone() };
                 change::create_key(meta, user, Some(pair), issuer, unix_ms()).await?;
             }

@@ -244,6 +244,7 @@ impl TryFrom<DeclaredState> for State {
             );
         }
         let state = Self {
+            left_out: BTreeSet::new(),
             policies: declared.policies,
             users: map_values(declared.users, |user| state::User {
                 display_name: user.display_name,

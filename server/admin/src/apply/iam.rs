@@ -127,15 +127,14 @@ impl IamStep {
             Self::Key { user, secret } => {
                 let user =
                     holder(&entity(records, Kind::User, user).ok_or(IdentityError::Unknown("user"))?.name);
-                let stored = records.access_key(name);
-                if stored.as_ref().is_some_and(|key| key.user != user) {
+                if records.contains_key(&format!("key/{name}")) {
                     return Err(IdentityError::Exists("access key"));
                 }
                 let key = Key {
                     user,
                     secret: secret.clone(),
                     created_ms: unix_ms(),
-                    disabled: stored.is_some_and(|key| key.disabled),
+                    disabled: false,
                     issuer: Some(issuer.to_owned()),
                 };
                 write(records, format!("key/{name}"), &key)

@@ -4,7 +4,10 @@ mod members;
 mod restrictions;
 mod settings;
 
-use super::change::{Change, Step, UserUpdate};
+use super::{
+    change::{Change, Step, UserUpdate},
+    iam::{IamStep, holder},
+};
 use crate::{AdminError, apply::Prune};
 use bytesize::ByteSize;
 use holdfast_core::chunker::ChunkerProfile;
@@ -72,7 +75,8 @@ pub(super) async fn plan(
     failed: &BTreeMap<String, String>,
 ) -> Result<Plan, AdminError> {
     let identities = current(meta).await?;
-    let (records, (changes, conflicts, skipped, ended)) = (identities.records.clone(), Default::default());
+    let (records, skipped) = (identities.records.clone(), state.left_out.clone());
+    let (changes, conflicts, ended) = Default::default();
     let mut planner =
         Planner { state, prune, records, identities, failed, changes, conflicts, skipped, ended };
     let (mut warnings, mut revoked) = (Vec::from_iter(planner.unrestricted_users_warning()), Vec::new());
@@ -108,8 +112,14 @@ pub(super) async fn plan(
             planner.end_entry("key", access);
         }
     }
+    let mut buckets = Vec::new();
     for (name, wanted) in &state.buckets {
-        planner.bucket(meta, name, wanted, &mut warnings).await?;
+        buckets.push(planner.bucket(meta, name, wanted, &mut warnings).await?);
+    }
+    // A setting can name another bucket, such as that for the access log.
+    for ((name, wanted), later) in state.buckets.iter().zip(buckets) {
+        planner.bucket_settings(meta, name, later.settings).await?;
+        planner.team_roles(name, later.id, &later.owner, wanted);
     }
     planner.limits(meta).await?;
     planner.deletions();
@@ -178,7 +188,7 @@ impl Planner<'_> {
         name: &str,
         wanted: &state::Bucket,
         warnings: &mut Vec<String>,
-    ) -> Result<(), AdminError> {
+    ) -> Result<settings::PlannedBucket, AdminError> {
         let look = meta.ask(LookAt { bucket: name.to_owned(), seen: None, key: None }).await?;
         let id = look.bucket.as_ref().map(|bucket| bucket.id);
         let mut config = match look.bucket {
@@ -206,11 +216,10 @@ impl Planner<'_> {
             config.versioning = Versioning::Enabled;
         }
         self.bucket_restrictions(name, wanted, &config);
-        self.bucket_settings(name, wanted, &config);
+        let settings = self.changed_settings(name, wanted, &config);
         self.require_support(meta, &format!("bucket {name}")).await?;
         self.end_entry("bucket", name);
-        self.team_roles(name, id, &config.owner, &wanted.roles);
-        Ok(())
+        Ok(settings::PlannedBucket { id, owner: config.owner, settings })
     }
 
     fn policies(&mut self) {
@@ -242,8 +251,10 @@ impl Planner<'_> {
         }
         for policy in wanted.policies.iter().flatten() {
             let stays = self.records.policy(policy).is_some() && !self.prune.contains(&Prune::Policies);
-            if !stays
+            let is_attached = stays && existing.as_ref().is_some_and(|user| user.attached.contains(policy));
+            if !is_attached
                 && !self.is_skipped(&format!("policy {policy}"), &format!("user {name}"))
+                && !stays
                 && !self.state.policies.contains_key(policy)
             {
                 self.conflicts
@@ -287,30 +298,50 @@ impl Planner<'_> {
     }
 
     fn key(&mut self, access: &str, wanted: &state::Key) {
-        if let Some(user) = members::iam_user_name(&wanted.user) {
-            return self.iam_key(access, user, wanted);
-        }
+        let (title, iam_user) = (format!("key {access}"), members::iam_user_name(&wanted.user));
         let stored = self.records.access_key(access);
-        // A new secret is set even if the user's entry is left out, because the old one may have leaked.
-        if stored.is_none() || self.prune.contains(&Prune::Users) {
-            self.require_user(&wanted.user, &format!("key {access}"));
+        if iam_user.is_none() && (stored.is_none() || self.prune.contains(&Prune::Users)) {
+            self.require_user(&wanted.user, &title);
         }
-        let step = Step::CreateKey {
-            user: wanted.user.clone(),
-            secret: wanted.secret.clone(),
-            replaces: stored.is_some(),
+        let is_holder = |user: &str| {
+            iam_user.map_or(user == wanted.user, |name| user.eq_ignore_ascii_case(&holder(name)))
         };
         match stored {
-            None => self.push("key.create", access, format!("user {}", wanted.user), step),
-            Some(key) if key.user != wanted.user => {
-                self.conflicts.push(format!(
-                    "key {access}: it belongs to {}: delete it first, or choose another",
-                    key.user
-                ));
+            None => self.new_key(access, iam_user, wanted),
+            Some(key) if !is_holder(&key.user) => self
+                .conflicts
+                .push(format!("{title}: it belongs to {}: delete it first, or choose another", key.user)),
+            // A new secret is set even if the user's entry is left out, because the old one may have leaked.
+            Some(key) if key.secret != wanted.secret => {
+                let detail = if key.disabled { "new secret; it stays disabled" } else { "new secret" };
+                self.push("key.update", access, detail, Step::ReplaceSecret(wanted.secret.clone()));
             }
-            Some(key) if key.secret != wanted.secret => self.push("key.update", access, "new secret", step),
             Some(_) => {}
         }
+    }
+
+    /// Nobody gets a key while an entry that may restrict its user is left out.
+    fn new_key(&mut self, access: &str, iam_user: Option<&str>, wanted: &state::Key) {
+        let (title, secret) = (format!("key {access}"), wanted.secret.clone());
+        self.is_skipped(state::UNKNOWN_ENTRY, &title);
+        let step = if let Some(user) = iam_user {
+            self.require_iam_user(user, &title);
+            self.is_skipped(members::ALL_OF_IAM, &title);
+            Step::Iam(IamStep::Key { user: user.to_owned(), secret })
+        } else {
+            for policy in self
+                .state
+                .users
+                .get(&wanted.user)
+                .and_then(|user| user.policies.as_ref())
+                .into_iter()
+                .flatten()
+            {
+                self.is_skipped(&format!("policy {policy}"), &title);
+            }
+            Step::CreateKey { user: wanted.user.clone(), secret }
+        };
+        self.push("key.create", access, format!("user {}", wanted.user), step);
     }
 
     fn new_bucket(&mut self, name: &str, wanted: &state::Bucket, chunker: ChunkerProfile) -> BucketConfig {

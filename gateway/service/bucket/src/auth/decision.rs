@@ -9,6 +9,7 @@ use crate::{
     acl::{ACL, Acl, Permission},
     settings::Ownership,
 };
+use holdfast_gateway_common::Peer;
 use holdfast_gateway_identity::Who;
 use holdfast_gateway_policy::Effect;
 use holdfast_meta_raft_machine::records::Extra;
@@ -41,6 +42,8 @@ pub fn allowed(
         // The owner of a bucket can always mend its policy.
         let mends = [Action::GetBucketPolicy, Action::PutBucketPolicy, Action::DeleteBucketPolicy];
         let mender = match &asked.auth.who {
+            // Root can delete the policy anyway, so it does not bind the operator's changes of settings.
+            Who::Owner if asked.auth.peer() == Some(Peer::ADMIN_API) => return true,
             Who::Owner => true,
             Who::User(principal) => !stranger && principal.is_whole_account(),
             Who::Anonymous => false,

@@ -1,8 +1,8 @@
 //! Every kind of bucket setting. A new one needs an entry here, and the code that obeys it.
 
 use super::{
-    CONFLICTS, CONTENT_SEARCH, DISPLAY_NAME, Document, Input, Kind, PERSONAL, PUBLIC_ACCESS_BLOCK, Removal,
-    Restore, parse_display_name, values,
+    CONFLICTS, CONTENT_SEARCH, DEFAULT_RETENTION, DISPLAY_NAME, Document, Input, Kind, PERSONAL,
+    PUBLIC_ACCESS_BLOCK, Removal, Restore, parse_display_name, values,
 };
 use crate::{
     acl::Acl,
@@ -91,9 +91,10 @@ pub(super) static KINDS: &[Kind] = &[
         name: "root_access",
         about: "The root account's users keep their access after a hand-over",
         since: MINIO_COMPATIBILITY,
-        input: Input::Elsewhere("a [hand-over](../operations/users.md#hand-spaces-over)"),
+        input: Input::Elsewhere("a hand-over"),
         is_readable: is_json::<Vec<String>>,
         if_damaged: "the targets from before the hand-over get no events and no replicas",
+        is_secret: true,
         restore: Restore::Tighten(|later| later.repeat_if(later.after.is_none())),
         ..Kind::DEFAULT
     },
@@ -144,9 +145,9 @@ pub(super) static KINDS: &[Kind] = &[
         ..Kind::DEFAULT
     },
     Kind {
-        key: "object-lock",
+        key: DEFAULT_RETENTION,
         name: "default_retention",
-        about: "Object Lock's retention for new objects. It turns Object Lock on",
+        about: "Object Lock's retention for new objects. It needs Object Lock",
         input: s3::<dto::ObjectLockConfiguration>("object-lock", Removal::Put(NO_RETENTION)),
         is_readable: is_xml::<dto::ObjectLockConfiguration>,
         if_damaged: "it still applies, but S3 does not show it",
@@ -211,6 +212,7 @@ pub(super) static KINDS: &[Kind] = &[
         ),
         is_readable: is_xml::<dto::NotificationConfiguration>,
         if_damaged: "no events are sent",
+        is_secret: true,
         ..Kind::DEFAULT
     },
     Kind {
@@ -332,7 +334,11 @@ const fn s3<T: for<'xml> Deserialize<'xml> + Serialize>(
 }
 
 fn canonical<T: for<'xml> Deserialize<'xml> + Serialize>(text: &str) -> Option<String> {
-    to_xml(&from_xml::<T>(&xml_input::normalize(text.as_bytes()).ok()?.text)?).ok()
+    let given = xml_input::normalize(text.as_bytes()).ok()?.text;
+    let stored = to_xml(&from_xml::<T>(&given)?).ok()?;
+    // s3s skips some unknown elements, and a misspelled restriction must not be dropped silently.
+    let mut closed = given.split("</").skip(1).filter_map(|rest| rest.split_once('>'));
+    closed.all(|(name, _)| stored.contains(&format!("</{name}>"))).then_some(stored)
 }
 
 fn is_xml<T: for<'xml> Deserialize<'xml>>(text: &str) -> bool {

@@ -1,6 +1,6 @@
-//! Plans groups, and the IAM users, groups, policies and keys of the root account. None of them is pruned.
+//! Plans groups, and the IAM users, groups and policies of the root account. None of them is pruned.
 
-use super::{Planner, Step, is_same_json};
+use super::{Planned, Planner, Step, is_same_json};
 use crate::{
     AdminError,
     apply::iam::{self, IamStep},
@@ -15,6 +15,8 @@ use std::collections::BTreeSet;
 
 /// Names that the warning about users without a policy lists.
 const NAMES_SHOWN: usize = 20;
+
+pub(super) const ALL_OF_IAM: &str = "the IAM entries";
 
 /// The IAM user of the root account that `holdfast:NAME` means.
 pub(super) fn iam_user_name(user: &str) -> Option<&str> {
@@ -74,7 +76,7 @@ impl Planner<'_> {
     }
 
     pub(super) fn iam(&mut self) {
-        let state = self.state;
+        let (state, first) = (self.state, self.changes.len());
         for (name, document) in &state.iam.policies {
             self.require_distinct("policy", name, state.iam.policies.keys());
             let stored = iam::policy(&self.records, name);
@@ -99,6 +101,21 @@ impl Planner<'_> {
             self.iam_entity(Kind::Group, name, wanted.policies.as_ref(), wanted.members.as_ref());
             self.end_entry("IAM group", name);
         }
+        // Any policy or group may deny what another entry allows. So they apply together, and only disabling never waits.
+        if let Some(cause) =
+            self.skipped.iter().find(|entry| entry.starts_with("IAM ") || *entry == state::UNKNOWN_ENTRY)
+        {
+            let is_kept = |planned: &Planned| {
+                matches!(planned.step, Step::SetIamUserDisabled(true))
+                    && iam::entity(&self.records, Kind::User, &planned.change.target).is_some()
+            };
+            let (kept, dropped): (Vec<_>, Vec<_>) = self.changes.drain(first..).partition(is_kept);
+            self.changes.extend(kept);
+            self.conflicts
+                .extend(dropped.iter().map(|planned| format!("{}: it waits for {cause}", planned.change)));
+            self.skipped.insert(ALL_OF_IAM.to_owned());
+            self.ended = (self.changes.len(), self.conflicts.len());
+        }
     }
 
     fn require_distinct<'n>(&mut self, kind: &str, name: &str, mut all: impl Iterator<Item = &'n String>) {
@@ -108,7 +125,7 @@ impl Planner<'_> {
         }
     }
 
-    fn require_iam_user(&mut self, user: &str, needed_by: &str) {
+    pub(super) fn require_iam_user(&mut self, user: &str, needed_by: &str) {
         if !self.is_skipped(&format!("IAM user {user}"), needed_by)
             && !self.state.iam.users.contains_key(user)
             && iam::entity(&self.records, Kind::User, user).is_none()
@@ -163,22 +180,6 @@ impl Planner<'_> {
             (false, false) => "iam-group.create",
         };
         self.push(action, name, detail, Step::Iam(IamStep::Entity { kind, policies, members }));
-    }
-
-    pub(super) fn iam_key(&mut self, access: &str, user: &str, wanted: &state::Key) {
-        if self.records.access_key(access).is_none() {
-            self.require_iam_user(user, &format!("key {access}"));
-        }
-        let step = Step::Iam(IamStep::Key { user: user.to_owned(), secret: wanted.secret.clone() });
-        match self.records.access_key(access) {
-            None => self.push("key.create", access, format!("user {}", wanted.user), step),
-            Some(key) if !key.user.eq_ignore_ascii_case(&iam::holder(user)) => self.conflicts.push(format!(
-                "key {access}: it belongs to {}: delete it first, or choose another",
-                key.user
-            )),
-            Some(key) if key.secret != wanted.secret => self.push("key.update", access, "new secret", step),
-            Some(_) => {}
-        }
     }
 
     /// In other stores, a user without a policy may do nothing.

@@ -1,9 +1,10 @@
 //! Plans the declared settings of a bucket, and the roles in a team space.
 
 use super::{Planner, Step, is_public, is_same_json};
+use crate::AdminError;
 use holdfast_core::ids::BucketId;
 use holdfast_gateway_bucket::{
-    kinds::{self, Input, PUBLIC_ACCESS_BLOCK},
+    kinds::{self, DEFAULT_RETENTION, Input, Kind, PUBLIC_ACCESS_BLOCK},
     policy,
     settings::Block,
 };
@@ -12,8 +13,9 @@ use holdfast_gateway_identity::{
     teams::{self, TeamRole},
 };
 use holdfast_meta_raft_machine::records::BucketConfig;
+use holdfast_meta_raft_server::Meta;
 use holdfast_server_config::state::Bucket;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use xmltree::{Element, XMLNode};
 
 /// The elements that S3 adds to a document that lacks them.
@@ -35,8 +37,41 @@ fn is_same_xml(stored: &Element, wanted: &Element) -> bool {
         && own.into_iter().zip(new).all(|(own, new)| is_same_xml(own, new))
 }
 
+/// A setting, the detail that is shown of its change, and its new text.
+type Changed = (&'static Kind, String, String);
+
+pub(super) struct PlannedBucket {
+    /// `None` for a bucket that this run creates.
+    pub id: Option<BucketId>,
+    pub owner: String,
+    pub settings: Vec<Changed>,
+}
+
 impl Planner<'_> {
-    pub(super) fn bucket_settings(&mut self, name: &str, wanted: &Bucket, config: &BucketConfig) {
+    /// Each setting is an entry of its own, so that one that S3 refuses does not hold back a restriction.
+    pub(super) async fn bucket_settings(
+        &mut self,
+        meta: &Meta,
+        name: &str,
+        settings: Vec<Changed>,
+    ) -> Result<(), AdminError> {
+        for (kind, detail, text) in settings {
+            let entry = format!("{} of {name}", kind.name);
+            self.is_skipped(&format!("bucket {name}"), &entry);
+            self.push("bucket.update", name, detail, Step::SetSetting(kind, text));
+            self.require_support(meta, &entry).await?;
+            self.end_entry("setting", &entry);
+        }
+        Ok(())
+    }
+
+    pub(super) fn changed_settings(
+        &mut self,
+        name: &str,
+        wanted: &Bucket,
+        config: &BucketConfig,
+    ) -> Vec<Changed> {
+        let mut changed = Vec::new();
         let mut block = Block::of(config.documents.get(PUBLIC_ACCESS_BLOCK));
         for (kind, text) in kinds::settable().filter_map(|kind| Some((kind, wanted.settings.get(kind.name)?)))
         {
@@ -49,6 +84,14 @@ impl Planner<'_> {
             };
             if kind.key == PUBLIC_ACCESS_BLOCK {
                 block = Block::of(new.as_ref());
+            }
+            // S3's request would turn Object Lock on, which is permanent.
+            if kind.key == DEFAULT_RETENTION
+                && new.is_some()
+                && !config.object_lock
+                && wanted.object_lock != Some(true)
+            {
+                self.conflicts.push(format!("bucket {name}: `default_retention` needs `object_lock = true`"));
             }
             let is_document = matches!(kind.input, Input::S3(_));
             // A document that only says "nothing" equals none.
@@ -65,12 +108,7 @@ impl Planner<'_> {
                 Some(_) if is_document => kind.name.to_owned(),
                 Some(new) => format!("{} {}", kind.name, kind.show(new)),
             };
-            self.push(
-                "bucket.update",
-                name,
-                detail,
-                Step::SetSetting(kind, new.map_or_else(String::new, |_| text.clone())),
-            );
+            changed.push((kind, detail, new.map_or_else(String::new, |_| text.clone())));
         }
         let is_created =
             self.changes[self.ended.0..].iter().any(|planned| matches!(planned.step, Step::CreateBucket(..)));
@@ -80,17 +118,13 @@ impl Planner<'_> {
         if block.block_public_policy && new_policy.is_some_and(|text| is_public(text, name)) {
             self.conflicts.push(format!("bucket {name}: its public access block forbids a public policy"));
         }
+        changed
     }
 
     /// `id` is `None` for a bucket that this run creates. Each member is an entry of its own.
-    pub(super) fn team_roles(
-        &mut self,
-        name: &str,
-        id: Option<BucketId>,
-        owner: &str,
-        wanted: &BTreeMap<TeamRole, BTreeSet<String>>,
-    ) {
-        let title = format!("the roles of bucket {name}");
+    pub(super) fn team_roles(&mut self, name: &str, id: Option<BucketId>, owner: &str, bucket: &Bucket) {
+        let (title, entry, wanted) =
+            (format!("the roles of bucket {name}"), format!("bucket {name}"), &bucket.roles);
         if wanted.is_empty() {
             return;
         }
@@ -98,7 +132,8 @@ impl Planner<'_> {
             self.conflicts.push(format!("{title}: only a team space has roles: make a group its owner"));
             return self.end_entry("roles", name);
         }
-        if id.is_none() && self.is_skipped(&format!("bucket {name}"), &title) {
+        let is_meant = id.is_some() && bucket.owner.as_ref().is_none_or(|meant| meant == owner);
+        if !is_meant && self.is_skipped(&entry, &title) {
             return self.end_entry("roles", name);
         }
         let stored = BTreeMap::from_iter(id.map_or_else(
@@ -112,6 +147,10 @@ impl Planner<'_> {
         for (subject, role) in
             roles.into_iter().filter(|(subject, role)| stored.get(*subject) != role.as_ref())
         {
+            // A role is taken away even if the bucket's entry is left out.
+            if role.as_ref() > stored.get(subject) {
+                self.is_skipped(&entry, &title);
+            }
             match groups::name_of(subject) {
                 _ if stored.contains_key(subject) => {}
                 Some(group) if self.has_group(group) => {}
