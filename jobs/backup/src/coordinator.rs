@@ -109,7 +109,8 @@ impl Coordinator {
         if let Some(step) = self.next_step(&backup, must_release).await? {
             return submit(&self.meta, backup.run, step).await.map(|()| true);
         }
-        if matches!(backup.phase, BackupPhase::Scanning { .. }) {
+        // The claim tells a new run from a continued one by its phase, so a new run scans only after it.
+        if matches!(&backup.phase, BackupPhase::Scanning { after } if backup.is_claimed || after.is_some()) {
             self.scan(&backup).await
         } else {
             Ok(false)
