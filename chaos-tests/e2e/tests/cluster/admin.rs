@@ -153,7 +153,8 @@ fn the_command_line_manages_users_over_https() {
 #[test]
 fn jobs_pause_a_scrub_finds_damage_and_disks_and_members_come_and_go() {
     let dir = tempfile::tempdir().expect("a temporary directory");
-    let cluster = Cluster::up(&dir.path().join("c"), &["--storage", "6", "--gateways", "1"]);
+    let cluster =
+        Cluster::up(&dir.path().join("c"), &["--storage", "6", "--gateways", "1", "--profile", "4+2"]);
     let client = cluster.client(0);
     client.create_bucket("kept");
     for seed in 0..12 {

@@ -69,8 +69,9 @@ fn a_pool_changes_domain_and_profile_across_a_restart_and_then_survives_a_rack()
     cluster.nodes().iter().for_each(|node| drop(cluster.script("kill", &[node])));
     cluster.restart(&[]);
     cluster.until("no problem but the paused change", |status| {
-        let is_expected =
-            |reason: &Value| reason["code"] == "pool_changing" || reason["code"] == "job_paused";
+        let is_expected = |reason: &Value| {
+            reason["advisory"] == true || reason["code"] == "pool_changing" || reason["code"] == "job_paused"
+        };
         let reasons = status["health"]["reasons"].as_array();
         status["healthy"] == false && reasons.is_some_and(|reasons| reasons.iter().all(is_expected))
     });

@@ -3,7 +3,7 @@
 use super::{History, advice};
 use crate::{cluster::watch::Watch, system::SystemError};
 use futures::future::join_all;
-use holdfast_core::{history::Marks, ids::PartitionId};
+use holdfast_core::{history::Marks, ids::PartitionId, roles::Role};
 use holdfast_meta_raft_server::{Compared, Meta, MetaError};
 use holdfast_net_timers::next_tick;
 use holdfast_storage_node_server::{Device, DeviceSet};
@@ -106,7 +106,10 @@ impl History {
             in_member.map(|seen| (seen, "its own metadata".to_owned())).into_iter().chain(in_disks).collect();
         let Some(seen) = differing.iter().map(|(seen, _)| *seen).max_by_key(|(_, mark)| mark.time_ms) else {
             let epoch = compared.current().epoch;
-            watch.tls.fence.set_epoch(epoch);
+            // A pure gateway compares only at its start, so after a recovery it would send an old epoch.
+            if self.config.roles.has(Role::Meta) || self.config.roles.has(Role::Storage) {
+                watch.tls.fence.set_epoch(epoch);
+            }
             self.publish(|state| (state.halt, state.agreed) = (None, Some((epoch, Instant::now()))));
             return Ok(Outcome::Agreed(compared));
         };
