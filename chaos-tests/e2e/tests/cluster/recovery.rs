@@ -162,6 +162,16 @@ fn until_cluster_archived(cluster: &Cluster) {
     cluster.until("archived metadata", |status| status["archived_until_ms"].as_u64() > Some(now));
 }
 
+/// A gateway that has outlived the quorum refuses requests until it has reconnected, which takes up to two seconds.
+fn until_serving(cluster: &Cluster) {
+    cluster.until_healthy();
+    for gateway in 0..cluster.gateways.len() {
+        common::eventually("it serves", || {
+            cluster.client(gateway).request("HEAD", "/kept", &[], b"").status == 200
+        });
+    }
+}
+
 fn address(cluster: &Cluster, node: &str) -> String {
     let text = std::fs::read_to_string(cluster.dir(node).join("config.toml")).expect("a configuration");
     let line = text.lines().find_map(|line| line.strip_prefix("listen = \"")).expect("an address");
@@ -206,7 +216,7 @@ fn a_cluster_whose_members_are_all_wiped_comes_back_from_its_devices() {
     cluster.until("the recovered member leads", |status| {
         status["voters"].as_array().is_some_and(|all| all.len() == 1)
     });
-    cluster.until_healthy();
+    until_serving(&cluster);
     check_all(&cluster.client(0), 0..12);
     put_all(&cluster.client(1), 12..15);
     check_all(&cluster.client(0), 12..15);
@@ -344,7 +354,7 @@ fn recover_a_stale_survivor(has_archive: bool) {
     assert_eq!(text.contains("an earlier recovery of this host has left them out"), !has_archive, "{text}");
     assert_eq!(text.contains("drops all that was written since that recovery"), !has_archive, "{text}");
     cluster.script("start", &["meta-2"]);
-    cluster.until_healthy();
+    until_serving(&cluster);
     check_all(&cluster.client(1), 0..9);
     assert_eq!(cluster.order(&["user", "list"]).contains("bob"), has_archive);
     assert_eq!(cluster.client(1).request("GET", "/kept/lost-49", &[], b"").status == 200, has_archive);
