@@ -61,15 +61,27 @@ pub fn revoke_key(records: &mut Records, access: &str) {
 /// The value of a record in `revoked/` for a secret that was only replaced.
 const REPLACED: &str = "replaced";
 
-/// Gives a key another secret, and changes nothing else. The old secret can return, but not after the key was deleted.
+/// Gives a key another secret, and ends the STS sessions of the old one. A disabled key stays disabled. The old secret can
+/// return, but not after the key was deleted.
 ///
 /// # Errors
 /// If the key does not exist.
-pub fn replace_secret(records: &mut Records, access: &str, secret: &str) -> Result<(), IdentityError> {
+pub fn replace_secret(
+    records: &mut Records,
+    access: &str,
+    secret: &str,
+    issuer: &str,
+) -> Result<(), IdentityError> {
     let name = format!("key/{access}");
     let key: Key = read(records, &name, "access key")?;
     records.insert(revoked_key_record(access, &key.secret), REPLACED.to_owned());
-    write(records, name, &Key { secret: secret.to_owned(), ..key })
+    // A session knows its key by this time, so it must change even if the clock was set back.
+    let created_ms = unix_ms().max(key.created_ms.saturating_add(1));
+    write(
+        records,
+        name,
+        &Key { secret: secret.to_owned(), created_ms, issuer: Some(issuer.to_owned()), ..key },
+    )
 }
 
 /// Deletes an access key at its account's request. A key that the account did not make itself may be in a state file, so it

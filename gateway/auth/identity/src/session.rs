@@ -300,7 +300,7 @@ pub async fn resolve(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::revocation::end_sessions_of_key;
+    use crate::revocation::{end_sessions_of_key, replace_secret};
     use serde_json::json;
 
     #[test]
@@ -335,6 +335,8 @@ mod tests {
         }
         end_sessions_of_key(&mut identities.records, "K", 10);
         assert_eq!([10, 11].map(|began_ms| source.is_intact(&identities, began_ms)), [false, true]);
+        replace_secret(&mut identities.records, "K", "another", "operator").expect("the key exists");
+        assert!(!source.is_intact(&identities, 11));
     }
 
     #[test]

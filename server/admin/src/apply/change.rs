@@ -143,7 +143,8 @@ impl Step {
             }
             Self::DeleteUser => change::delete_user(meta, name).await?,
             Self::ReplaceSecret(secret) => {
-                change::change(meta, |records| revocation::replace_secret(records, name, secret)).await?
+                change::change(meta, |records| revocation::replace_secret(records, name, secret, issuer))
+                    .await?
             }
             Self::CreateKey { user, secret } => {
                 let pair = Pair { access: name.to_owned(), secret: secret.clone() };
