@@ -154,10 +154,17 @@ fn mount_disk(path: &Path, bytes: u64, is_faulty: bool) -> Result<Option<Disk>, 
     fs::create_dir_all(path)
         .and_then(|()| fs::File::create(&image)?.set_len(bytes))
         .map_err(|error| error.to_string())?;
-    let (image, disk) = (image.display().to_string(), path.display().to_string());
+    let image = image.display().to_string();
     run("mkfs.ext4", &["-q", "-m", "0", &image])?;
     let covered = is_faulty.then(|| Disk::cover(&image)).transpose();
     let faulty_disk = covered.map_err(|error| format!("faulty disks need /dev/fuse: {error}"))?;
+    mount_image(path)?;
+    let _none = fs::remove_dir(path.join("lost+found"));
+    Ok(faulty_disk)
+}
+
+fn mount_image(path: &Path) -> Result<(), String> {
+    let [image, disk] = [&path.with_extension("img"), path].map(|path| path.display().to_string());
     // Another process may take the loop device that was just found free.
     let mut mounted = run("mount", &["-o", "loop", &image, &disk]);
     for _ in 0..50 {
@@ -167,9 +174,18 @@ fn mount_disk(path: &Path, bytes: u64, is_faulty: bool) -> Result<Option<Disk>, 
         thread::park_timeout(Duration::from_millis(50));
         mounted = run("mount", &["-o", "loop", &image, &disk]);
     }
-    mounted?;
-    let _none = fs::remove_dir(path.join("lost+found"));
-    Ok(faulty_disk)
+    mounted.map(drop)
+}
+
+/// Makes the ext4 at `path` drop all that it has not written to its disk and its journal.
+///
+/// # Errors
+/// If it is another file system, or the caller is not root.
+pub fn cut_power(path: &Path) -> Result<(), String> {
+    // EXT4_IOC_SHUTDOWN with EXT4_GOING_FLAGS_NOLOGFLUSH.
+    let script = "import fcntl, os, struct, sys\n\
+        fcntl.ioctl(os.open(sys.argv[1], os.O_RDONLY), 0x8004587d, struct.pack('I', 2))";
+    run("python3", &["-c", script, &path.display().to_string()]).map(drop)
 }
 
 fn mount_memory_disk(path: &Path) -> Result<(), String> {
@@ -249,7 +265,8 @@ impl Lab {
         let clock = self.is_lasting().then(|| Clock::new(&self.dir, &name)).transpose()?;
         let mut mounts: Vec<PathBuf> =
             (0..self.layout.disks(role)).map(|disk| dir.join(format!("disk-{disk}"))).collect();
-        mounts.extend((role == Role::Meta && self.is_lasting()).then(|| dir.join(role.disk())));
+        // A power cut must reach the data directory too.
+        mounts.extend(matches!(self.layout, Layout::Racks | Layout::FaultyRacks).then(|| dir.join("data")));
         let bytes = if self.is_lasting() { FAULTY_DISK_BYTES } else { DISK_BYTES };
         let mut faulty_disk = None;
         for mount in &mounts {
@@ -419,6 +436,22 @@ impl Lab {
         self.hosts[at].server.kill();
     }
 
+    /// Kills the hosts of a rack, or all, and drops what their disks have not flushed.
+    pub(crate) fn cut_power(&mut self, rack: Option<usize>) -> Result<(), String> {
+        let hosts = Vec::from_iter(
+            (0..self.hosts.len()).filter(|at| rack.is_none_or(|rack| self.hosts[*at].rack == rack)),
+        );
+        // The hosts stop together, so that none reacts to the loss of another.
+        hosts.iter().for_each(|at| self.signal(*at, "STOP"));
+        hosts.iter().for_each(|at| self.kill(*at));
+        let mounts = || hosts.iter().flat_map(|at| &self.hosts[*at].mounts);
+        mounts().try_for_each(|mount| cut_power(mount))?;
+        mounts().try_for_each(|mount| {
+            until("a disk to be unmounted", || run("umount", &[&mount.display().to_string()]).is_ok())?;
+            mount_image(mount)
+        })
+    }
+
     /// Whether a host runs an older version.
     pub fn is_old(&self, at: usize) -> bool {
         self.hosts[at].server.program != self.program
@@ -517,14 +550,19 @@ impl Lab {
 
     /// The bad exits, and the panics in the logs of all hosts and other computers.
     pub(crate) fn crashes(&self) -> Vec<String> {
+        [self.bad_exits.clone(), self.logged("panicked at")].concat()
+    }
+
+    /// From each log that has `words`, the first such line and the next.
+    pub(crate) fn logged(&self, words: &str) -> Vec<String> {
         let computers = fs::read_dir(&self.dir).into_iter().flatten().flatten();
         let logs = computers.flat_map(|entry| ["log", "earlier.log"].map(|name| entry.path().join(name)));
-        let panics = logs.filter_map(|log| {
+        logs.filter_map(|log| {
             let text = fs::read_to_string(&log).ok()?;
-            let lines: Vec<&str> = text[text.find("panicked at")?..].lines().take(2).collect();
-            Some(format!("{}: {}", log.display(), lines.join(" ")))
-        });
-        self.bad_exits.iter().cloned().chain(panics).collect()
+            let lines = Vec::from_iter(text.lines().skip_while(|line| !line.contains(words)).take(2));
+            (!lines.is_empty()).then(|| format!("{}: {}", log.display(), lines.join(" ")))
+        })
+        .collect()
     }
 
     /// The ends of all logs.

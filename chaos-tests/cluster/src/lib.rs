@@ -1,7 +1,7 @@
 //! A real cluster on one machine, in network namespaces, to which everything is done that happens to clusters.
 //!
 //! Three metadata members, six storage nodes and two gateways, each with an address of its own, stand in three racks. While
-//! clients write, read and compare-and-swap, hosts are killed and paused, networks cut and made lossy, disks wiped, damaged
+//! clients write, read and compare-and-swap, hosts are killed, paused and lose power, networks cut and made lossy, disks wiped, damaged
 //! and filled. Afterwards the history of every register must be linearizable, every acknowledged object must be there, and
 //! the cluster must be well again by itself.
 //!
@@ -32,6 +32,6 @@ pub mod verify;
 mod workload;
 
 pub use client::Client;
-pub use lab::{Lab, can_run};
+pub use lab::{Lab, can_run, cut_power};
 pub use layout::Layout;
-pub use run::{Plan, Report, fault_names, run, run_layout};
+pub use run::{CONFLICT_ADVICE, Plan, Report, fault_names, run, run_layout};

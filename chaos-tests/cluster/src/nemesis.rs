@@ -5,7 +5,7 @@ use rand::{Rng, rngs::StdRng, seq::IndexedRandom};
 use std::{fs, os::unix::fs::FileExt, path::PathBuf};
 
 /// The names for `--faults`, in the order of [`Fault::choose`].
-pub const BRIEF: [&str; 12] = [
+pub const BRIEF: [&str; 14] = [
     "kill-meta",
     "kill-two",
     "wipe",
@@ -18,6 +18,8 @@ pub const BRIEF: [&str; 12] = [
     "fill",
     "rolling-restart",
     "kill",
+    "power-cut",
+    "rack-power-cut",
 ];
 
 /// A fault. Hosts are named by their place in the lab.
@@ -27,6 +29,8 @@ pub enum Fault {
     /// Two storage nodes at once, as many as the profile allows.
     KillTwo(usize, usize),
     Pause(usize),
+    /// The hosts of one rack, or all hosts, lose what they have not flushed.
+    PowerCut(Option<usize>),
     /// Nobody hears it, and it hears nobody.
     Isolate(usize),
     /// It is heard, and hears nobody.
@@ -69,7 +73,9 @@ impl Fault {
             8 => Self::Deafen(any),
             9 => Self::Fill(storage),
             10 => Self::RollingRestart,
-            _ => Self::Kill(any),
+            11 => Self::Kill(any),
+            12 => Self::PowerCut(None),
+            _ => Self::PowerCut(Some(random.random_range(1..=3))),
         }
     }
 
@@ -90,6 +96,8 @@ impl Fault {
             Self::Kill(at) => format!("kill -9 {}", name(at)),
             Self::KillTwo(one, two) => format!("kill -9 {} and {}", name(one), name(two)),
             Self::Pause(at) => format!("pause {}", name(at)),
+            Self::PowerCut(None) => "cut the power of all hosts".to_owned(),
+            Self::PowerCut(Some(rack)) => format!("cut the power of rack {rack}"),
             Self::Isolate(at) => format!("isolate {}", name(at)),
             Self::Deafen(at) => format!("drop incoming packets of {}", name(at)),
             Self::CutRack(rack) => format!("cut off rack {rack}"),
@@ -111,6 +119,7 @@ impl Fault {
             Self::Kill(at) => lab.kill(*at),
             Self::KillTwo(one, two) => [one, two].into_iter().for_each(|at| lab.kill(*at)),
             Self::Pause(at) => lab.signal(*at, "STOP"),
+            Self::PowerCut(rack) => lab.cut_power(*rack)?,
             Self::Isolate(at) => {
                 lab.drop_incoming(*at, &["iifname", "!=", "lo", "drop"])?;
                 let address = lab.hosts[*at].address.clone();
@@ -176,6 +185,7 @@ impl Fault {
                 lab.start(*two)?;
             }
             Self::Pause(at) => lab.signal(*at, "CONT"),
+            Self::PowerCut(_) => (0..lab.hosts.len()).try_for_each(|at| lab.start(at))?,
             Self::Fill(at) => {
                 fs::remove_file(lab.disk(*at).join("filler")).map_err(|error| error.to_string())?
             }

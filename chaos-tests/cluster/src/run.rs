@@ -17,6 +17,9 @@ use std::{
     time::{Duration, Instant},
 };
 
+/// The words with which a host's log begins its advice on a conflict of histories.
+pub const CONFLICT_ADVICE: &str = "What to do:";
+
 /// What a run does.
 #[derive(Debug)]
 pub struct Plan {
@@ -150,6 +153,8 @@ pub fn run_layout(
     }
     report.violations.extend(record.verify(&lab));
     report.violations.extend(lab.crashes());
+    // No fault reverts or clones a host, so every conflict of histories is a false alarm.
+    report.violations.extend(lab.logged(CONFLICT_ADVICE));
     (report.registers, report.objects, report.locked) =
         (record.histories.len(), record.objects.len(), record.locked.len());
     // Too little traffic, or no fault, is no test. Lasting faults and outages slow the load, and check the service themselves.
@@ -210,7 +215,9 @@ fn torment(
             ));
         }
         let kind = order[number % order.len()];
-        let fault = if old && (number % 13 == 0 || (partitions > 1 && began.elapsed() > duration / 4)) {
+        let fault = if old
+            && (number % (BRIEF.len() + 1) == 0 || (partitions > 1 && began.elapsed() > duration / 4))
+        {
             Fault::Upgrade
         } else if let Some((name, inject)) = kind.checked_sub(BRIEF.len()).map(|at| LASTING[at]) {
             // An older release does not withstand these faults.

@@ -42,10 +42,7 @@ impl Mounted {
 
     /// Cuts the power of an ext4: what was not written to the disk and its journal is gone.
     pub fn cut_power(&self) -> bool {
-        // EXT4_IOC_SHUTDOWN with EXT4_GOING_FLAGS_NOLOGFLUSH.
-        let script = "import fcntl, os, struct, sys\n\
-            fcntl.ioctl(os.open(sys.argv[1], os.O_RDONLY), 0x8004587d, struct.pack('I', 2))";
-        succeeds("python3", &["-c", script, &self.0.display().to_string()])
+        holdfast_chaos_tests_cluster::cut_power(&self.0).is_ok()
     }
 }
 

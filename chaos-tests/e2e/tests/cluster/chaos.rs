@@ -8,7 +8,7 @@ use std::time::Duration;
 fn a_tormented_cluster_keeps_its_promises() {
     // Every kind of brief fault once.
     check(
-        &Plan { partitions: 3, seed: 7, faults: Vec::new(), at_least: 12, duration: Duration::ZERO },
+        &Plan { partitions: 3, seed: 7, faults: Vec::new(), at_least: 14, duration: Duration::ZERO },
         10,
         50,
     );
@@ -16,8 +16,8 @@ fn a_tormented_cluster_keeps_its_promises() {
 
 #[test]
 fn operations_stay_linearizable_and_nothing_acknowledged_is_lost() {
-    let faults = ["kill-meta", "kill-two", "isolate"].map(String::from).into();
-    check(&Plan { partitions: 1, seed: 7, faults, at_least: 3, duration: Duration::ZERO }, 2, 10);
+    let faults = ["kill-meta", "kill-two", "isolate", "power-cut"].map(String::from).into();
+    check(&Plan { partitions: 1, seed: 7, faults, at_least: 4, duration: Duration::ZERO }, 2, 10);
 }
 
 /// The run must check more than so many registers and objects.

@@ -34,7 +34,9 @@ enum Advice {
 /// The advice in a host's log, if it is still current.
 fn advice_of(number: usize, host: &mut Host, status: &Value) -> Option<Advice> {
     let (log, has_quorum) = (host.log(), status["leader"].as_u64() > Some(0));
-    let last = log.lines().rev().find(|line| line.contains("What to do:") || line.contains("node rejoin"))?;
+    let last = log.lines().rev().find(|line| {
+        line.contains(holdfast_chaos_tests_cluster::CONFLICT_ADVICE) || line.contains("node rejoin")
+    })?;
     let is_stopped = !is_running(host) || last.contains("does not vote");
     let is_current = is_stopped || !has_quorum || status["health"].to_string().contains("history_conflict");
     Some(match last {
@@ -53,7 +55,9 @@ fn advice_of(number: usize, host: &mut Host, status: &Value) -> Option<Advice> {
 fn survivor(site: &mut Site) -> Option<usize> {
     let is_advised = site.hosts.iter().any(|host| host.log().contains("--force-survivor` on a member"));
     let is_sound = |host: &mut Host| {
-        is_running(host) && host.data().join("meta").exists() && !host.log().contains("What to do:")
+        is_running(host)
+            && host.data().join("meta").exists()
+            && !host.log().contains(holdfast_chaos_tests_cluster::CONFLICT_ADVICE)
     };
     site.hosts.iter_mut().position(is_sound).filter(|_| is_advised)
 }
