@@ -32,7 +32,7 @@ pub(crate) mod problem;
 mod protection;
 mod purging;
 mod quotas;
-mod recording;
+pub mod recording;
 mod remotes;
 mod search;
 mod shares;

@@ -2,6 +2,7 @@
 
 mod access;
 mod apply;
+mod audit_actions;
 mod backup;
 mod buckets;
 mod devices;

@@ -133,7 +133,7 @@ fn the_reference_is_the_openapi_document() {
 
 #[test]
 fn the_reference_lists_the_routes() {
-    let mut table = "| Route | Purpose | Query parameters |\n|---|---|---|\n".to_owned();
+    let mut table = "| Route | Purpose | Query parameters | Audit action |\n|---|---|---|---|\n".to_owned();
     for (path, methods) in json!(http::description())["paths"].as_object().expect("paths") {
         for method in
             ["get", "post", "put", "patch", "delete"].into_iter().filter(|method| methods[method].is_object())
@@ -144,7 +144,14 @@ fn the_reference_lists_the_routes() {
                 route["parameters"].as_array().into_iter().flatten().filter(|one| one["in"] == "query");
             let names =
                 Vec::from_iter(query.map(|one| format!("`{}`", one["name"].as_str().expect("a name"))));
-            table += &format!("| `{} {path}` | {purpose} | {} |\n", method.to_uppercase(), names.join(", "));
+            let (method, names) = (method.to_uppercase(), names.join(", "));
+            let request = hyper::Request::builder().method(&*method).uri(path.replace(['{', '}'], ""));
+            let request = request.body(Default::default()).expect("a request");
+            let action = match http::recording::is_recorded(&request) {
+                true => format!("`{}`", http::recording::action_name(request.method(), path).0),
+                false => String::new(),
+            };
+            table += &format!("| `{method} {path}` | {purpose} | {names} | {action} |\n");
         }
     }
     xtask::check_table("reference/admin-api-routes.md", &table);
