@@ -14,6 +14,18 @@ pub fn in_one_line(text: &str) -> String {
     line
 }
 
+/// A switch as people write it.
+///
+/// # Errors
+/// If the text is none of the usual words for true and false.
+pub fn boolean(text: &str) -> Result<bool, String> {
+    match text.to_ascii_lowercase().as_str() {
+        "true" | "yes" | "on" | "1" => Ok(true),
+        "false" | "no" | "off" | "0" => Ok(false),
+        _ => Err(format!("{text:?} is not true or false")),
+    }
+}
+
 /// Decodes a text file as editors save it: UTF-8 or UTF-16, with or without a byte order mark. CRLF becomes LF.
 ///
 /// # Errors

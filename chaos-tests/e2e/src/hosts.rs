@@ -178,8 +178,12 @@ impl Operator {
 
     /// Waits until the JSON output of a command is as `wanted`.
     pub fn until_shown(&self, what: &str, args: &[&str], wanted: impl Fn(&Value) -> bool) {
+        self.shown_within(SOON, what, args, wanted);
+    }
+
+    fn shown_within(&self, limit: Duration, what: &str, args: &[&str], wanted: impl Fn(&Value) -> bool) {
         let run = || operate(&self.dir, &[args, &["--json"]].concat());
-        until_output(SOON, run, wanted).unwrap_or_else(|error| panic!("{what}: {error}"));
+        until_output(limit, run, wanted).unwrap_or_else(|error| panic!("{what}: {error}"));
     }
 
     /// Waits until the status is as `wanted`.
@@ -188,8 +192,7 @@ impl Operator {
     }
 
     pub fn within(&self, limit: Duration, what: &str, wanted: impl Fn(&Value) -> bool) {
-        let run = || operate(&self.dir, &["status", "--json"]);
-        until_output(limit, run, wanted).unwrap_or_else(|error| panic!("{what}: {error}"));
+        self.shown_within(limit, what, &["status"], wanted);
     }
 
     pub fn until_healthy(&self) {

@@ -58,8 +58,7 @@ impl Admin {
     pub async fn apply(&self, origin: &Origin, request: ApplyRequest) -> Result<Applied, AdminError> {
         let meta = self.metadata();
         let checked = async {
-            let plan =
-                plan(&meta, &State::try_from(request.state)?, &request.prune, &BTreeMap::new()).await?;
+            let plan = plan(&meta, &State::try_from(request.state)?, &request.prune, None).await?;
             if !plan.conflicts.is_empty() {
                 return fail(
                     Code::StateConflict,
@@ -138,10 +137,10 @@ pub async fn at_start(
     let origin = Origin { actor: format!("host:{host}"), source: path.clone() };
     // An error comes with its entry, unless the cluster is at fault.
     let attempt = async |failed: &BTreeMap<String, String>| {
-        let mut planned = plan(meta, &file.state, &[], failed).await.map_err(|error| (None, error))?;
+        let mut planned = plan(meta, &file.state, &[], Some(failed)).await.map_err(|error| (None, error))?;
         if !planned.steps.is_empty() && !is_leader && failed.is_empty() {
             tokio::time::sleep(HEAD_START).await;
-            planned = plan(meta, &file.state, &[], failed).await.map_err(|error| (None, error))?;
+            planned = plan(meta, &file.state, &[], Some(failed)).await.map_err(|error| (None, error))?;
         }
         let made = carry_out(meta, None, S3Route::Local(Some(s3)), &origin, &planned.steps, |change| {
             tracing::info!("applied: {change}")

@@ -66,9 +66,15 @@ pub(super) async fn find(meta: &Meta, name: &str) -> Result<BucketView, AdminErr
 
 async fn show(meta: &Meta, name: &str) -> Result<BucketShown, AdminError> {
     let view = find(meta, name).await?;
+    Ok(BucketShown { settings: Some(kinds::shown(&view.config)), ..summarize(meta, &view).await? })
+}
+
+/// A bucket without its settings, which can be large.
+async fn summarize(meta: &Meta, view: &BucketView) -> Result<BucketShown, AdminError> {
+    let name = &view.bucket.name;
     let usage = meta.ask(UsageOf { bucket: view.bucket.id }).await?.unwrap_or_default();
     let account = meta.ask(AccountOf { owner: view.config.owner.clone() }).await?;
-    let public_links = links::count_active(meta, &view).await?;
+    let public_links = links::count_active(meta, view).await?;
     let quota = BucketQuota::of(&view.config);
     Ok(BucketShown {
         name: name.to_owned(),
@@ -97,8 +103,8 @@ async fn show(meta: &Meta, name: &str) -> Result<BucketShown, AdminError> {
         replication_rules: view.replication.len(),
         events: view.notifies,
         minio_defaults: view.has_minio_defaults,
-        content_search: ContentSearchShown::of(&view),
-        settings: Some(kinds::shown(&view.config)),
+        content_search: ContentSearchShown::of(view),
+        settings: None,
     })
 }
 
@@ -239,9 +245,9 @@ impl Admin {
             after = found.last().map(|(name, _)| name.clone()).unwrap_or_default();
             names.extend(found.into_iter().map(|(name, _)| name).filter(|name| matches(name)));
         }
-        let reads: Vec<_> = names.iter().take(page.limit()).map(|name| show(&meta, name)).collect();
-        let all = futures::future::try_join_all(reads).await?;
-        Ok(all.into_iter().map(|bucket| BucketShown { settings: None, ..bucket }).collect())
+        let meta = &meta;
+        let read = |name: String| async move { summarize(meta, &find(meta, &name).await?).await };
+        futures::future::try_join_all(names.into_iter().take(page.limit()).map(read)).await
     }
 
     /// One bucket.

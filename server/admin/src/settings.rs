@@ -10,7 +10,8 @@ use holdfast_gateway_bucket::{
     minio_defaults::MINIO_DEFAULTS,
     policy,
 };
-use holdfast_gateway_identity::{self as identity, kinds::Faults};
+use holdfast_gateway_identity as identity;
+pub use holdfast_gateway_identity::kinds::SettingFaults;
 use holdfast_meta_raft_machine::{
     ask::VersionListing,
     command::{Command, ConfigChange, Rejection},
@@ -32,14 +33,6 @@ pub struct BucketSetting {
     pub document: Option<String>,
 }
 
-#[derive(Default, Serialize, Deserialize, ToSchema)]
-pub struct SettingFaults {
-    /// The settings and credentials that cannot be read, and what follows from that.
-    pub damaged: Vec<String>,
-    /// The stored policies that would be refused today, and why.
-    pub malformed_policies: Vec<String>,
-}
-
 /// Reads all identity records and the settings of all buckets.
 ///
 /// # Errors
@@ -47,7 +40,8 @@ pub struct SettingFaults {
 pub async fn check(meta: &Meta) -> Result<SettingFaults, AdminError> {
     let (identities, buckets) = (identity::current(meta).await?, meta.buckets(None).await?);
     let check = move || {
-        let Faults { mut damaged, mut malformed_policies } = identity::kinds::check(&identities.records);
+        let SettingFaults { mut damaged, mut malformed_policies } =
+            identity::kinds::check(&identities.records);
         for (bucket, config) in buckets.iter().filter(|(bucket, _)| !is_hidden(&bucket.name)) {
             let name = &bucket.name;
             damaged.extend(kinds::damaged(config).map(|text| format!("bucket {name}: {text}")));

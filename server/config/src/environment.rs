@@ -32,16 +32,6 @@ pub fn items(text: &str) -> impl Iterator<Item = &str> {
     text.split([',', '\n']).map(str::trim).filter(|item| !item.is_empty())
 }
 
-/// # Errors
-/// If the text is none of the usual words for true and false.
-pub fn boolean(text: &str) -> Result<bool, String> {
-    match text.to_ascii_lowercase().as_str() {
-        "true" | "yes" | "on" | "1" => Ok(true),
-        "false" | "no" | "off" | "0" => Ok(false),
-        _ => Err(format!("{text:?} is not true or false")),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use crate::{Config, file::File};

@@ -65,6 +65,11 @@ pub struct Checked<T> {
     pub warnings: Vec<String>,
 }
 
+fn text_or_number(value: &DeValue<'_>) -> Option<String> {
+    let number = value.as_integer().filter(|number| number.radix() == 10);
+    value.as_str().or(number.map(|number| number.as_str())).map(str::to_owned)
+}
+
 impl<T> Checked<T> {
     /// Logs the warnings and returns the configuration.
     pub fn logged(self) -> T {
@@ -251,7 +256,7 @@ impl<'a> File<'a> {
 
     pub fn boolean(&mut self, key: &'static str) -> Option<bool> {
         if self.variable(key).is_some() {
-            return self.parsed(key, environment::boolean);
+            return self.parsed(key, holdfast_core::text::boolean);
         }
         self.typed(key, "true or false, without quotes", DeValue::as_bool)
     }
@@ -275,9 +280,7 @@ impl<'a> File<'a> {
     /// A string, a boolean or a whole number as text, if `check` accepts it.
     pub fn scalar(&mut self, key: &str, check: impl FnOnce(&str) -> Result<(), String>) -> Option<String> {
         let text = self.typed(key, "a string, true, false or a whole number", |value| {
-            let number =
-                value.as_integer().filter(|number| number.radix() == 10).map(|number| number.as_str());
-            value.as_str().or(number).map(str::to_owned).or(value.as_bool().map(|flag| flag.to_string()))
+            text_or_number(value).or(value.as_bool().map(|flag| flag.to_string()))
         })?;
         check(&text).map_err(|error| self.error(key, &format!("{error} (in `{key}`)"))).ok().map(|()| text)
     }
@@ -287,10 +290,7 @@ impl<'a> File<'a> {
         if self.variable(key).is_some() {
             return self.parsed(key, parse);
         }
-        let text = self.typed(key, "a size, such as \"512MiB\"", |value| {
-            let number = value.as_integer().filter(|number| number.radix() == 10);
-            value.as_str().or(number.map(|number| number.as_str())).map(str::to_owned)
-        })?;
+        let text = self.typed(key, "a size, such as \"512MiB\"", text_or_number)?;
         parse(&text).map_err(|error| self.error(key, &format!("{error} (in `{key}`)"))).ok()
     }
 

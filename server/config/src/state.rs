@@ -43,7 +43,7 @@ pub struct State {
 }
 
 /// Stands for an entry whose kind or name cannot be read, so that it may restrict anybody.
-pub const UNKNOWN_ENTRY: &str = "an entry that cannot be read";
+pub const UNKNOWN_ENTRY: &str = "the entry whose kind or name cannot be read";
 
 pub struct User {
     pub display_name: Option<String>,

@@ -37,7 +37,7 @@ fn matches(template: &str, path: &str) -> bool {
             .all(|(wanted, part)| wanted == part || wanted.starts_with('{'))
 }
 
-/// What is wrong with a JSON reply. Requests for other paths and for unknown routes have no schema.
+/// Checks a JSON reply of the web or admin API against its route's schema. Any other reply passes.
 pub fn check(method: &str, target: &str, response: &Response) -> Result<(), String> {
     let path = target.split('?').next().unwrap_or_default();
     let is_json =

@@ -196,11 +196,11 @@ pub(crate) fn of_record(name: &str) -> Option<(&'static Kind, &str)> {
     })
 }
 
-/// What is wrong in the stored settings and credentials, in sentences without secrets.
-#[derive(Debug, Default)]
-pub struct Faults {
+#[derive(Debug, Default, serde::Serialize, serde::Deserialize, utoipa::ToSchema)]
+pub struct SettingFaults {
+    /// The settings and credentials that cannot be read, and what follows from that.
     pub damaged: Vec<String>,
-    /// Policies that would be refused today. They keep their effect.
+    /// The stored policies that would be refused today, and why.
     pub malformed_policies: Vec<String>,
 }
 
@@ -229,8 +229,8 @@ fn policies_in(name: &str, text: &str) -> Vec<(String, String)> {
 }
 
 /// Reads every record, so call it where blocking is allowed.
-pub fn check(records: &Records) -> Faults {
-    let mut faults = Faults::default();
+pub fn check(records: &Records) -> SettingFaults {
+    let mut faults = SettingFaults::default();
     for (name, text) in records.below("") {
         match of_record(&name) {
             None => faults

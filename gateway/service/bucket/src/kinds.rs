@@ -11,13 +11,12 @@ mod values;
 
 pub use later::{Later, carry_over};
 pub use values::{
-    CONFLICTS, CONTENT_SEARCH, DISPLAY_NAME, PERSONAL, PUBLIC_ACCESS_BLOCK, STRATEGIES, parse_display_name,
+    CONFLICTS, CONTENT_SEARCH, DISPLAY_NAME, PERSONAL, PUBLIC_ACCESS_BLOCK, parse_display_name,
+    parse_strategy,
 };
 
 use holdfast_meta_raft_machine::{cluster_version::INITIAL, records::BucketConfig};
 use std::{collections::BTreeMap, fmt::Write, sync::OnceLock};
-
-pub const DEFAULT_RETENTION: &str = "object-lock";
 
 pub struct Kind {
     /// The name in [`BucketConfig::documents`], which is a stored format. With a final slash, it is the prefix of several.
@@ -38,6 +37,10 @@ pub struct Kind {
     pub audited_as: Option<&'static str>,
     /// Whether it can hold credentials. Lists, the audit log and read-only administrators then do not get it.
     pub is_secret: bool,
+    /// Whether S3's request for it turns Object Lock on, which is permanent. A state file must then ask for that too.
+    pub needs_object_lock: bool,
+    /// Whether storing this text erases data at once. A host's start never does that, because its file may be out of date.
+    pub erases: fn(&BucketConfig, Option<&str>) -> bool,
 }
 
 /// How an operator sets a kind.
@@ -146,6 +149,8 @@ impl Kind {
         is_copied: false,
         audited_as: None,
         is_secret: false,
+        needs_object_lock: false,
+        erases: |_, _| false,
     };
 
     /// The name of one of this kind's documents.

@@ -20,7 +20,7 @@ use holdfast_gateway_bucket::{
     Action, AuthContext, ErrorKind, Result, buckets,
     create::{CreateError, NewBucket, Sender, create_bucket},
     encryption::BY_SYSTEM,
-    kinds::{CONFLICTS, STRATEGIES},
+    kinds::{CONFLICTS, parse_strategy},
     lifecycle::{KEPT_MAX, SPACING},
 };
 use holdfast_gateway_identity::{Who, shown, teams::TeamRole};
@@ -114,8 +114,8 @@ impl NewSpace {
                 "versions must be kept for at least 1 day, and their spacing must be at most \
                  {SPACING_MAX} seconds"
             )
-        } else if !self.conflicts.is_empty() && !STRATEGIES.contains(&self.conflicts.as_str()) {
-            "the conflict strategy must be copy, last-writer or manual".to_owned()
+        } else if let Err(error) = parse_strategy(&self.conflicts) {
+            error
         } else if !(1..=VERSIONS_MAX).contains(&self.versions) {
             format!("the number of versions to keep must be 1 to {VERSIONS_MAX}")
         } else {

@@ -91,7 +91,7 @@ pub(super) struct UserUpdate {
     pub policies: Option<BTreeSet<String>>,
 }
 
-/// The file itself has dropped the key, so a later file may bring it back, unless somebody had disabled it.
+/// Deletes a pruned key. A later file may declare it again, unless it was disabled: then it stays revoked.
 fn forget_key(records: &mut Records, access: &str) {
     match records.access_key(access).is_some_and(|key| key.disabled) {
         true => revocation::revoke_key(records, access),

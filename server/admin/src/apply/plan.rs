@@ -54,8 +54,8 @@ struct Planner<'a> {
     prune: &'a [Prune],
     records: Records,
     identities: Arc<Identities>,
-    /// The entries whose steps have failed before, with the errors.
-    failed: &'a BTreeMap<String, String>,
+    /// At a host's start: the entries whose steps have failed before, with the errors.
+    at_start: Option<&'a BTreeMap<String, String>>,
     changes: Vec<Planned>,
     conflicts: Vec<String>,
     /// The entries that are left out.
@@ -72,13 +72,13 @@ pub(super) async fn plan(
     meta: &Meta,
     state: &State,
     prune: &[Prune],
-    failed: &BTreeMap<String, String>,
+    at_start: Option<&BTreeMap<String, String>>,
 ) -> Result<Plan, AdminError> {
     let identities = current(meta).await?;
     let (records, skipped) = (identities.records.clone(), state.left_out.clone());
     let (changes, conflicts, ended) = Default::default();
     let mut planner =
-        Planner { state, prune, records, identities, failed, changes, conflicts, skipped, ended };
+        Planner { state, prune, records, identities, at_start, changes, conflicts, skipped, ended };
     let (mut warnings, mut revoked) = (Vec::from_iter(planner.unrestricted_users_warning()), Vec::new());
     if let Some(mode) = state.discovery.filter(|mode| *mode != Discovery::of_cluster(&planner.records)) {
         planner.push(
@@ -90,7 +90,7 @@ pub(super) async fn plan(
     }
     planner.end_entry("discovery", "");
     planner.cluster_link_policy();
-    planner.require_support(meta, "the link rules").await?;
+    planner.require_support(meta, "the link rules", None).await?;
     planner.end_entry("links", "");
     planner.policies();
     for (name, wanted) in &state.users {
@@ -157,7 +157,9 @@ impl Planner<'_> {
         let (entry, (first_change, first_conflict)) = (format!("{kind} {name}"), self.ended);
         let changes = &mut self.changes[first_change..];
         changes.iter_mut().for_each(|planned| planned.entry.clone_from(&entry));
-        self.conflicts.extend(self.failed.get(&entry).filter(|_| !changes.is_empty()).cloned());
+        self.conflicts.extend(
+            self.at_start.and_then(|failed| failed.get(&entry)).filter(|_| !changes.is_empty()).cloned(),
+        );
         if self.conflicts.len() > first_conflict {
             self.changes.truncate(first_change);
             self.skipped.insert(entry);
@@ -165,16 +167,18 @@ impl Planner<'_> {
         self.ended = (self.changes.len(), self.conflicts.len());
     }
 
-    /// Whether an entry that `needed_by` depends on was left out, which is a conflict too.
-    fn is_skipped(&mut self, entry: &str, needed_by: &str) -> bool {
+    /// Records a conflict, and returns false, if an entry that `needed_by` depends on was left out.
+    fn require_entry(&mut self, entry: &str, needed_by: &str) -> bool {
         let is_skipped = self.skipped.contains(entry);
-        self.conflicts.extend(is_skipped.then(|| format!("{needed_by}: it depends on {entry}")));
-        is_skipped
+        self.conflicts.extend(
+            is_skipped.then(|| format!("{needed_by}: correct {entry} first, because it depends on that")),
+        );
+        !is_skipped
     }
 
     fn require_user(&mut self, user: &str, needed_by: &str) {
         let stays = self.identities.has_user(user) && !self.prune.contains(&Prune::Users);
-        if !self.is_skipped(&format!("user {user}"), needed_by)
+        if self.require_entry(&format!("user {user}"), needed_by)
             && !stays
             && !self.state.users.contains_key(user)
         {
@@ -217,7 +221,9 @@ impl Planner<'_> {
         }
         self.bucket_restrictions(name, wanted, &config);
         let settings = self.changed_settings(name, wanted, &config);
-        self.require_support(meta, &format!("bucket {name}")).await?;
+        // A new bucket would serve without the settings that are left out.
+        let of_settings = settings.iter().filter(|_| id.is_none()).map(|changed| changed.kind.since).max();
+        self.require_support(meta, &format!("bucket {name}"), of_settings).await?;
         self.end_entry("bucket", name);
         Ok(settings::PlannedBucket { id, owner: config.owner, settings })
     }
@@ -253,7 +259,7 @@ impl Planner<'_> {
             let stays = self.records.policy(policy).is_some() && !self.prune.contains(&Prune::Policies);
             let is_attached = stays && existing.as_ref().is_some_and(|user| user.attached.contains(policy));
             if !is_attached
-                && !self.is_skipped(&format!("policy {policy}"), &format!("user {name}"))
+                && self.require_entry(&format!("policy {policy}"), &format!("user {name}"))
                 && !stays
                 && !self.state.policies.contains_key(policy)
             {
@@ -323,10 +329,10 @@ impl Planner<'_> {
     /// Nobody gets a key while an entry that may restrict its user is left out.
     fn new_key(&mut self, access: &str, iam_user: Option<&str>, wanted: &state::Key) {
         let (title, secret) = (format!("key {access}"), wanted.secret.clone());
-        self.is_skipped(state::UNKNOWN_ENTRY, &title);
+        self.require_entry(state::UNKNOWN_ENTRY, &title);
         let step = if let Some(user) = iam_user {
             self.require_iam_user(user, &title);
-            self.is_skipped(members::ALL_OF_IAM, &title);
+            self.require_entry(members::ALL_OF_IAM, &title);
             Step::Iam(IamStep::Key { user: user.to_owned(), secret })
         } else {
             for policy in self
@@ -337,7 +343,7 @@ impl Planner<'_> {
                 .into_iter()
                 .flatten()
             {
-                self.is_skipped(&format!("policy {policy}"), &title);
+                self.require_entry(&format!("policy {policy}"), &title);
             }
             Step::CreateKey { user: wanted.user.clone(), secret }
         };

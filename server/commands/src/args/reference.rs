@@ -2,6 +2,9 @@
 
 use clap::Command;
 
+/// More do not fit a table cell.
+const OPTIONS_MAX: usize = 25;
+
 fn list(command: &Command, words: &str, table: &mut String) {
     for child in command.get_subcommands().filter(|child| !child.is_hide_set()) {
         let words = format!("{words}{} ", child.get_name());
@@ -18,7 +21,12 @@ fn list(command: &Command, words: &str, table: &mut String) {
             let options = child.get_arguments().filter(|option| !option.is_hide_set());
             let options =
                 Vec::from_iter(options.filter_map(|option| Some(format!("`--{}`", option.get_long()?))));
-            *table += &format!("| `{}` | {about} | {} |\n", usage.trim_end(), options.join(" "));
+            let usage = usage.trim_end();
+            let options = match options.len() {
+                count if count > OPTIONS_MAX => format!("{count} options: see `holdfast {usage} --help`"),
+                _ => options.join(" "),
+            };
+            *table += &format!("| `{usage}` | {about} | {options} |\n");
         }
         list(child, &words, table);
     }

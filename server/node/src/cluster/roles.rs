@@ -202,8 +202,9 @@ pub async fn run(
     }
     if let (Some(file), Some(gateway)) = (&host.config.apply, &gateway) {
         let is_leader = running.node.as_ref().is_some_and(|node| node.handle().leads());
-        let (meta, s3) = (Meta::Remote(host.remote.clone()), LocalS3::new(gateway.clone()));
-        let problems = apply::at_start(&meta, &s3, file, &host.config.name, is_leader).await;
+        let (meta, s3) =
+            (Meta::Remote(host.remote.clone()), host.local_s3.get_or_init(|| LocalS3::new(gateway.clone())));
+        let problems = apply::at_start(&meta, s3, file, &host.config.name, is_leader).await;
         host.watch.monitor.report_state_file(&problems);
     }
     let mut serving = None;

@@ -118,3 +118,21 @@ fn no_file_brings_back_a_disabled_key_or_a_former_secret_of_a_deleted_one() {
     server.order(&["key", "disable", "app-key"]);
     assert!(!run(Some("secret-four")) && !run(None) && !run(Some("secret-four")));
 }
+
+#[test]
+fn only_an_operator_shortens_a_protection_period() {
+    let dir = tempfile::tempdir().unwrap();
+    let dir = dir.path();
+    let state = "[[bucket]]\nname = 'plans'\nversioning = true\nprotection = '30d'\n";
+    let server = start(dir, state);
+    server.order(&["protection", "set", "plans", "--days", "90"]);
+    server.stop();
+
+    let server = start(dir, &format!("{state}purge_reserved = true\n"));
+    let shown = server.order(&["bucket", "show", "plans"]);
+    assert!(shown.contains("protection: 90d") && shown.contains("purge_reserved: true"), "{shown}");
+    let warning = reported_within(promised(5), &server, "state_file_not_applied");
+    assert!(warning.contains("would erase versions"), "{warning}");
+    let (succeeded, output) = apply(&server, dir, state, &[]);
+    assert!(succeeded && output.contains("protection 30d"), "{output}");
+}

@@ -129,7 +129,7 @@ fn a_stored_policy_that_is_malformed_is_reported_and_keeps_its_effect() {
         json!({"name": "bot", "path": "/", "id": "A", "created_ms": 0, "policies": {"p": typo}}).to_string();
     let changes = [("policy/deny", typo), ("iam/000000000000/user/bot", &bot), ("undeclared/x", "")];
     identities.apply(changes.map(|(name, text)| (name.to_owned(), Some(text.to_owned()))).into());
-    let Faults { damaged, malformed_policies } = check(&identities.records);
+    let SettingFaults { damaged, malformed_policies } = check(&identities.records);
     assert!(damaged.len() == 1 && damaged[0].contains("undeclared/x"), "{damaged:?}");
     let names =
         Vec::from_iter(malformed_policies.iter().filter_map(|text| Some(text.split_once(": Resource")?.0)));

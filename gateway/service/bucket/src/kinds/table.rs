@@ -1,8 +1,8 @@
 //! Every kind of bucket setting. A new one needs an entry here, and the code that obeys it.
 
 use super::{
-    CONFLICTS, CONTENT_SEARCH, DEFAULT_RETENTION, DISPLAY_NAME, Document, Input, Kind, PERSONAL,
-    PUBLIC_ACCESS_BLOCK, Removal, Restore, parse_display_name, values,
+    CONFLICTS, CONTENT_SEARCH, DISPLAY_NAME, Document, Input, Kind, PERSONAL, PUBLIC_ACCESS_BLOCK, Removal,
+    Restore, parse_display_name, values,
 };
 use crate::{
     acl::Acl,
@@ -141,16 +141,18 @@ pub(super) static KINDS: &[Kind] = &[
         is_readable: |text| Period::parse(text).is_some(),
         if_damaged: "the longest period applies",
         restore: Restore::Tighten(|later| later.protection()),
+        erases: values::shortens_period,
         is_copied: true,
         ..Kind::DEFAULT
     },
     Kind {
-        key: DEFAULT_RETENTION,
+        key: "object-lock",
         name: "default_retention",
         about: "Object Lock's retention for new objects. It needs Object Lock",
         input: s3::<dto::ObjectLockConfiguration>("object-lock", Removal::Put(NO_RETENTION)),
         is_readable: is_xml::<dto::ObjectLockConfiguration>,
         if_damaged: "it still applies, but S3 does not show it",
+        needs_object_lock: true,
         ..Kind::DEFAULT
     },
     Kind {
@@ -296,7 +298,7 @@ pub(super) static KINDS: &[Kind] = &[
         name: "conflicts",
         about: "How devices resolve [conflicts](../user/conflicts.md) by default",
         input: Input::Value(values::STRATEGY),
-        is_readable: |text| values::STRATEGIES.contains(&text),
+        is_readable: |text| matches!(values::parse_strategy(text), Ok(Some(_))),
         if_damaged: "devices keep both versions",
         ..Kind::DEFAULT
     },

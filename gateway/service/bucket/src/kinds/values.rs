@@ -25,16 +25,9 @@ pub const PUBLIC_ACCESS_BLOCK: &str = "public-access-block";
 /// Characters of a display name, so that it fits a sidebar and a folder name.
 const DISPLAY_NAME_MAX: usize = 60;
 
-pub const STRATEGIES: [&str; 3] = ["copy", "last-writer", "manual"];
-
 /// `None` for an empty text.
 fn switch(text: &str) -> Result<Option<bool>, String> {
-    match text.to_ascii_lowercase().as_str() {
-        "" => Ok(None),
-        "true" | "on" => Ok(Some(true)),
-        "false" | "off" => Ok(Some(false)),
-        _ => Err(format!("{text:?} is not valid: use true or false")),
-    }
+    (!text.is_empty()).then(|| holdfast_core::text::boolean(text)).transpose()
 }
 
 /// The document is empty, and counts by being there.
@@ -65,13 +58,21 @@ pub(super) const MINIO: Codec = Codec {
 
 pub(super) const STRATEGY: Codec = Codec {
     form: "`\"copy\"`, `\"last-writer\"` or `\"manual\"`",
-    parse: |text, _| match text {
-        "" => Ok(None),
-        _ if STRATEGIES.contains(&text) => Ok(Some(text.to_owned())),
-        _ => Err("the conflict strategy must be copy, last-writer or manual".to_owned()),
-    },
+    parse: |text, _| parse_strategy(text),
     show: str::to_owned,
 };
+
+/// A conflict strategy as it is stored. `None` for an empty text.
+///
+/// # Errors
+/// If it is unknown.
+pub fn parse_strategy(text: &str) -> Result<Option<String>, String> {
+    match text {
+        "" => Ok(None),
+        "copy" | "last-writer" | "manual" => Ok(Some(text.to_owned())),
+        _ => Err("the conflict strategy must be copy, last-writer or manual".to_owned()),
+    }
+}
 
 pub(super) const NAME: Codec = Codec {
     form: "One line of at most 60 characters",
@@ -108,6 +109,12 @@ pub(super) const PERIOD: Codec = Codec {
         Period { days, max_bytes: Some(bytes) } => format!("{days}d, {bytes}B"),
     },
 };
+
+/// Whether a new period has fewer days. A damaged one counts as the longest.
+pub(super) fn shortens_period(config: &BucketConfig, new: Option<&str>) -> bool {
+    let days = |period: Option<Period>| period.map_or(0, |period| period.days);
+    days(new.and_then(Period::parse)) < days(Period::of(config))
+}
 
 /// An empty text is refused, because turning the protection off erases what it has kept.
 fn parse_period(text: &str, config: &BucketConfig) -> Result<Option<String>, String> {

@@ -23,6 +23,12 @@ pub(super) fn iam_user_name(user: &str) -> Option<&str> {
     user.strip_prefix(OWNER)?.strip_prefix(':')
 }
 
+/// In lower case, the names that differ from another only by case.
+fn declared_twice<'n>(names: impl Iterator<Item = &'n String>) -> BTreeSet<String> {
+    let mut seen = BTreeSet::new();
+    names.map(|name| name.to_ascii_lowercase()).filter(|name| !seen.insert(name.clone())).collect()
+}
+
 impl Planner<'_> {
     pub(super) fn has_group(&self, name: &str) -> bool {
         groups::exists(&self.records, name)
@@ -77,8 +83,9 @@ impl Planner<'_> {
 
     pub(super) fn iam(&mut self) {
         let (state, first) = (self.state, self.changes.len());
+        let twice = declared_twice(state.iam.policies.keys());
         for (name, document) in &state.iam.policies {
-            self.require_distinct("policy", name, state.iam.policies.keys());
+            self.require_distinct("policy", name, &twice);
             let stored = iam::policy(&self.records, name);
             if stored.as_ref().is_none_or(|stored| !is_same_json(stored.document(), document)) {
                 let action = if stored.is_some() { "iam-policy.update" } else { "iam-policy.create" };
@@ -86,8 +93,9 @@ impl Planner<'_> {
             }
             self.end_entry("IAM policy", name);
         }
+        let twice = declared_twice(state.iam.users.keys());
         for (name, wanted) in &state.iam.users {
-            self.require_distinct("user", name, state.iam.users.keys());
+            self.require_distinct("user", name, &twice);
             let was_disabled = iam::entity(&self.records, Kind::User, name).is_some_and(|user| user.disabled);
             self.iam_entity(Kind::User, name, wanted.policies.as_ref(), None);
             if let Some(disabled) = wanted.disabled.filter(|disabled| *disabled != was_disabled) {
@@ -96,8 +104,9 @@ impl Planner<'_> {
             }
             self.end_entry("IAM user", name);
         }
+        let twice = declared_twice(state.iam.groups.keys());
         for (name, wanted) in &state.iam.groups {
-            self.require_distinct("group", name, state.iam.groups.keys());
+            self.require_distinct("group", name, &twice);
             self.iam_entity(Kind::Group, name, wanted.policies.as_ref(), wanted.members.as_ref());
             self.end_entry("IAM group", name);
         }
@@ -111,22 +120,23 @@ impl Planner<'_> {
             };
             let (kept, dropped): (Vec<_>, Vec<_>) = self.changes.drain(first..).partition(is_kept);
             self.changes.extend(kept);
-            self.conflicts
-                .extend(dropped.iter().map(|planned| format!("{}: it waits for {cause}", planned.change)));
+            self.conflicts.extend(dropped.iter().map(|planned| {
+                format!("{}: correct {cause} first, because the IAM entries apply together", planned.change)
+            }));
             self.skipped.insert(ALL_OF_IAM.to_owned());
             self.ended = (self.changes.len(), self.conflicts.len());
         }
     }
 
-    fn require_distinct<'n>(&mut self, kind: &str, name: &str, mut all: impl Iterator<Item = &'n String>) {
-        if all.any(|other| other != name && other.eq_ignore_ascii_case(name)) {
+    fn require_distinct(&mut self, kind: &str, name: &str, twice: &BTreeSet<String>) {
+        if twice.contains(&name.to_ascii_lowercase()) {
             self.conflicts
                 .push(format!("IAM {kind} {name}: it is declared twice, because IAM names ignore case"));
         }
     }
 
     pub(super) fn require_iam_user(&mut self, user: &str, needed_by: &str) {
-        if !self.is_skipped(&format!("IAM user {user}"), needed_by)
+        if self.require_entry(&format!("IAM user {user}"), needed_by)
             && !self.state.iam.users.contains_key(user)
             && iam::entity(&self.records, Kind::User, user).is_none()
         {
@@ -150,7 +160,7 @@ impl Planner<'_> {
                 self.state.iam.policies.contains_key(policy) || minio::policies::built_in(policy).is_some();
             let is_new = is_defined && iam::policy(&self.records, policy).is_none();
             let arn = iam::policy_arn(&self.records, policy).filter(|_| !is_new);
-            if arn.is_none() && !self.is_skipped(&format!("IAM policy {policy}"), &title) && !is_new {
+            if arn.is_none() && self.require_entry(&format!("IAM policy {policy}"), &title) && !is_new {
                 self.conflicts
                     .push(format!("{title}: the policy {policy:?} is unknown: add an [[iam_policy]]"));
             }

@@ -118,17 +118,22 @@ impl Planner<'_> {
                 or_none(rates.requests_per_second)
             );
             self.push("limit.update", name, detail, Step::SetLimit(*kind, *rates));
-            self.require_support(meta, &title).await?;
+            self.require_support(meta, &title, None).await?;
             self.end_entry("limit", &key);
         }
         Ok(())
     }
 
-    /// Refuses the current entry during a rolling upgrade, so that no bucket is created without its restrictions.
-    pub(super) async fn require_support(&mut self, meta: &Meta, entry: &str) -> Result<(), AdminError> {
+    /// Refuses the current entry if the cluster version is below `at_least`, or below what one of its steps needs.
+    pub(super) async fn require_support(
+        &mut self,
+        meta: &Meta,
+        entry: &str,
+        at_least: Option<u32>,
+    ) -> Result<(), AdminError> {
         let needed =
             self.changes[self.ended.0..].iter().filter_map(|Planned { step, .. }| needed_version(step)).max();
-        if let Some(version) = needed
+        if let Some(version) = needed.max(at_least)
             && !meta.has_version(version).await?
         {
             self.conflicts

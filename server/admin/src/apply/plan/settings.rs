@@ -4,7 +4,7 @@ use super::{Planner, Step, is_public, is_same_json};
 use crate::AdminError;
 use holdfast_core::ids::BucketId;
 use holdfast_gateway_bucket::{
-    kinds::{self, DEFAULT_RETENTION, Input, Kind, PUBLIC_ACCESS_BLOCK},
+    kinds::{self, Input, Kind, PUBLIC_ACCESS_BLOCK},
     policy,
     settings::Block,
 };
@@ -37,8 +37,13 @@ fn is_same_xml(stored: &Element, wanted: &Element) -> bool {
         && own.into_iter().zip(new).all(|(own, new)| is_same_xml(own, new))
 }
 
-/// A setting, the detail that is shown of its change, and its new text.
-type Changed = (&'static Kind, String, String);
+pub(super) struct Changed {
+    pub kind: &'static Kind,
+    /// What is shown of the change.
+    detail: String,
+    text: String,
+    erases: bool,
+}
 
 pub(super) struct PlannedBucket {
     /// `None` for a bucket that this run creates.
@@ -55,11 +60,17 @@ impl Planner<'_> {
         name: &str,
         settings: Vec<Changed>,
     ) -> Result<(), AdminError> {
-        for (kind, detail, text) in settings {
+        for Changed { kind, detail, text, erases } in settings {
             let entry = format!("{} of {name}", kind.name);
-            self.is_skipped(&format!("bucket {name}"), &entry);
+            self.require_entry(&format!("bucket {name}"), &entry);
+            if erases && self.at_start.is_some() {
+                self.conflicts.push(format!(
+                    "{entry}: the file's value would erase versions, which a start never does: run `holdfast apply` with the \
+                     file, or write the bucket's present value in it"
+                ));
+            }
             self.push("bucket.update", name, detail, Step::SetSetting(kind, text));
-            self.require_support(meta, &entry).await?;
+            self.require_support(meta, &entry, None).await?;
             self.end_entry("setting", &entry);
         }
         Ok(())
@@ -85,13 +96,12 @@ impl Planner<'_> {
             if kind.key == PUBLIC_ACCESS_BLOCK {
                 block = Block::of(new.as_ref());
             }
-            // S3's request would turn Object Lock on, which is permanent.
-            if kind.key == DEFAULT_RETENTION
+            if kind.needs_object_lock
                 && new.is_some()
                 && !config.object_lock
                 && wanted.object_lock != Some(true)
             {
-                self.conflicts.push(format!("bucket {name}: `default_retention` needs `object_lock = true`"));
+                self.conflicts.push(format!("bucket {name}: `{}` needs `object_lock = true`", kind.name));
             }
             let is_document = matches!(kind.input, Input::S3(_));
             // A document that only says "nothing" equals none.
@@ -108,7 +118,13 @@ impl Planner<'_> {
                 Some(_) if is_document => kind.name.to_owned(),
                 Some(new) => format!("{} {}", kind.name, kind.show(new)),
             };
-            changed.push((kind, detail, new.map_or_else(String::new, |_| text.clone())));
+            let erases = (kind.erases)(config, new.as_deref());
+            changed.push(Changed {
+                kind,
+                detail,
+                text: new.map_or_else(String::new, |_| text.clone()),
+                erases,
+            });
         }
         let is_created =
             self.changes[self.ended.0..].iter().any(|planned| matches!(planned.step, Step::CreateBucket(..)));
@@ -133,7 +149,7 @@ impl Planner<'_> {
             return self.end_entry("roles", name);
         }
         let is_meant = id.is_some() && bucket.owner.as_ref().is_none_or(|meant| meant == owner);
-        if !is_meant && self.is_skipped(&entry, &title) {
+        if !is_meant && !self.require_entry(&entry, &title) {
             return self.end_entry("roles", name);
         }
         let stored = BTreeMap::from_iter(id.map_or_else(
@@ -149,7 +165,7 @@ impl Planner<'_> {
         {
             // A role is taken away even if the bucket's entry is left out.
             if role.as_ref() > stored.get(subject) {
-                self.is_skipped(&entry, &title);
+                self.require_entry(&entry, &title);
             }
             match groups::name_of(subject) {
                 _ if stored.contains_key(subject) => {}
