@@ -13,6 +13,7 @@ mod counters;
 mod directory;
 mod ends;
 mod expiring;
+mod file_identity;
 mod file_log;
 mod file_shares;
 mod history;

@@ -662,6 +662,9 @@ questions! {
         let checked = view.get(&crate::keys::checked_keyring())?;
         Ok(query::keyring(view)?.map(|keyring| (keyring.wrapped.clone(), Some(keyring.wrapped) == checked)))
     };
+    /// See [`protection::etags`].
+    false HeldEtags { bucket: BucketId, wanted: Vec<(NodeId, VersionId)> } => Vec<Option<crate::records::Etag>>:
+        |question, view| protection::etags(view, question.bucket, &question.wanted);
 }
 
 #[cfg(test)]

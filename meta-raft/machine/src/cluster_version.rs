@@ -311,3 +311,10 @@ pub const CHECKED_RECOVERY_KEY: u32 = 30;
 
 /// A damaged protection period counts as the longest, instead of as none.
 pub const CAUTIOUS_PROTECTION: u32 = 30;
+
+/// Versions say [which file](crate::records::FILE_SINCE) they belong to, and a restore keeps where they ended. Every member
+/// answers `HeldEtags`.
+pub const PRIVATE_HISTORY: u32 = 30;
+
+/// A bucket can be on a legal hold, and a lower quota leaves room for what the protection periods must keep.
+pub const LEGAL_HOLDS: u32 = 30;

@@ -15,8 +15,8 @@ use crate::{
     nodes::{self, DEPTH_MAX},
     people, query,
     records::{
-        BucketQuota, Content, DirEntry, FileImage, HeldVersion, Location, NodeImage, Pin, Protection, Record,
-        Stamp, UndoRecord,
+        BucketQuota, Content, DirEntry, Etag, FileImage, HeldVersion, Location, NodeImage, Period, Pin,
+        Protection, Record, Stamp, UndoRecord,
     },
     time::TrustedTime,
 };
@@ -56,6 +56,8 @@ pub(crate) enum Section {
     Segment = 6,
     /// Owner. It sums the sizes of the owner's logs.
     Owner = 7,
+    /// Owner. What the owner's logs may hold beyond their limit, after a lower quota or a hand-over.
+    Credit = 8,
 }
 
 impl Section {
@@ -77,6 +79,15 @@ pub(crate) fn segment_key(bucket: BucketId, segment: SegmentId) -> Vec<u8> {
 
 pub(crate) fn owner_key(owner: &str) -> Vec<u8> {
     [Section::Owner.key(&[]).as_slice(), owner.as_bytes()].concat()
+}
+
+pub(crate) fn credit_key(owner: &str) -> Vec<u8> {
+    [Section::Credit.key(&[]).as_slice(), owner.as_bytes()].concat()
+}
+
+/// What the logs under a quota may hold.
+pub(crate) fn allowed_by(quota: u64) -> u64 {
+    quota.saturating_mul(QUOTA_FACTOR).max(LIMIT_BYTES_MIN)
 }
 
 pub(crate) fn last_number(key: &[u8]) -> u64 {
@@ -213,6 +224,12 @@ impl Log<'_> {
         path_of(node, |node| Ok(self.image_at(node, position)?.map(|image| image.location)))
     }
 
+    /// The key that a file had when this version stopped being current.
+    fn key_at_end(self, node: NodeId, id: VersionId) -> Result<Option<Vec<u8>>, KvError> {
+        let pin = read::<Pin>(self.view, &pin_key(self.bucket, node, id))?;
+        pin.map_or(Ok(None), |pin| self.path_at(node, pin.position))
+    }
+
     /// The key in the trash of a file or folder that was deleted during the period.
     pub fn trash_key(self, node: NodeId) -> Result<Option<Vec<u8>>, KvError> {
         path_of(node, |node| read(self.view, &Section::Trash.key(&[self.bucket.0, node.0])))
@@ -231,14 +248,15 @@ impl Log<'_> {
     /// The size above which the bucket accepts only deletions and rewinds. An owner's quota limits all of the owner's
     /// logs in this partition together.
     pub fn limit(self, state: &Protection) -> Result<Option<u64>, KvError> {
-        if state.period.max_bytes.is_some() {
+        if state.period.max_bytes.is_some() || state.period == Period::HOLD {
             return Ok(state.period.max_bytes);
         }
-        let allowed = |quota: u64| quota.saturating_mul(QUOTA_FACTOR).max(LIMIT_BYTES_MIN);
-        let by_bucket = BucketQuota::of(&query::bucket_config(self.view, self.bucket)?).bytes.map(allowed);
+        let by_bucket = BucketQuota::of(&query::bucket_config(self.view, self.bucket)?).bytes.map(allowed_by);
         let Some(account) = people::account(self.view, &state.owner)? else { return Ok(by_bucket) };
         let in_others = counter(self.view, &owner_key(&state.owner))?.saturating_sub(state.bytes);
-        Ok(Some(allowed(account.quota).saturating_sub(in_others).min(by_bucket.unwrap_or(u64::MAX))))
+        let allowed =
+            allowed_by(account.quota).saturating_add(counter(self.view, &credit_key(&state.owner))?);
+        Ok(Some(allowed.saturating_sub(in_others).min(by_bucket.unwrap_or(u64::MAX))))
     }
 }
 
@@ -320,4 +338,17 @@ pub fn held(
         }
     }
     Ok((found, next))
+}
+
+/// The ETags of held versions.
+///
+/// # Errors
+/// If the state cannot be read.
+pub fn etags(
+    view: &dyn View,
+    bucket: BucketId,
+    wanted: &[(NodeId, VersionId)],
+) -> Result<Vec<Option<Etag>>, KvError> {
+    let log = Log { view, bucket };
+    wanted.iter().map(|(node, id)| Ok(log.content(*node, *id)?.map(|held| held.version.etag))).collect()
 }

@@ -96,17 +96,17 @@ pub use moves::{Arrival, Forward, Original};
 pub use partition::{Allowance, BucketRoute, Mirror, OwnerUse, Partition, PartitionPhase, Presence};
 pub use people::{Account, DatedShares, FileShare, IssuedFileShare, IssuedShares, Link, Share, Shares};
 pub use protection::{
-    Authors, DeletedBucket, FileImage, HeldVersion, Location, NodeImage, PROTECTION, Period, Pin, Protection,
-    Stamp, UNDELETES, UndoRecord,
+    Authors, DeletedBucket, FileImage, HeldVersion, LEGAL_HOLD, Location, NodeImage, PROTECTION, Period, Pin,
+    Protection, Stamp, UNDELETES, UndoRecord,
 };
 pub use quotas::{BucketCounts, BucketQuota, CUSTOM_PROPERTIES, Caps, OwnerCounts, QUOTA};
 pub use settings::{AdminToken, Job, Maintenance, Settings};
 pub use time::{Jump, TimeState};
 pub use trash::{Acted, DeletedFolder, DeletedTotals, LastAction};
 pub use versions::{
-    ACL, AMENDED, AUTHOR, BucketConfig, CONTENT, ENCRYPTION, ENDED_IN, EXPIRED, Extra, INITIATOR, LockMode,
-    MADE, NOTIFICATION, PLAIN_CHUNK, READERS, REPLICATION, Retention, STORAGE_CLASS, UNCOPIED, VersionName,
-    Versioning,
+    ACL, AMENDED, ANOTHER_FILE, AUTHOR, BucketConfig, CONTENT, ENCRYPTION, ENDED_IN, EXPIRED, Extra,
+    FILE_SINCE, INITIATOR, LockMode, MADE, NOTIFICATION, PLAIN_CHUNK, READERS, REPLICATION, RESTORES,
+    Retention, STORAGE_CLASS, UNCOPIED, VersionName, Versioning,
 };
 
 /// What the machine itself keeps between entries.

@@ -69,7 +69,7 @@ scopes! {
     LinksOf, UploadsShown, JournalLines, NamesIn, OwnersOf, RenamesSince, DirectoryTimes, NamesMatching,
     RecentEvents, UploadLinkOf, UploadLinksOf, FileShareOf, IssuedSharesFor, IssuedFileShareOf, StoredIn,
     TrashBelow, DetailedEvents, FolderStatsOf, MatchingVersions, DatedSharesFor, ProtectionOf,
-    HeldVersions, RewindStart, RewindPage, ChangeChart, UnusualChanges, ArrivalOf, EarlierVersions
+    HeldVersions, HeldEtags, RewindStart, RewindPage, ChangeChart, UnusualChanges, ArrivalOf, EarlierVersions
         => |query| Scope::In(query.bucket.partition());
     HeaderNow, SegmentOf, DegradedPacks, ReclaimablePacks, TopologyBefore3, PartsOf, ArchiveNow, BacklogNow,
     TopologyBefore6, UploadOwner, TopologyBefore21, PlainChunksOf, TopologyNow, RewriteLeft, PackDamageNow,

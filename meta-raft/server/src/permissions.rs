@@ -4,7 +4,9 @@ use crate::service::{ADDRESS_MAX, NAME_MAX};
 use holdfast_core::roles::Role;
 use holdfast_meta_raft_machine::{
     ask::Ask,
-    command::{BackupChange, Command, DirectoryChange, FileLogChange, PartitionChange, ProtectionChange},
+    command::{
+        BackupChange, Command, Demand, DirectoryChange, FileLogChange, PartitionChange, ProtectionChange,
+    },
 };
 use holdfast_net::Caller;
 
@@ -13,6 +15,8 @@ pub(crate) fn permitted(command: &Command, caller: Caller) -> bool {
     let (operator, meta) = (caller.has(Role::Operator), caller.has(Role::Meta));
     let (storage, gateway) = (caller.has(Role::Storage), caller.has(Role::Gateway));
     match command {
+        // An erasure removes the copies of a content.
+        Command::DeleteVersion { demand: Demand::Noncurrent(_), .. } if operator || meta => true,
         Command::CreateBucket { .. }
         | Command::DeleteBucket { .. }
         | Command::DeleteObject { .. }
@@ -191,6 +195,7 @@ pub(crate) fn may_know(ask: &Ask, caller: Caller) -> bool {
         | Ask::ProtectionOf(_)
         | Ask::ProtectedBuckets(_)
         | Ask::HeldVersions(_)
+        | Ask::HeldEtags(_)
         | Ask::RewindStart(_)
         | Ask::RewindPage(_)
         | Ask::ChangeChart(_)

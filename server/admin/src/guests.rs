@@ -1,9 +1,9 @@
 //! Guests, and the policy that allows them.
 
-use crate::{Admin, AdminError, users::Search};
+use crate::{Admin, AdminError, Code, shares::pass_on, users::Search};
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_identity::{
-    Identities, User, current,
+    Identities, User, aliases, change, current,
     guests::{self, GuestPolicy},
 };
 use serde::{Deserialize, Serialize};
@@ -30,6 +30,22 @@ pub struct GuestEnd {
     #[serde(deserialize_with = "Option::deserialize")]
     #[schema(required)]
     pub until_ms: Option<u64>,
+}
+
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Hiring {
+    /// The person's account, such as one from a sign-on provider. It gets the guest's shares, and the guest is deleted.
+    /// Without it, the guest becomes a full user with the same login.
+    pub user: Option<String>,
+}
+
+#[derive(Serialize, ToSchema)]
+pub struct Hired {
+    /// The user who has the shares now.
+    pub user: String,
+    /// The shares that could not be passed on, because their file or folder is in the trash.
+    pub ended_shares: Vec<String>,
 }
 
 impl GuestShown {
@@ -73,6 +89,38 @@ impl Admin {
         let user = guests::set_end(&meta, &name, end.until_ms).await?;
         GuestShown::of(&*current(&meta).await?, user)
             .ok_or_else(|| AdminError::invalid("this user is no guest"))
+    }
+
+    pub async fn hire_guest(&self, name: &str, hiring: Hiring) -> Result<Hired, AdminError> {
+        let meta = self.metadata();
+        let identities = current(&meta).await?;
+        let guest = identities.resolve_login(name);
+        if !identities.is_guest(&guest) {
+            return Err(AdminError::new(
+                Code::NotFound,
+                format!("there is no guest {name}: see `holdfast guest list`"),
+            ));
+        }
+        let Some(user) = hiring.user else {
+            guests::hire(&meta, &guest).await?;
+            return Ok(Hired { user: guest, ended_shares: Vec::new() });
+        };
+        if !identities.has_user(&user) || identities.is_guest(&user) {
+            return Err(AdminError::invalid(format!(
+                "{user} is no full user: give a login from `holdfast user list`"
+            )));
+        }
+        let ended_shares = pass_on(&meta, &guest, Some(&user)).await?;
+        change::delete_user(&meta, &guest).await?;
+        aliases::set(&meta, &guest, Some(&user)).await?;
+        Ok(Hired { user, ended_shares })
+    }
+
+    /// Hides the name of a deleted user. Returns the one that people see instead.
+    pub async fn anonymize_user(&self, name: &str) -> Result<String, AdminError> {
+        let meta = self.metadata();
+        let alias = aliases::set(&meta, name, None).await?;
+        pass_on(&meta, name, None).await.map(|_| alias)
     }
 
     pub async fn guest_policy(&self) -> Result<GuestPolicy, AdminError> {

@@ -13,6 +13,7 @@ pub mod client;
 pub mod contents;
 pub mod delivery;
 mod durability;
+pub mod erasure;
 mod error;
 pub mod events;
 pub mod file_log;

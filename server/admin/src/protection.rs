@@ -6,16 +6,19 @@ use crate::{
     submit,
 };
 use holdfast_core::ids::{BucketId, PartitionId};
-use holdfast_gateway_bucket::create::{NewBucket, Sender, create_bucket};
+use holdfast_gateway_bucket::{
+    create::{NewBucket, Sender, create_bucket},
+    policy,
+};
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_files::is_space;
 use holdfast_gateway_identity::shown;
 use holdfast_meta_raft_machine::{
-    ask::{HeldVersions, ProtectedBuckets, ProtectionOf},
+    ask::{ProtectedBuckets, ProtectionOf},
     cluster_version::PROTECTION_PERIOD,
-    command::{Command, ConfigChange, ProtectionChange, Rejection},
+    command::{Command, ConfigChange, Rejection},
     protection::Status,
-    records::{BucketConfig, DeletedBucket, PROTECTION, Partition, Period, UNDELETES},
+    records::{BucketConfig, DeletedBucket, LEGAL_HOLD, PROTECTION, Partition, Period, UNDELETES},
 };
 use holdfast_meta_raft_server::Meta;
 use holdfast_server_health::{self as health, Reason, some_of};
@@ -40,6 +43,8 @@ pub struct ProtectionShown {
     /// Above this, the space accepts only deletions and rewinds.
     pub limit_bytes: Option<u64>,
     pub deleted: bool,
+    /// Nothing expires, whatever `days` says, and nothing can be erased.
+    pub legal_hold: bool,
     /// Somebody has chosen a period, or chosen to have none.
     #[serde(skip)]
     is_chosen: bool,
@@ -51,11 +56,12 @@ impl ProtectionShown {
         Self {
             bucket,
             owner: shown(&config.owner).to_owned(),
-            days: active.map_or(0, |status| status.state.period.days),
+            days: active.and(Period::of(config)).map_or(0, |period| period.days),
             oldest_ms: active.map(|status| status.oldest_ms),
             held_bytes: status.map_or(0, |status| status.state.bytes),
             limit_bytes: active.and_then(|status| status.limit_bytes),
             deleted: status.is_some_and(|status| status.state.deleted.is_some()),
+            legal_hold: config.documents.contains_key(LEGAL_HOLD),
             is_chosen: Period::of(config).is_some(),
         }
     }
@@ -71,22 +77,14 @@ pub struct PeriodChange {
     pub max_bytes: Option<u64>,
 }
 
+/// Names one bucket, or a user for all that the user owns.
 #[derive(Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub struct Erasure {
-    /// A file or folder. Empty for the whole space.
-    pub path: String,
-    /// Only versions that were saved at or after this time.
-    pub since_ms: Option<u64>,
-    /// Only counts.
-    #[serde(default)]
-    pub dry_run: bool,
-}
-
-#[derive(Default, Serialize, Deserialize, ToSchema)]
-pub struct Erased {
-    pub versions: u64,
-    pub bytes: u64,
+pub struct HoldChange {
+    pub bucket: Option<String>,
+    pub user: Option<String>,
+    /// False releases the hold, which erases what is older than the protection period.
+    pub on: bool,
 }
 
 #[derive(Serialize, Deserialize, ToSchema)]
@@ -98,7 +96,7 @@ pub struct Undeletion {
     pub owner: Option<String>,
 }
 
-async fn require_version(meta: &Meta) -> Result<(), AdminError> {
+pub(crate) async fn require_version(meta: &Meta) -> Result<(), AdminError> {
     if meta.has_version(PROTECTION_PERIOD).await? {
         Ok(())
     } else {
@@ -153,7 +151,7 @@ pub(crate) async fn advice(meta: &Meta) -> Vec<Reason> {
     unprotected.into_iter().chain(full).collect()
 }
 
-async fn find_deleted(meta: &Meta, name: &str) -> Result<DeletedBucket, AdminError> {
+pub(crate) async fn find_deleted(meta: &Meta, name: &str) -> Result<DeletedBucket, AdminError> {
     if let Some((stem, Ok(id))) = name.split_once('@').map(|(stem, id)| (stem, id.parse()))
         && let Some(status) = meta.ask(ProtectionOf { bucket: BucketId(id), now_ms: unix_ms() }).await?
         && let Some(deleted) = status.state.deleted.filter(|deleted| deleted.bucket.name == stem)
@@ -163,6 +161,14 @@ async fn find_deleted(meta: &Meta, name: &str) -> Result<DeletedBucket, AdminErr
     let text =
         format!("there is no deleted space {name}: \"holdfast protection list\" shows them as NAME@ID");
     Err(AdminError::new(Code::BucketNotFound, text))
+}
+
+/// A bucket's policy names the bucket. Under another name it would deny everything.
+fn renamed_in_policy(text: &str, from: &str, to: &str) -> String {
+    // A slash can be escaped in JSON.
+    ['"', '/', '\\', '*'].iter().fold(text.to_owned(), |text, end| {
+        text.replace(&format!("\"arn:aws:s3:::{from}{end}"), &format!("\"arn:aws:s3:::{to}{end}"))
+    })
 }
 
 async fn store(meta: &Meta, bucket: BucketId, period: Period) -> Result<(), AdminError> {
@@ -210,34 +216,51 @@ impl Admin {
         Ok(changed)
     }
 
-    /// Erases purged and pruned versions before their period ends.
-    pub async fn erase_protected(&self, name: String, erasure: Erasure) -> Result<Erased, AdminError> {
-        let meta = self.metadata();
-        require_version(&meta).await?;
-        let bucket = if name.contains('@') {
-            find_deleted(&meta, &name).await?.bucket.id
-        } else {
-            find(&meta, &name).await?.bucket.id
+    /// Places or releases legal holds. Returns the buckets.
+    pub async fn set_legal_hold(&self, change: HoldChange) -> Result<Vec<ProtectionShown>, AdminError> {
+        let mut names = match (change.bucket, &change.user) {
+            (Some(bucket), None) => vec![bucket],
+            // A deleted user still owns the buckets that were not handed over.
+            (None, Some(user)) => {
+                let owned = self.metadata().buckets(Some(user)).await?;
+                Vec::from_iter(owned.into_iter().map(|(bucket, _)| bucket.name))
+            }
+            (None, None) | (Some(_), Some(_)) => {
+                return Err(AdminError::invalid("name either a bucket or a user"));
+            }
         };
-        let (root, since_ms) = (erasure.path.trim_matches('/').as_bytes(), erasure.since_ms.unwrap_or(0));
-        let (mut erased, mut next) = (Erased::default(), Some(Vec::new()));
-        while let Some(after) = next {
-            let found;
-            (found, next) = meta
-                .ask(HeldVersions { bucket, root: root.to_vec(), saved_ms: since_ms..u64::MAX, after })
-                .await?;
-            erased.versions += found.len() as u64;
-            erased.bytes += found.iter().map(|held| held.bytes).sum::<u64>();
-            if !found.is_empty() && !erasure.dry_run {
-                let versions = found.into_iter().map(|held| (held.node, held.version)).collect();
-                submit(&meta, ProtectionChange::Erase(versions).of(bucket)).await?;
+        if change.on && change.user.is_some() {
+            let all = list(&self.metadata()).await?.into_iter();
+            let deleted = all.filter(|space| {
+                space.deleted && !space.legal_hold && change.user.as_ref() == Some(&space.owner)
+            });
+            names.extend(deleted.map(|space| space.bucket));
+        }
+        if names.is_empty() {
+            return Err(AdminError::new(Code::NotFound, "that user owns no space: check the name"));
+        }
+        let (mut changed, mut failures, mut code) = (Vec::new(), Vec::new(), Code::InvalidRequest);
+        // One bucket that cannot be held must not leave the others open.
+        for name in names {
+            if name.contains('@') {
+                failures.push(format!("{name} is deleted: run `holdfast protection undelete {name}` first"));
+                continue;
+            }
+            match self.set_value(&name, "legal_hold", &change.on.to_string()).await {
+                Ok(()) => changed.push(self.protection(name).await?),
+                Err(error) => {
+                    code = error.code();
+                    failures.push(format!("{name}: {error}"));
+                }
             }
         }
-        if erased.versions == 0 {
-            let text = "no purged version matches: check the path, and remove the file from the trash first";
-            return Err(AdminError::new(Code::NotFound, text));
+        match changed.len() {
+            _ if failures.is_empty() => Ok(changed),
+            0 => Err(AdminError::new(code, failures.join("; "))),
+            _ => {
+                Err(AdminError::new(code, format!("{}. The other spaces were changed", failures.join("; "))))
+            }
         }
-        Ok(erased)
     }
 
     /// Creates a deleted space again. It is empty until it is rewound.
@@ -254,7 +277,10 @@ impl Admin {
             check_owner(&meta, &config.owner).await?;
         }
         config.documents.insert(UNDELETES.to_owned(), bucket.id.0.to_string());
-        let name = wanted.name.unwrap_or(bucket.name);
+        let name = wanted.name.unwrap_or(bucket.name.clone());
+        if let Some(text) = config.documents.get_mut(policy::DOCUMENT) {
+            *text = renamed_in_policy(text, &bucket.name, &name);
+        }
         create_bucket(
             &meta,
             NewBucket { name: name.clone(), chunker: bucket.chunker, config },

@@ -112,6 +112,60 @@ pub(super) async fn prepare_hand_over(meta: &Meta, bucket: BucketId, to: &str) -
     Ok(())
 }
 
+/// False if there is no such share, file or folder.
+async fn try_change(meta: &Meta, bucket: BucketId, change: ShareChange) -> Result<bool, AdminError> {
+    match change_share(meta, bucket, change).await {
+        Err(error) if error.code() == Code::NotFound => Ok(false),
+        changed => changed.map(|()| true),
+    }
+}
+
+/// Removes the shares that a user has received, after giving each to `successor` with the same role and issuer. Returns
+/// those that it could not give, because their file or folder is in the trash.
+pub(crate) async fn pass_on(
+    meta: &Meta,
+    user: &str,
+    successor: Option<&str>,
+) -> Result<Vec<String>, AdminError> {
+    let (mut after, mut dropped) = (Vec::new(), Vec::new());
+    while meta.has_version(SHARE_ISSUERS).await? {
+        let filter =
+            ShareFilter { bucket: None, guest: Some(user.to_owned()), issuer: None, after, limit: PAGE_MAX };
+        let found = meta.ask(ShareListing { filter }).await?;
+        let Some(last) = found.last() else { break };
+        after = last.position.clone();
+        for ListedShare { bucket: name, owner, path, guest, writes, issuer, .. } in found {
+            let Some(bucket) = meta.ask(BucketNamed { name: name.clone() }).await?.map(|bucket| bucket.id)
+            else {
+                continue;
+            };
+            if let Some(successor) = successor.filter(|successor| *successor != owner) {
+                let guest = successor.to_owned();
+                let filter = ShareFilter {
+                    bucket: Some(bucket),
+                    guest: Some(guest.clone()),
+                    issuer: None,
+                    after: Vec::new(),
+                    limit: PAGE_MAX,
+                };
+                let own = meta.ask(ShareListing { filter }).await?;
+                if !own.iter().any(|own| own.path == path && (own.writes || !writes))
+                    && !try_change(
+                        meta,
+                        bucket,
+                        ShareChange::Issue { path: path.clone(), guest, writes, issuer },
+                    )
+                    .await?
+                {
+                    dropped.push(format!("{name}/{}", String::from_utf8_lossy(&path)));
+                }
+            }
+            try_change(meta, bucket, ShareChange::Remove { path, guest }).await?;
+        }
+    }
+    Ok(dropped)
+}
+
 impl Admin {
     /// Shares of folders and files, by bucket, guest and path.
     pub async fn list_shares(&self, search: ShareSearch) -> Result<Vec<ShareShown>, AdminError> {

@@ -486,7 +486,7 @@ impl Admin {
         refuse_lockout(&origin, &name)?;
         change::delete_user(&meta, &name).await?;
         holdfast_gateway_files::remove_empty_personal_space(&meta, &name).await;
-        Ok(())
+        crate::shares::pass_on(&meta, &name, None).await.map(drop)
     }
 
     /// Access keys, without their secrets.

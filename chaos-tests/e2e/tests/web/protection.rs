@@ -4,19 +4,19 @@ use crate::client::{Web, each, ok, refused};
 use holdfast_e2e::{devices::World, eventually, workspace_root};
 use serde_json::{Value, json};
 
-fn to(space: &str, at_ms: u64) -> Value {
+pub fn to(space: &str, at_ms: u64) -> Value {
     json!({ "space": space, "path": "", "at_ms": at_ms })
 }
 
 /// Why files were not restored.
 #[track_caller]
-fn reasons(web: &Web, route: &str, request: &Value) -> Vec<String> {
+pub fn reasons(web: &Web, route: &str, request: &Value) -> Vec<String> {
     let result = ok(web.json("POST", route, request.clone()));
     assert_eq!(result["complete"], result["failed"] == 0);
     each(&result["failures"], "reason")
 }
 
-fn purge(web: &Web, space: &str, path: &str) {
+pub fn purge(web: &Web, space: &str, path: &str) {
     ok(web.json("POST", "/files/delete", json!({ "space": space, "paths": [path] })));
     ok(web.json("POST", "/trash/empty", json!({ "space": space })));
 }
@@ -173,7 +173,7 @@ fn the_manuals_commands_erase_a_file_and_bring_back_a_deleted_space() {
         (Web::alice(&world), world.device("laptop"), world.server.as_ref().unwrap());
     laptop.run(&["spaces", "create", "marketing"]);
     let paths = ["applicants/cv.pdf", "plan"];
-    paths.iter().for_each(|path| drop(alice.put("marketing", path, b"text")));
+    paths.iter().for_each(|path| drop(alice.put("marketing", path, path.as_bytes())));
     let request = to("marketing", world.moment());
     paths.iter().for_each(|path| purge(&alice, "marketing", path));
     let manual = std::fs::read_to_string(workspace_root().join("docs/operations/protection.md")).unwrap();

@@ -23,10 +23,10 @@ impl Session {
 
     pub(super) async fn list_shares(&self, stream: &mut Stream, call: ListShares) -> Answer {
         let shares = self.at(&call.space).await?.list_shares().await?;
-        let encode = |ShareInfo { path, user, role, suspended, .. }| Share {
+        let encode = |ShareInfo { path, user, role, suspended, is_unused, .. }| Share {
             path,
             user,
-            role: if suspended { "suspended" } else { role.name() }.to_owned(),
+            role: if suspended || is_unused { "suspended" } else { role.name() }.to_owned(),
         };
         say(stream, Reply::Shares(Shares { shares: shares.into_iter().map(encode).collect() })).await
     }

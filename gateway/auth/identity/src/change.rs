@@ -283,7 +283,7 @@ pub async fn change_user(
 pub async fn delete_user(meta: &Meta, name: &str) -> Result<(), IdentityError> {
     change_indexed(meta, |records, before| {
         records.remove(&format!("user/{name}")).ok_or(IdentityError::Unknown("user"))?;
-        records.insert(format!("gone/{name}"), String::new());
+        crate::aliases::mark_deleted(records, name, before.is_guest(name));
         if let Some(known) = before.user(name) {
             revocation::end_temporary(records, name, &known.user.account, unix_ms());
         }

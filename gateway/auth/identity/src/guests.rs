@@ -169,6 +169,19 @@ pub async fn set_end(meta: &Meta, name: &str, until_ms: Option<u64>) -> Result<U
     .await
 }
 
+/// Makes a guest a full user, with the same login, shares and devices.
+///
+/// # Errors
+/// If there is no such guest.
+pub async fn hire(meta: &Meta, name: &str) -> Result<(), IdentityError> {
+    change(meta, |records| {
+        let mut user: User = records.require(name)?;
+        user.guest.take().ok_or(IdentityError::Unknown("guest"))?;
+        records.store(name, &user)
+    })
+    .await
+}
+
 /// Fails unless `name` is a user who is no guest. `what` completes "a guest cannot".
 pub(crate) fn require_full_user(records: &Records, name: &str, what: &str) -> Result<(), IdentityError> {
     match records.require::<User>(name)?.guest {

@@ -404,8 +404,11 @@ impl Identities {
         ))
     }
 
-    /// The name that people see for a user or a `group:NAME`. A deleted user has only the login.
+    /// The name that people see for a user or a `group:NAME`. A deleted user has only the login, or an alias.
     pub fn display_name(&self, subject: &str) -> String {
+        if let Some(alias) = self.alias_of(subject) {
+            return alias;
+        }
         let known = self.user(subject);
         let name = known.as_ref().map(|known| known.user.display_name.as_str());
         name.filter(|name| !name.is_empty()).or(groups::name_of(subject)).unwrap_or(subject).to_owned()

@@ -17,6 +17,7 @@ use subtle::ConstantTimeEq;
 
 pub mod address;
 pub mod administrators;
+pub mod aliases;
 pub mod attached;
 mod authenticator;
 mod bounded;

@@ -21,6 +21,9 @@ use holdfast_meta_raft_machine::{
 /// Versions that are looked at for one page.
 const PAGE: usize = 1000;
 
+/// In place of directories, a history that a guest has moved in from another space names that guest after this.
+pub(crate) const MOVED_BY: &str = "by:";
+
 /// The directories that are shared with a guest.
 pub(crate) struct Shared(Vec<NodeId>);
 
@@ -28,7 +31,10 @@ impl Shared {
     /// Whether a version that ended so is no business of the guest's.
     pub(crate) fn hides(&self, space: &Space, key: &[u8], object: &Extra, ended_in: Option<&String>) -> bool {
         let mut directories = ended_in.into_iter().flat_map(|numbers| numbers.split(' '));
-        let is_shared = |number: &str| number.parse().is_ok_and(|node| self.0.contains(&NodeId(node)));
+        let is_shared = |word: &str| match word.strip_prefix(MOVED_BY) {
+            Some(user) => user == space.caller.user,
+            None => word.parse().is_ok_and(|node| self.0.contains(&NodeId(node))),
+        };
         !directories.any(is_shared)
             && !Operation::ReadVersion.is_allowed(&space.auth, Some(key), Some(object), false)
     }

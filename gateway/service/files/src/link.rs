@@ -242,7 +242,7 @@ impl Space {
             until_ms: policy.expiry_ms(&link),
             in_trash: holdfast_meta_raft_machine::trash::is_suspended(&link.path),
             path: self.to_path(holdfast_meta_raft_machine::trash::labelled_path(&link.path)),
-            creator: link.creator,
+            creator: identities.shown_login(&link.creator),
             kind,
             downloads: link.downloads,
             has_password: link.password.is_some(),

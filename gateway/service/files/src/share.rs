@@ -73,6 +73,8 @@ pub struct ShareInfo {
     pub suspended: bool,
     /// Its folder is in the trash. The share returns with the folder, and its path has a label until then.
     pub in_trash: bool,
+    /// The recipient is disabled or has left, and cannot use it.
+    pub is_unused: bool,
 }
 
 impl ShareInfo {
@@ -348,7 +350,8 @@ impl Space {
         let (identities, owner) =
             (self.gateway().identities.directory.now(), self.bucket.config.owner.as_str());
         let info = |(user, share): (String, Share)| ShareInfo {
-            issuer: shown(share.issuer.as_deref().unwrap_or(owner)).to_owned(),
+            issuer: identities.shown_login(shown(share.issuer.as_deref().unwrap_or(owner))),
+            is_unused: !identities.is_enabled(&user),
             suspended: is_suspended(&share.path)
                 || !is_active(&identities, self.bucket.bucket.id, owner, share.issuer.as_deref()),
             in_trash: is_suspended(&share.path),

@@ -1,7 +1,7 @@
 //! A caller's handle on a space, and the permission checks that all operations use.
 
 use crate::{
-    Caller, Files, Operation, fail,
+    Author, Caller, Files, Operation, fail,
     link::link_visit::LinkAccess,
     share::{
         file_share::{self, NO_DIRECTORY, file_name},
@@ -275,6 +275,11 @@ impl Space {
         let details = details.into_iter().chain(device.clone().map(|device| ("device", device)));
         let action = details.fold(action, |action, (name, value)| action.with(name, value));
         self.meta().audited(action, work, ToString::to_string).await?
+    }
+
+    /// An author as people see it.
+    pub(crate) fn author(&self, document: &str) -> Option<Author> {
+        Author::shown(&self.gateway().identities.directory.now(), document)
     }
 
     pub(crate) fn gateway(&self) -> &Gateway {

@@ -20,7 +20,7 @@ pub struct Named {
 impl Named {
     pub fn new(identities: &Identities, subject: &str) -> Self {
         let subject = shown(subject);
-        Self { subject: subject.to_owned(), display_name: identities.display_name(subject) }
+        Self { subject: identities.shown_login(subject), display_name: identities.display_name(subject) }
     }
 }
 

@@ -19,11 +19,13 @@ use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_pipeline::EngineError;
 use holdfast_meta_raft_machine::{
     ask::{CurrentVersion, LookedUp, Object, TimeNow},
+    cluster_version::PRIVATE_HISTORY,
     command::{Command, Condition, NewContent, NewObject, Rejection, Request},
     query,
     records::{
-        AUTHOR, CONTENT, CUSTOM_PROPERTIES, Content, ENCRYPTION, Extra, FILE, IMPORT, IMPORTED, Import,
-        PLAIN_CHUNK, Retention, STORAGE_CLASS, Version, VersionName, Versioning,
+        ANOTHER_FILE, AUTHOR, CONTENT, CUSTOM_PROPERTIES, Content, ENCRYPTION, ENDED_IN, Extra, FILE,
+        FILE_SINCE, IMPORT, IMPORTED, Import, PLAIN_CHUNK, RESTORES, Retention, STORAGE_CLASS, Version,
+        VersionName, Versioning,
     },
 };
 use std::sync::Arc;
@@ -209,10 +211,9 @@ impl Copier {
                 id,
                 after: after.clone(),
             };
-            if copied.count(
-                &object,
-                self.write(&view, &key, &object, Some(import.to_string()), Condition::Always).await,
-            )? {
+            if copied
+                .count(&object, self.write(&view, &key, &object, Some(import.to_string()), None).await)?
+            {
                 after = Some(import.id);
             }
         }
@@ -234,12 +235,7 @@ impl Copier {
             return Ok(copied);
         }
         if view.config.versioning == Versioning::Enabled && (present.extra.marker || self.job.overwrite) {
-            let condition = if present.extra.marker {
-                Condition::Absent
-            } else {
-                Condition::Matches(present.version.etag)
-            };
-            copied.count(object, self.write(view, key, object, None, condition).await)?;
+            copied.count(object, self.write(view, key, object, None, Some(present)).await)?;
         } else {
             copied.failure =
                 Some("the destination has a different file of this name: overwrite it, or choose another destination".to_owned());
@@ -295,8 +291,13 @@ impl Copier {
         key: &[u8],
         object: &Object,
         import: Option<String>,
-        condition: Condition,
+        over: Option<&Object>,
     ) -> Result<(), BackupError> {
+        let condition = match over {
+            None => Condition::Always,
+            Some(present) if present.extra.marker => Condition::Absent,
+            Some(present) => Condition::Matches(present.version.etag),
+        };
         let (bucket, version) = (view.bucket.id, &object.version);
         let (engine, mut extra) =
             (self.gateway.engine.of(bucket), self.extra_for(view, object.extra.clone())?);
@@ -308,6 +309,20 @@ impl Copier {
                 .await;
         }
         self.check_key(object).await?;
+        if import.is_some() && !object.latest {
+            // The guests of the destination get no version that was hidden from them.
+            let ended_in = object.extra.documents.get(ENDED_IN).cloned().unwrap_or_default();
+            extra.documents.insert(ENDED_IN.to_owned(), ended_in);
+        }
+        if let Some(present) = over
+            && !self.gateway.is_before(PRIVATE_HISTORY).await?
+        {
+            let file = match present.version.node == version.node {
+                true => object.extra.documents.get(FILE_SINCE).cloned().unwrap_or_default(),
+                false => ANOTHER_FILE.to_owned(),
+            };
+            extra.documents.insert(RESTORES.to_owned(), file);
+        }
         // The metadata gives an import no default retention.
         if let Some((mode, for_ms)) = view.config.default_retention {
             let now_ms = engine.meta().ask(TimeNow {}).await?.range(unix_ms()).latest_ms;

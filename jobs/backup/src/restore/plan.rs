@@ -161,12 +161,23 @@ async fn default_place(
     }
     let stays = job.overwrite || !is_taken(meta, id, &job.path).await?;
     let entered = if stays { &job.path } else { job.path.trim_end_matches('/') };
-    if !now.owner.is_empty()
-        && let Some(folder) = replaced_folder(meta, opened, id, entered).await?
-    {
-        return refuse(format!(
-            "{folder:?} is now another folder, which other people may read: choose a destination with --to"
-        ));
+    let mut checked = Vec::from_iter((!now.owner.is_empty()).then(|| entered.to_owned()));
+    // Files would also enter each shared folder below the path that the backup has under the same name.
+    for path in shared_paths(meta, id).await?.into_iter().filter_map(|path| String::from_utf8(path).ok()) {
+        if stays
+            && path.ends_with('/')
+            && path.starts_with(&as_folder(&job.path))
+            && opened.folder_node(id, path.as_bytes())?.is_some()
+        {
+            checked.push(path);
+        }
+    }
+    for path in &checked {
+        if let Some(folder) = replaced_folder(meta, opened, id, path).await? {
+            return refuse(format!(
+                "{folder:?} is now another folder, which other people may read: choose a destination with --to"
+            ));
+        }
     }
     if has_rule(&now, Rule::expires_current) && (stays || !job.path.is_empty()) {
         return refuse(format!(
@@ -196,6 +207,14 @@ async fn default_place(
     Ok((bucket, path))
 }
 
+/// The paths of a bucket's folder shares and links.
+async fn shared_paths(meta: &Meta, bucket: BucketId) -> Result<BTreeSet<Vec<u8>>, BackupError> {
+    let shares = meta.ask(SharesOf { bucket: Some(bucket), user: None }).await?;
+    let links = [meta.ask(LinksOf { bucket }).await?, meta.ask(UploadLinksOf { bucket }).await?].concat();
+    let shares = shares.into_iter().flat_map(|(_, _, shares)| shares.0).map(|share| share.path);
+    Ok(shares.chain(links.into_iter().map(|(_, link)| link.path)).collect())
+}
+
 /// Refuses to create a folder in place of one in the trash, whose suspended shares and links would end.
 async fn check_suspended(
     meta: &Meta,
@@ -204,14 +223,8 @@ async fn check_suspended(
     from: BucketId,
     to: BucketId,
 ) -> Result<(), BackupError> {
-    let shares = meta.ask(SharesOf { bucket: Some(to), user: None }).await?;
-    let links =
-        [meta.ask(LinksOf { bucket: to }).await?, meta.ask(UploadLinksOf { bucket: to }).await?].concat();
-    let paths = shares.iter().flat_map(|(_, _, shares)| &shares.0).map(|share| &share.path);
-    let paths = BTreeSet::from_iter(
-        paths.chain(links.iter().map(|(_, link)| &link.path)).filter_map(|path| former_path(path)),
-    );
-    for path in paths {
+    let paths = shared_paths(meta, to).await?;
+    for path in paths.iter().filter_map(|path| former_path(path)) {
         for folder in
             Vec::from_iter((1..=path.len()).map(|end| &path[..end]).filter(|folder| folder.ends_with(b"/")))
         {

@@ -45,7 +45,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         (node, id): (NodeId, VersionId),
         live: &Walk,
     ) -> Step<()> {
-        if self.header.cluster_version < cluster_version::SHARE_HISTORY_VISIBILITY {
+        if self.header.cluster_version < cluster_version::SHARE_HISTORY_VISIBILITY || self.cause.keeps_end {
             return Ok(());
         }
         let numbers: Vec<String> =

@@ -5,11 +5,12 @@ use crate::{
     cluster_version,
     command::{LinkEdit, Outcome, Rejection},
     keys::{self, LinkKey, Tree},
+    protection::pin_key,
     query,
-    records::{Etag, FileShare, Link, Record, Shares, Version},
+    records::{Etag, FileShare, Link, Pin, Record, Shares, Version},
 };
 use holdfast_core::{
-    ids::{BucketId, NodeId},
+    ids::{BucketId, NodeId, VersionId},
     kv::{View, scan_prefix},
 };
 
@@ -174,17 +175,17 @@ impl<V: View + ?Sized> Tx<'_, V> {
     }
 
     /// Ends the links to a file that was deleted, as bytes with this `etag` get its name: unless it is saved so, or is restored as it
-    /// was last.
+    /// was last. Returns whether they are another file.
     pub(super) fn end_links_of_deleted(
         &mut self,
         bucket: BucketId,
         key: &[u8],
         node: NodeId,
         etag: Etag,
-    ) -> Step<()> {
+    ) -> Step<bool> {
         // Who writes `d/` makes no directory another.
         if self.header.cluster_version < cluster_version::REMOVE_LINKS_ON_KEY_REUSE || key.ends_with(b"/") {
-            return Ok(());
+            return Ok(false);
         }
         let folder = self.deleted_folder(bucket, super::leaf(key).0)?;
         let mut deleted_ms = self.wall_ms;
@@ -202,12 +203,36 @@ impl<V: View + ?Sized> Tx<'_, V> {
                     .is_some_and(|(acting, other)| acting.author.lines().next() != other.lines().next());
                 deleted_ms = if is_other { 0 } else { version.modified_ms };
             } else if version.etag == etag || self.wall_ms.abs_diff(deleted_ms) < SAVED_WITHIN_MS {
-                return Ok(());
+                return Ok(false);
             } else {
                 break;
             }
         }
-        self.move_links(bucket, key, None)
+        self.move_links(bucket, key, None).map(|()| true)
+    }
+
+    /// Ends the links and shares of the file at `key` that were made after this version had been replaced. They were not
+    /// given for its content.
+    pub(super) fn end_later_links(
+        &mut self,
+        bucket: BucketId,
+        key: &[u8],
+        (node, id): (NodeId, VersionId),
+    ) -> Step<()> {
+        let Some(pin) = self.read::<Pin>(&pin_key(bucket, node, id))? else { return Ok(()) };
+        let ended_ms = self.undo_log(bucket).record(pin.position)?.stamp.wall_ms;
+        for (name, value) in scan_prefix(&self.kv, &keys::links_of(bucket), usize::MAX)? {
+            let is_later = match is_file_share(&name) {
+                true => FileShare::from_bytes(&value).map(|share| share.path == key && share.since > id)?,
+                false => {
+                    Link::from_bytes(&value).map(|link| link.path == key && link.created_ms > ended_ms)?
+                }
+            };
+            if is_later {
+                self.kv.delete(name);
+            }
+        }
+        Ok(())
     }
 
     /// Gives the shares and links of folders the path that `moved` answers for theirs, if any.

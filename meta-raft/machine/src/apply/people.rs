@@ -24,6 +24,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
     pub(super) fn set_quota(&mut self, owner: &str, bytes: Option<u64>) -> Step<Outcome> {
         let key = keys::account(owner);
         let Some(quota) = bytes else {
+            self.credit_lower_quota(owner, None, 0)?;
             self.kv.delete(key);
             return Ok(Outcome::Done);
         };
@@ -31,6 +32,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
             Some(known) => known.used,
             None => self.used_by(owner)?,
         };
+        self.credit_lower_quota(owner, Some(quota), used)?;
         self.write(key, &Account { used, quota });
         Ok(Outcome::Done)
     }

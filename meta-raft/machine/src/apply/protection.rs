@@ -2,11 +2,14 @@
 
 use super::{Step, Tx, undo_log::size_of_record};
 use crate::{
-    cluster_version::{CAUTIOUS_PROTECTION, PROTECTION_PERIOD},
+    attached::counter,
+    cluster_version::{CAUTIOUS_PROTECTION, LEGAL_HOLDS, PROTECTION_PERIOD},
     command::{Demand, Outcome, ProtectionChange, Rejection},
-    protection::{Section, last_number, owner_key, pin_key, segment_key},
+    people,
+    protection::{Section, allowed_by, credit_key, last_number, owner_key, pin_key, segment_key},
     records::{
-        BucketConfig, DeletedBucket, HeldVersion, PROTECTION, Period, Pin, Protection, Stamp, UNDELETES,
+        BucketConfig, DeletedBucket, HeldVersion, LEGAL_HOLD, PROTECTION, Period, Pin, Protection, Stamp,
+        UNDELETES,
     },
 };
 use holdfast_core::{
@@ -17,6 +20,9 @@ use holdfast_core::{
 
 /// The longest time between two looks at a log, because its stamps can turn out to be from a wrong clock.
 const TRIM_PAUSE_MAX_MS: u64 = 24 * 3_600_000;
+
+/// The owner of the logs on a legal hold, so that they count towards nobody's limit. No user can have this name.
+const ON_HOLD: &str = "(legal hold)";
 
 impl<V: View + ?Sized> Tx<'_, V> {
     pub(super) fn stamp(&self) -> Stamp {
@@ -32,6 +38,9 @@ impl<V: View + ?Sized> Tx<'_, V> {
             }
             ProtectionChange::Erase(versions) => {
                 let known = self.undo_log(bucket).state()?.ok_or(Rejection::NoSuchBucket)?;
+                if known.period == Period::HOLD {
+                    return Err(Rejection::Locked.into());
+                }
                 let mut state = known.clone();
                 for (node, version) in versions {
                     self.unpin(bucket, &mut state, pin_key(bucket, node, version), |pin| pin.held.is_some())?;
@@ -55,12 +64,21 @@ impl<V: View + ?Sized> Tx<'_, V> {
             true => config.documents.get(PROTECTION).and_then(|text| Period::parse(text)),
             false => Period::of(&config),
         };
-        let period = period.unwrap_or_default();
+        let (period, owner) =
+            match self.header.cluster_version >= LEGAL_HOLDS && config.documents.contains_key(LEGAL_HOLD) {
+                true => (Period::HOLD, ON_HOLD.to_owned()),
+                false => (period.unwrap_or_default(), config.owner),
+            };
         if self.header.cluster_version < PROTECTION_PERIOD || (known.is_none() && period.days == 0) {
             return Ok(());
         }
+        if let Some(known) = known.as_ref().filter(|known| known.owner != owner) {
+            // The new owner has not written any of this, and may have to delete the files.
+            let files = if known.owner == ON_HOLD { 0 } else { self.usage(bucket)?.bytes };
+            self.add_credit(&owner, (known.bytes + files).cast_signed())?;
+        }
         let known = known.unwrap_or_default();
-        let mut state = Protection { period, owner: config.owner, deleted: None, ..known.clone() };
+        let mut state = Protection { period, owner, deleted: None, ..known.clone() };
         if known.period.days == 0 {
             (state.since, state.floor, state.last_wall_ms) = (self.stamp(), state.next, self.wall_ms);
         }
@@ -68,6 +86,33 @@ impl<V: View + ?Sized> Tx<'_, V> {
             state.due_ms = Some(0);
         }
         self.save_protection(bucket, &known, state)
+    }
+
+    /// Changes what an owner's logs may hold beyond the limit that follows from the quota.
+    fn add_credit(&mut self, owner: &str, bytes: i64) -> Step<()> {
+        if self.header.cluster_version >= LEGAL_HOLDS && people::account(&self.kv, owner)?.is_some() {
+            self.add_to_counter(credit_key(owner), bytes)?;
+        }
+        Ok(())
+    }
+
+    /// Before a change of the quota: keeps a lower one from counting against the logs what the owner, who has `used` bytes,
+    /// was allowed to store. Deleting that to meet the quota would otherwise stop all writes.
+    pub(super) fn credit_lower_quota(&mut self, owner: &str, quota: Option<u64>, used: u64) -> Step<()> {
+        if self.header.cluster_version < LEGAL_HOLDS {
+            return Ok(());
+        }
+        let known = counter(&self.kv, &credit_key(owner))?;
+        let before = people::account(&self.kv, owner)?.map_or(u64::MAX, |account| allowed_by(account.quota));
+        let credit = match quota.map(allowed_by) {
+            None => 0,
+            Some(now) if now < before => {
+                let stored = used + counter(&self.kv, &owner_key(owner))?;
+                stored.min(before.saturating_add(known) - now)
+            }
+            Some(_) => known,
+        };
+        Ok(self.add_to_counter(credit_key(owner), credit.cast_signed() - known.cast_signed()).map(drop)?)
     }
 
     pub(super) fn keep_deleted_bucket(&mut self, deleted: DeletedBucket) -> Step<()> {
@@ -104,6 +149,11 @@ impl<V: View + ?Sized> Tx<'_, V> {
                 .due_ms
                 .into_iter()
                 .for_each(|due_ms| self.kv.put(Section::Due.key(&[due_ms, bucket.0]), Vec::new()));
+        }
+        // The credit falls as the owner's logs do, so it ends with what it was given for.
+        let kept = if state.owner == known.owner { state.bytes } else { 0 };
+        if kept < known.bytes {
+            self.add_credit(&known.owner, -(known.bytes - kept).cast_signed())?;
         }
         if state != *known {
             self.add_to_counter(owner_key(&state.owner), state.bytes.cast_signed())?;

@@ -2,11 +2,12 @@
 
 use super::{Step, Stop, Tx, names::BELOW_MAX, namespace::check_key, versions::Draft};
 use crate::{
+    cluster_version::PRIVATE_HISTORY,
     command::{Condition, Precondition, Rejection, RewindAction, RewindStep, TreeChange, Within},
     keys::{self, Tree},
     protection::Section,
     query,
-    records::{Change, DirEntry, Extra, FILE, HeldVersion, NOTIFICATION, REPLICATION},
+    records::{Change, DirEntry, Extra, FILE, FILE_SINCE, HeldVersion, NOTIFICATION, REPLICATION, RESTORES},
     trash,
 };
 use holdfast_core::{
@@ -59,7 +60,11 @@ impl<V: View + ?Sized> Tx<'_, V> {
                 require(!key.ends_with(b"/"))?;
                 let current = match current {
                     Some(current) => Some(current.version),
-                    None => self.take_from_trash(bucket, &key, node)?,
+                    None => {
+                        // Its last version ended where it was deleted, which may be a place with other readers.
+                        self.cause.keeps_end = self.header.cluster_version >= PRIVATE_HISTORY;
+                        self.take_from_trash(bucket, &key, node)?
+                    }
                 };
                 // Replicas and subscribers hear only of new versions.
                 let documents = self.config(bucket)?.documents;
@@ -134,12 +139,17 @@ impl<V: View + ?Sized> Tx<'_, V> {
         bucket: BucketId,
         key: &[u8],
         (node, id): (NodeId, VersionId),
-        extra: Extra,
+        mut extra: Extra,
         may_replace_original: bool,
     ) -> Step<()> {
         let original = self.undo_log(bucket).content(node, id)?.ok_or(Rejection::NoSuchVersion)?;
         self.reference(original.segments())?;
-        let HeldVersion { version, inline, .. } = original;
+        let HeldVersion { version, inline, extra: mut of_original } = original;
+        if self.header.cluster_version >= PRIVATE_HISTORY {
+            let file = of_original.documents.remove(FILE_SINCE).unwrap_or_default();
+            extra.documents.insert(RESTORES.to_owned(), file);
+            self.end_later_links(bucket, key, (node, id))?;
+        }
         let draft = Draft {
             bytes: version.bytes,
             etag: version.etag,

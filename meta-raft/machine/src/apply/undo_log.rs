@@ -9,8 +9,8 @@ use crate::{
     protection::{Log, Section, THINNING_MS, pin_key},
     quotas::Limit,
     records::{
-        AUTHOR, Authors, DirEntry, Extra, FileImage, HeldVersion, Location, NodeImage, Pin, Protection,
-        Record, Stamp, UndoRecord, Version,
+        AUTHOR, Authors, DirEntry, Extra, FileImage, HeldVersion, Location, NodeImage, Period, Pin,
+        Protection, Record, Stamp, UndoRecord, Version,
     },
     time::AGREEMENT_MS,
 };
@@ -47,6 +47,8 @@ pub(super) struct Cause {
     pub is_routine_move: bool,
     /// The command erases copies whose originals exist, so they are not held.
     pub is_withdrawal: bool,
+    /// The version that the command replaces ended earlier, and keeps its record of where.
+    pub keeps_end: bool,
     /// The keys of the directory entries of files whose properties may have changed.
     pub described: Vec<Vec<u8>>,
 }
@@ -107,7 +109,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         {
             return Err(Rejection::OverLimit(Limit::ProtectedBytes(limit)).into());
         }
-        if !self.cause.is_withdrawal {
+        if !self.cause.is_withdrawal || state.period == Period::HOLD {
             self.hold_removed(bucket, &mut state, &old)?;
         }
         self.save_protection(bucket, &known, state)
@@ -233,7 +235,13 @@ impl<V: View + ?Sized> Tx<'_, V> {
             let version = Version::from_bytes(value)?;
             let (node, id) = (version.node, version.id);
             let pin = self.read::<Pin>(&pin_key(bucket, node, id))?;
-            let Some(pin) = pin.filter(|pin| !(pin.may_be_thinned && self.cause.is_pruning)) else {
+            let is_on_hold = state.period == Period::HOLD;
+            // The log cannot hold a version that ended before it began.
+            if is_on_hold && pin.is_none() && version.bytes > 0 {
+                return Err(Rejection::Locked.into());
+            }
+            let Some(pin) = pin.filter(|pin| is_on_hold || !(pin.may_be_thinned && self.cause.is_pruning))
+            else {
                 continue;
             };
             let extra = self.read_through(old, &keys::extra(bucket, node, id))?.unwrap_or_default();

@@ -13,8 +13,9 @@ use crate::{
     keys::{self, Tree},
     records::{
         ACL, AMENDED, Attributes, BucketConfig, BucketUsage, Change, Checksum, Content, DirEntry, EXPIRED,
-        Etag, Extra, IMPORTED, Import, LockMode, MADE, Made, NOTIFICATION, PartSummary, REPLICATION, Record,
-        Retention, STORAGE_CLASS, SegmentRef, Summary, UNCOPIED, Version, VersionName, Versioning,
+        Etag, Extra, FILE_SINCE, IMPORTED, Import, LockMode, MADE, Made, NOTIFICATION, PartSummary,
+        REPLICATION, Record, Retention, STORAGE_CLASS, SegmentRef, Summary, UNCOPIED, Version, VersionName,
+        Versioning,
     },
 };
 use holdfast_core::{
@@ -150,9 +151,12 @@ impl<V: View + ?Sized> Tx<'_, V> {
         if config.object_lock && config.versioning == Versioning::Enabled {
             assert!(versioning == Versioning::Enabled, "a write replaces no version under object lock");
         }
-        if let Some((node, _)) = &place.hidden.file {
-            self.end_links_of_deleted(bucket, key, *node, draft.etag)?;
-        }
+        let is_replaced = match &place.hidden.file {
+            Some((node, _)) => self.end_links_of_deleted(bucket, key, *node, draft.etag)?,
+            None => false,
+        };
+        let carried = self.carried_documents(bucket, place.newest(), import.is_some())?;
+        self.identify_file(bucket, key, place.newest().map(|_| carried), is_replaced, &mut draft.extra)?;
         let node = self.make_room(versioning, bucket, &place, &mut usage)?;
         let default = self.default_retention(&config).filter(|_| import.is_none());
         let extra = Extra {
@@ -314,6 +318,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
                 None => Ok(Removed { existed: false, version: None, marker: false }),
             };
         }
+        let carried = self.carried_documents(bucket, place.newest(), import.is_some())?;
         let node = self.make_room(versioning, bucket, &place, &mut usage)?;
         self.cause.author.clone_from(&author);
         let by_rule = (change == Change::Expire).then(|| (EXPIRED.to_owned(), String::new()));
@@ -323,6 +328,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
             owner,
             documents: by_rule
                 .into_iter()
+                .chain(carried)
                 .chain(self.actor_documents())
                 .chain(author.map(|author| (crate::records::AUTHOR.to_owned(), author)))
                 .chain(import.map(|import| (IMPORTED.to_owned(), import.id.clone())))
@@ -426,7 +432,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
             self.journal(bucket, change, (node, gone), place.live.last(), key)?;
         }
         if version.id == newest {
-            self.uncover(bucket, key, &place, node, version.id)?;
+            self.uncover(bucket, key, &place, (node, version.id), &extra)?;
         }
         Ok(removed)
     }
@@ -445,8 +451,8 @@ impl<V: View + ?Sized> Tx<'_, V> {
         bucket: BucketId,
         key: &[u8],
         place: &Place,
-        node: NodeId,
-        gone: VersionId,
+        (node, gone): (NodeId, VersionId),
+        of_gone: &Extra,
     ) -> Step<()> {
         let was_live = place.live.file.is_some();
         let Some(next) = self.version_below(bucket, node, gone)? else {
@@ -457,6 +463,9 @@ impl<V: View + ?Sized> Tx<'_, V> {
         let extra = self.extra(bucket, node, next.id)?;
         if !extra.named {
             self.remove(keys::null_version(bucket, node))?;
+        }
+        if extra.documents.get(FILE_SINCE) != of_gone.documents.get(FILE_SINCE) {
+            self.end_links(bucket, key)?;
         }
         let entry = DirEntry::File { node, current: summary_of(&next) };
         let (target, other) =

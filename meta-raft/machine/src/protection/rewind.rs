@@ -3,9 +3,12 @@
 //! A gateway authorizes each page's steps and submits them. It need not track those that fail, because the last pass
 //! compares every node with its goal. A preview is that pass alone.
 
+mod readers;
+
 use super::{Log, goal::Goal, path_of};
 pub use crate::records::Authors;
 use crate::{
+    cluster_version::PRIVATE_HISTORY,
     command::{RewindAction, RewindStep},
     nodes, query,
     records::{DirEntry, ENCRYPTION, Extra, FILE, Location, NodeImage, UndoRecord},
@@ -14,6 +17,7 @@ use holdfast_core::{
     ids::{BucketId, NodeId},
     kv::{KvError, View},
 };
+use readers::{Readers, differences};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -40,6 +44,8 @@ enum Pass {
     RestoreFiles,
     RemoveFolders,
     Compare,
+    /// Comes before `RemoveFolders`.
+    BringBack,
 }
 
 /// The file or folder that a rewind is limited to.
@@ -83,6 +89,8 @@ pub enum Problem {
     EditedByOthers,
     NameTaken,
     Refused,
+    /// The recipients of a share or a link would read what was written elsewhere.
+    WouldReveal,
 }
 
 /// A file or folder that differs from what was asked for.
@@ -103,7 +111,7 @@ pub struct Difference {
 pub struct Access {
     /// The attributes of the version that the file has afterwards.
     pub version: Option<Extra>,
-    /// For a restore of a file, its key at the chosen time.
+    /// For a restore of a file, the key that it had with that version.
     pub former_key: Option<Vec<u8>>,
     /// Where the history of a deleted file is, which returns with it.
     pub trash_key: Option<Vec<u8>>,
@@ -113,7 +121,7 @@ pub struct Access {
 pub struct Planned {
     pub step: RewindStep,
     pub access: Access,
-    /// The step only frees a name.
+    /// The step only frees a name, or takes a file away that a later step brings back.
     pub is_aside: bool,
 }
 
@@ -201,6 +209,7 @@ pub fn page(view: &dyn View, bucket: BucketId, cursor: &Cursor) -> Result<Option
         occupants: BTreeMap::new(),
         former: BTreeMap::new(),
         settled: BTreeSet::new(),
+        readers: Readers::new(query::header(view)?.unwrap_or_default().cluster_version >= PRIVATE_HISTORY),
         page: Page { has_match: cursor.has_match, ..Page::default() },
     };
     let mut next = cursor.clone();
@@ -217,7 +226,8 @@ pub fn page(view: &dyn View, bucket: BucketId, cursor: &Cursor) -> Result<Option
         next.pass = match cursor.pass {
             Pass::RemoveFiles => Pass::RestoreFolders,
             Pass::RestoreFolders => Pass::RestoreFiles,
-            Pass::RestoreFiles => Pass::RemoveFolders,
+            Pass::RestoreFiles if planner.readers.apply => Pass::BringBack,
+            Pass::RestoreFiles | Pass::BringBack => Pass::RemoveFolders,
             Pass::RemoveFolders if cursor.has_rejections && !cursor.is_repeat => Pass::RemoveFiles,
             Pass::RemoveFolders => Pass::Compare,
             Pass::Compare => return Ok(Some(planner.page)),
@@ -239,20 +249,26 @@ struct Planner<'a> {
     /// Locations at the chosen time.
     former: BTreeMap<NodeId, Option<Location>>,
     settled: BTreeSet<NodeId>,
+    readers: Readers,
     page: Page,
 }
 
 impl Planner<'_> {
     fn visit(&mut self, position: u64, record: &UndoRecord) -> Result<(), KvError> {
         let (node, pass) = (record.node, self.cursor.pass);
-        if pass != Pass::Compare && record.is_file() != matches!(pass, Pass::RemoveFiles | Pass::RestoreFiles)
+        if pass != Pass::Compare
+            && record.is_file() != matches!(pass, Pass::RemoveFiles | Pass::RestoreFiles | Pass::BringBack)
         {
             return Ok(());
         }
-        if matches!(pass, Pass::RemoveFiles | Pass::RemoveFolders) {
-            return if record.before.is_none() { self.remove(node) } else { Ok(()) };
+        if matches!(pass, Pass::RemoveFiles | Pass::RemoveFolders) && record.before.is_none() {
+            self.remove(node)?;
         }
-        if self.log.positions_of(node, self.cursor.from, 1)? != [position] {
+        if pass == Pass::RemoveFolders || self.log.positions_of(node, self.cursor.from, 1)? != [position] {
+            return Ok(());
+        }
+        // Nearly all files are there, and their goals are not worth computing.
+        if pass == Pass::BringBack && self.image(node)?.is_some() {
             return Ok(());
         }
         self.former.insert(node, record.before.as_ref().map(|image| image.location.clone()));
@@ -260,8 +276,11 @@ impl Planner<'_> {
             return if pass == Pass::Compare { self.compare_ancestor(node) } else { Ok(()) };
         };
         self.page.has_match = true;
+        let goal = self.guarded(node, goal)?;
         match goal.image {
             _ if pass == Pass::Compare => self.compare(node, goal),
+            Some(image) if pass == Pass::RemoveFiles => self.take_away(node, &image),
+            Some(_) if pass == Pass::BringBack => self.bring_back(node),
             Some(image) => self.settle(node, image),
             None => Ok(()),
         }
@@ -350,7 +369,7 @@ impl Planner<'_> {
 
     /// What a folder should be, given that something must be restored in it.
     fn needed_folder(&mut self, node: NodeId) -> Result<Option<NodeImage>, KvError> {
-        let wanted = self.log.goal(self.cursor, node)?.and_then(|goal| goal.image).or(self.image(node)?);
+        let wanted = self.goal(node)?.and_then(|goal| goal.image).or(self.image(node)?);
         match self.log.positions_of(node, self.cursor.from, 1)?.pop() {
             Some(first) if wanted.is_none() => {
                 let record = self.log.record(first)?;
@@ -377,7 +396,13 @@ impl Planner<'_> {
 
     fn settle_one(&mut self, node: NodeId, mut wanted: NodeImage) -> Result<(), KvError> {
         let current = self.image(node)?;
-        // The content comes first, so that it returns even if the move is refused.
+        // It could not be taken away, and either step alone would show a content in the wrong folder.
+        if self.readers.apply
+            && current.as_ref().is_some_and(|current| differences(current, &wanted) == (true, true))
+        {
+            return Ok(());
+        }
+        // The content comes first, so that it returns even if the rename is refused.
         if let Some(current) = current.as_ref().filter(|current| current.file != wanted.file) {
             self.restore(node, NodeImage { location: current.location.clone(), file: wanted.file.clone() })?;
         }
@@ -416,7 +441,7 @@ impl Planner<'_> {
             let Some(other) = self.occupant(&location)?.filter(|other| *other != node) else { continue };
             let was_there = self.former_location(other)?.as_ref() == Some(&location);
             let leaves = |goal: Goal| goal.image.is_none_or(|image| image.location != location);
-            if self.log.goal(self.cursor, other)?.is_some_and(leaves)
+            if self.goal(other)?.is_some_and(leaves)
                 || (self.is_root(other) && !was_there && self.cursor.authors.is_none())
             {
                 found.push((other, location));
@@ -430,9 +455,13 @@ impl Planner<'_> {
 
     fn access(&mut self, node: NodeId, wanted: Option<&NodeImage>) -> Result<Access, KvError> {
         let Some(file) = wanted.and_then(|image| image.file.as_ref()) else { return Ok(Access::default()) };
+        // When one author's changes are undone, the version can be another's, who saved it later and elsewhere.
+        let is_later = self.cursor.authors.is_some()
+            && self.log.image_at(node, self.cursor.from)?.and_then(|image| image.file).as_ref() != Some(file);
+        let ended_at = if is_later { self.log.key_at_end(node, file.version)? } else { None };
         Ok(Access {
             version: self.log.content(node, file.version)?.map(|content| content.extra),
-            former_key: path_of(node, |node| self.former_location(node))?,
+            former_key: ended_at.or(path_of(node, |node| self.former_location(node))?),
             trash_key: if self.image(node)?.is_none() { self.log.trash_key(node)? } else { None },
         })
     }

@@ -12,6 +12,9 @@ use serde::{Deserialize, Serialize};
 /// The bucket document that holds a [`Period`].
 pub const PROTECTION: &str = "protection";
 
+/// The bucket document that puts it on a legal hold. It counts by being there.
+pub const LEGAL_HOLD: &str = "legal-hold";
+
 /// The document of a new bucket that names the deleted bucket whose id and undo log it takes. It is not stored.
 pub const UNDELETES: &str = "undeletes";
 
@@ -35,6 +38,9 @@ impl Period {
     pub const OF_NEW_SPACES: Self = Self { days: 30, max_bytes: None };
     pub const DAYS_MAX: u32 = 3650;
 
+    /// The period in force during a [`LEGAL_HOLD`]. No setting can have it.
+    pub const HOLD: Self = Self { days: u32::MAX, max_bytes: None };
+
     /// `None` if nobody has chosen one. A damaged one is the longest, so that it erases nothing.
     pub fn of(config: &BucketConfig) -> Option<Self> {
         let longest = Self { days: Self::DAYS_MAX, max_bytes: None };
@@ -50,7 +56,7 @@ impl Period {
     }
 
     pub fn applies_to(config: &BucketConfig) -> bool {
-        Self::of(config).is_some_and(|period| period.days > 0)
+        Self::of(config).is_some_and(|period| period.days > 0) || config.documents.contains_key(LEGAL_HOLD)
     }
 
     pub fn to_document(self) -> String {

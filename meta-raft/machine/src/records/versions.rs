@@ -100,6 +100,15 @@ pub const CONTENT: &str = "content";
 /// the outermost on, as the numbers of their nodes with spaces between. The root is not among them.
 pub const ENDED_IN: &str = "ended-in";
 
+/// The document of the versions of a file that took the name of a deleted one, and so continues its node: the id of that
+/// file's first version. Two versions of a node belong to one file if they agree in it.
+pub const FILE_SINCE: &str = "file-since";
+
+/// The document of a new version that repeats an earlier one: that version's [`FILE_SINCE`], which may be empty, or
+/// [`ANOTHER_FILE`] if it is of another node. It is not stored.
+pub const RESTORES: &str = "restores";
+pub const ANOTHER_FILE: &str = "another";
+
 /// The document of an upload that says who began it, by ARN.
 pub const INITIATOR: &str = "initiator";
 

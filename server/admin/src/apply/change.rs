@@ -141,7 +141,10 @@ impl Step {
             Self::SetQuota(bytes) => {
                 submit(meta, Command::SetQuota { owner: name.to_owned(), bytes: *bytes }).await?
             }
-            Self::DeleteUser => change::delete_user(meta, name).await?,
+            Self::DeleteUser => {
+                change::delete_user(meta, name).await?;
+                crate::shares::pass_on(meta, name, None).await?;
+            }
             Self::ReplaceSecret(secret) => {
                 change::change(meta, |records| revocation::replace_secret(records, name, secret, issuer))
                     .await?

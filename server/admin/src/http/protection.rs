@@ -3,7 +3,8 @@
 use super::{Answer, Problem};
 use crate::{
     Admin,
-    protection::{Erased, Erasure, PeriodChange, ProtectionShown, Undeletion},
+    erasure::{Erased, Erasure},
+    protection::{HoldChange, PeriodChange, ProtectionShown, Undeletion},
 };
 use axum::{
     Json,
@@ -17,6 +18,7 @@ pub fn routes() -> OpenApiRouter<Admin> {
         .routes(routes!(protection, set_protection))
         .routes(routes!(erase_protected))
         .routes(routes!(undelete_space))
+        .routes(routes!(set_legal_hold))
 }
 
 /// The protection period of each space, and the deleted spaces that can still return.
@@ -69,4 +71,14 @@ async fn undelete_space(
     Json(wanted): Json<Undeletion>,
 ) -> Answer<ProtectionShown> {
     admin.undelete_space(name, wanted).await.map(Json)
+}
+
+/// Places or releases a legal hold on one space, or on all spaces of a user.
+#[utoipa::path(put, path = "/v1/legal-holds", request_body = HoldChange,
+    responses((status = 200, body = [ProtectionShown]), (status = 400, body = Problem), (status = 404, body = Problem)))]
+async fn set_legal_hold(
+    State(admin): State<Admin>,
+    Json(change): Json<HoldChange>,
+) -> Answer<Vec<ProtectionShown>> {
+    admin.set_legal_hold(change).await.map(Json)
 }

@@ -3,7 +3,7 @@
 use super::{Answer, Problem};
 use crate::{
     Admin,
-    guests::{GuestEnd, GuestShown},
+    guests::{GuestEnd, GuestShown, Hired, Hiring},
     teams::TeamMember,
     users::Search,
 };
@@ -20,6 +20,8 @@ pub fn routes() -> OpenApiRouter<Admin> {
         .routes(routes!(set_team_member))
         .routes(routes!(guests))
         .routes(routes!(set_guest_end))
+        .routes(routes!(hire_guest))
+        .routes(routes!(anonymize_user))
         .routes(routes!(guest_policy, set_guest_policy))
 }
 
@@ -56,6 +58,24 @@ async fn set_guest_end(
     Json(end): Json<GuestEnd>,
 ) -> Answer<GuestShown> {
     admin.set_guest_end(&name, end).await.map(Json)
+}
+
+/// Makes a guest a full user, or gives the guest's shares to one.
+#[utoipa::path(post, path = "/v1/guests/{user}/hire", params(("user" = String, Path)), request_body = Hiring,
+    responses((status = 200, body = Hired), (status = 400, body = Problem), (status = 404, body = Problem)))]
+async fn hire_guest(
+    State(admin): State<Admin>,
+    Path(name): Path<String>,
+    Json(hiring): Json<Hiring>,
+) -> Answer<Hired> {
+    admin.hire_guest(&name, hiring).await.map(Json)
+}
+
+/// Hides the name of a deleted user from other users. Returns the name that they see instead.
+#[utoipa::path(post, path = "/v1/users/{user}/anonymize", params(("user" = String, Path)),
+    responses((status = 200, body = String, content_type = "application/json"), (status = 400, body = Problem)))]
+async fn anonymize_user(State(admin): State<Admin>, Path(name): Path<String>) -> Answer<String> {
+    admin.anonymize_user(&name).await.map(Json)
 }
 
 /// Whether users can invite guests, and from which domains.

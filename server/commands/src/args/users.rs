@@ -128,6 +128,11 @@ pub enum UserCommand {
         #[arg(long, value_name = "NAME")]
         to: String,
     },
+    /// Hide the name of a deleted user in versions, comments and activity; this cannot be undone
+    Anonymize {
+        /// User name
+        name: String,
+    },
     /// Delete a user with all keys and logins; the buckets stay, and the name cannot be reused
     Delete {
         /// User name

@@ -3,15 +3,29 @@
 use super::Connection;
 use crate::units::time_ms;
 use clap::Subcommand;
+use holdfast_core::text::in_one_line;
 use holdfast_server_admin::{
     client::encoded,
+    erasure::Erasure,
     file_log::parse_size,
-    protection::{Erasure, PeriodChange, Undeletion},
+    protection::{HoldChange, PeriodChange, Undeletion},
 };
 use holdfast_server_node::system::SystemError;
 use hyper::Method;
+use serde_json::Value;
 
-const COLUMNS: [&str; 7] = ["bucket", "owner", "days", "oldest_ms", "held_bytes", "limit_bytes", "deleted"];
+const COLUMNS: [&str; 8] =
+    ["bucket", "owner", "days", "oldest_ms", "held_bytes", "limit_bytes", "deleted", "legal_hold"];
+
+#[derive(Debug, clap::Args)]
+#[group(required = true, multiple = false)]
+pub struct HeldSpaces {
+    /// Space or versioned bucket
+    space: Option<String>,
+    /// All that this user or group:NAME owns now
+    #[arg(long)]
+    user: Option<String>,
+}
 
 #[derive(Debug, Subcommand)]
 pub enum ProtectionCommand {
@@ -43,7 +57,14 @@ pub enum ProtectionCommand {
         /// Only count them
         #[arg(long)]
         dry_run: bool,
+        /// Also erase the earlier versions and the files in the trash that have the same content
+        #[arg(long)]
+        all_copies: bool,
     },
+    /// Place a legal hold: nothing in the history expires or can be erased, while work goes on
+    Hold(HeldSpaces),
+    /// End a legal hold. This erases what is older than the protection period
+    Release(HeldSpaces),
     /// Create a deleted space again, so that it can be rewound
     Undelete {
         /// The deleted space, as "holdfast protection list" shows it
@@ -59,6 +80,12 @@ pub enum ProtectionCommand {
 }
 
 impl Connection {
+    async fn set_hold(&self, HeldSpaces { space, user }: HeldSpaces, on: bool) -> Result<(), SystemError> {
+        let change = HoldChange { bucket: space, user, on };
+        self.print(&COLUMNS, self.client.send(Method::PUT, "/v1/legal-holds", &change).await?);
+        Ok(())
+    }
+
     pub(super) async fn protection_command(&self, command: ProtectionCommand) -> Result<(), SystemError> {
         let route = |space: &str, verb: &str| format!("/v1/protection/{}{verb}", encoded(space));
         match command {
@@ -73,13 +100,33 @@ impl Connection {
                     .await?;
                 self.print(&COLUMNS, vec![shown]);
             }
-            ProtectionCommand::Erase { space, path, since: since_ms, dry_run } => {
-                let erased = self
-                    .client
-                    .send(Method::POST, &route(&space, "/erase"), &Erasure { path, since_ms, dry_run })
-                    .await?;
-                self.print(&["versions", "bytes"], vec![erased]);
+            ProtectionCommand::Erase { space, path, since: since_ms, dry_run, all_copies } => {
+                let erasure = Erasure { path, since_ms, dry_run, all_copies };
+                let erased: Value =
+                    self.client.send(Method::POST, &route(&space, "/erase"), &erasure).await?;
+                self.print(&["versions", "bytes"], vec![erased.clone()]);
+                let copy = if dry_run { "A copy would be erased too" } else { "A copy was erased too" };
+                let notes = [
+                    ("copies", copy),
+                    (
+                        "remaining",
+                        "The content stays in a version of this file. Purge it and erase its path too",
+                    ),
+                    ("possible_copies", "A version of this file has the same size, and cannot be compared"),
+                ];
+                if erased["searched_for_copies"] != true && !erasure.path.trim_matches('/').is_empty() {
+                    eprintln!(
+                        "Copies of the content were not searched for, because the cluster's upgrade is unfinished"
+                    );
+                }
+                for (list, text) in notes {
+                    for path in erased[list].as_array().into_iter().flatten().filter_map(Value::as_str) {
+                        eprintln!("{text}: {}", in_one_line(path));
+                    }
+                }
             }
+            ProtectionCommand::Hold(spaces) => self.set_hold(spaces, true).await?,
+            ProtectionCommand::Release(spaces) => self.set_hold(spaces, false).await?,
             ProtectionCommand::Undelete { space, name, owner } => {
                 let shown = self
                     .client

@@ -53,6 +53,14 @@ pub enum GuestCommand {
     },
     /// Stop invitations, and suspend all guests until guests are allowed again
     Deny,
+    /// Make a guest a full user who keeps the shares
+    Hire {
+        /// User name or email address
+        guest: String,
+        /// Give the shares to this existing user instead, and delete the guest
+        #[arg(long = "as", value_name = "USER")]
+        user: Option<String>,
+    },
     /// Set or remove a guest's end date
     End {
         /// User name or email address
@@ -95,6 +103,12 @@ impl Connection {
     pub(super) async fn guest_command(&self, command: GuestCommand) -> Result<(), SystemError> {
         let (method, policy) = match command {
             GuestCommand::List => return self.list_guests().await,
+            GuestCommand::Hire { guest, user } => {
+                let path = format!("/v1/guests/{}/hire", encoded(&guest));
+                let hired = self.client.send(Method::POST, &path, &json!({ "user": user })).await?;
+                self.print(&["user", "ended_shares"], vec![hired]);
+                return Ok(());
+            }
             GuestCommand::End { guest, at, never: _ } => {
                 let path = format!("/v1/guests/{}", encoded(&guest));
                 let guest = self.client.send(Method::PATCH, &path, &json!({ "until_ms": at })).await?;

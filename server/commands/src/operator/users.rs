@@ -285,6 +285,12 @@ async fn user(client: &AdminClient, json: bool, command: UserCommand) -> Result<
             return Ok(());
         }
         UserCommand::HandOver { name, to } => return hand_over(client, json, &name, &to).await,
+        UserCommand::Anonymize { name } => {
+            let path = format!("/v1/users/{}/anonymize", encoded(&name));
+            let alias: Value = client.send(Method::POST, &path, &()).await?;
+            show(json, &["shown_as"], json!({ "shown_as": alias }));
+            return Ok(());
+        }
         UserCommand::Delete { name } => {
             client.send(Method::DELETE, &format!("/v1/users/{}", encoded(&name)), &()).await?
         }

@@ -21,6 +21,10 @@ const REASONS = {
   refused: t('It is locked, or you may not change it. An administrator can restore it.'),
   before_period: t('It was purged, and returns only for a time within the protection period.'),
   unencrypted: t('It is restored, but is not encrypted until it is saved again.'),
+  out_of_reach: t('Files of that time were purged or moved out of your share. The owner can restore them.'),
+  would_reveal: t(
+    'It stays as it is, because a share or a link would otherwise show what was written elsewhere.',
+  ),
   pruned: t('The version of that time is no longer kept.'),
 };
 

@@ -47,6 +47,7 @@ export function ShareRow({ space, share, guest, children }: RowProps) {
           {login && <Name className="muted small">{login}</Name>}
           {guest && <Badge tone="accent">{t('Guest')}</Badge>}
           {suspended && <Badge tone="warning">{in_trash ? t('In trash') : t('Suspended')}</Badge>}
+          {share.recipient_disabled && <Badge tone="warning">{t('Has no access')}</Badge>}
         </div>
         {children}
         {guest && <GuestEnd guest={guest} />}

@@ -112,7 +112,7 @@ impl Notification {
             at_ms: stored.at_ms,
             read: stored.read,
             kind: NotificationKind::Shared,
-            by: event.actor().map(str::to_owned),
+            by: event.actor().map(|user| identities.shown_login(user)),
             by_name: event.actor().map(|user| identities.display_name(user)),
             target: event.target().map(|target| NotificationTarget {
                 id: (target.node != 0).then(|| target.node.to_string()),
@@ -154,8 +154,8 @@ impl Notification {
             Event::UnusualChanges { user, device, files, since_ms, .. } => Self {
                 kind: NotificationKind::UnusualChanges,
                 by_name: Some(identities.display_name(&user)),
-                by: Some(user),
-                device: Some(device),
+                by: Some(identities.shown_login(&user)),
+                device: Some(device).filter(|_| identities.alias_of(&user).is_none()),
                 files: Some(files),
                 since_ms: Some(since_ms),
                 ..base

@@ -25,11 +25,15 @@ pub(super) fn routes() -> OpenApiRouter<App> {
         .routes(routes!(chart_changes))
 }
 
-fn authors(user: Option<String>, device: Option<String>) -> ApiResult<Option<Authors>> {
+fn authors(caller: &User, user: Option<String>, device: Option<String>) -> ApiResult<Option<Authors>> {
     if user.is_none() && device.is_some() {
         return Err(ApiError::invalid("a device needs its user: add the field user"));
     }
-    Ok(user.map(|user| Authors { user, device }))
+    let identities = caller.files.gateway().identities.directory.now();
+    Ok(user.map(|user| match identities.anonymized_as(&user) {
+        Some(user) => Authors { user, device: None },
+        None => Authors { user, device },
+    }))
 }
 
 #[derive(Deserialize, ToSchema)]
@@ -55,6 +59,8 @@ enum RewindReason {
     Refused,
     BeforePeriod,
     Unencrypted,
+    OutOfReach,
+    WouldReveal,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -75,6 +81,8 @@ impl From<(Vec<u8>, Failure)> for RewindFailure {
             Failure::Refused => RewindReason::Refused,
             Failure::BeforePeriod => RewindReason::BeforePeriod,
             Failure::Unencrypted => RewindReason::Unencrypted,
+            Failure::OutOfReach => RewindReason::OutOfReach,
+            Failure::WouldReveal => RewindReason::WouldReveal,
         };
         Self { path: path_text(path), reason }
     }
@@ -158,7 +166,7 @@ impl Rewound {
 }
 
 async fn run(user: User, given: Rewind, is_preview: bool) -> ApiResult<Json<Rewound>> {
-    let authors = authors(given.user, given.device)?;
+    let authors = authors(&user, given.user, given.device)?;
     let request = RewindRequest { at_ms: given.at_ms, path: given.path.into_bytes(), authors, is_preview };
     let mut result = Rewound { started_ms: unix_ms().saturating_sub(1), ..Rewound::default() };
     let mut next = Some(Vec::new());
@@ -256,8 +264,8 @@ struct ChangeChart {
 #[utoipa::path(get, path = "/changes", params(ChangesQuery), responses((status = 200, body = ChangeChart)))]
 async fn chart_changes(user: User, Query(query): Query<ChangesQuery>) -> ApiResult<Json<ChangeChart>> {
     let rewinder = user.rewinder(&query.space).await?;
-    let Timeline { name, status, chart } =
-        rewinder.timeline(query.start_ms, query.slot_ms, authors(query.user, query.device)?).await?;
+    let Timeline { name, status, days, chart } =
+        rewinder.timeline(query.start_ms, query.slot_ms, authors(&user, query.user, query.device)?).await?;
     let slots = chart.slots.into_iter().map(|(number, counts)| ChangeSlot {
         start_ms: query.start_ms + number * query.slot_ms,
         added: counts.added,
@@ -269,14 +277,17 @@ async fn chart_changes(user: User, Query(query): Query<ChangesQuery>) -> ApiResu
     busiest.sort_by_key(|(_, changes)| std::cmp::Reverse(*changes));
     let identities = user.files.gateway().identities.directory.now();
     let authors = busiest.into_iter().take(AUTHORS_MAX).filter_map(|(author, changes)| {
-        let Author { user: name, device } = Author::parse(&author)?;
+        let Author { user: name, device } = Author::shown(&identities, &author)
+            // A hired guest keeps the login here, by which those changes are undone.
+            .filter(|shown| !identities.has_user(&shown.user))
+            .or(Author::parse(&author))?;
         let can_sign_out = user.files.accounts().devices_named(&user.caller, &name, &device).is_ok();
         Some(ChangeAuthor { name: identities.display_name(&name), user: name, device, changes, can_sign_out })
     });
     Ok(Json(ChangeChart {
         name,
         protected: status.is_some(),
-        days: status.as_ref().map_or(0, |status| status.state.period.days),
+        days,
         oldest_ms: status.as_ref().map(|status| status.oldest_ms),
         held_bytes: status.as_ref().map_or(0, |status| status.state.bytes),
         limit_bytes: status.and_then(|status| status.limit_bytes),

@@ -64,6 +64,9 @@ struct Share {
     /// Its folder is in the trash, and `path` begins with `[in trash] `. The share returns when the folder is restored.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     in_trash: bool,
+    /// The recipient is disabled or has left, and cannot use it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    recipient_disabled: bool,
 }
 
 /// List the shares of a space
@@ -80,6 +83,7 @@ async fn list_shares(user: User, Query(at): Query<InSpace>) -> ApiResult<Json<Ve
         issuer: share.issuer,
         suspended: share.suspended,
         in_trash: share.in_trash,
+        recipient_disabled: share.is_unused,
     };
     Ok(Json(user.open(&at.space).await?.list_shares().await?.into_iter().map(convert).collect()))
 }

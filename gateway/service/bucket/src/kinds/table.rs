@@ -26,7 +26,9 @@ use holdfast_meta_raft_machine::{
         self, BUCKET_QUOTAS, MINIO_COMPATIBILITY, PERSONAL_SPACES, PROTECTION_PERIOD, RESTORABLE_DELETES,
         SEARCH_INDEX, SHARE_ISSUERS,
     },
-    records::{ACL, ENCRYPTION, NOTIFICATION, PROTECTION, Period, QUOTA, READERS, UNDELETES},
+    records::{
+        ACL, ENCRYPTION, LEGAL_HOLD, NOTIFICATION, PROTECTION, Period, QUOTA, READERS, UNDELETES, Versioning,
+    },
     trash::PURGE_RESERVED,
 };
 use s3s::{
@@ -143,6 +145,20 @@ pub(super) static KINDS: &[Kind] = &[
         restore: Restore::Tighten(|later| later.protection()),
         erases: values::shortens_period,
         is_copied: true,
+        ..Kind::DEFAULT
+    },
+    Kind {
+        key: LEGAL_HOLD,
+        name: "legal_hold",
+        about: "Nothing in its history expires or [can be erased](../operations/protection.md#legal-holds)",
+        since: cluster_version::LEGAL_HOLDS,
+        input: Input::Value(values::HOLD),
+        is_readable: str::is_empty,
+        if_damaged: "it still applies",
+        restore: Restore::Tighten(|later| {
+            later.repeat_if(later.after.is_some() && later.config.versioning != Versioning::Off)
+        }),
+        erases: |config, new| config.documents.contains_key(LEGAL_HOLD) && new.is_none(),
         ..Kind::DEFAULT
     },
     Kind {

@@ -58,6 +58,7 @@ fn a_restore_repeats_what_was_tightened_and_never_the_reverse() {
         ("owner-link-policy", None, Some(no_links)),
         ("purge-reserved", None, Some("")),
         ("protection", Some("30"), Some("90")),
+        ("legal-hold", None, Some("")),
         ("encryption", None, Some(AES)),
         ("content-search", Some("on"), Some("off")),
     ];

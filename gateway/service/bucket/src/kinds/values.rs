@@ -37,6 +37,16 @@ pub(super) const FLAG: Codec = Codec {
     show: |_| "true".to_owned(),
 };
 
+const NO_VERSIONS: &str = "the bucket keeps no versions: turn versioning on first";
+
+pub(super) const HOLD: Codec = Codec {
+    parse: |text, config| match (FLAG.parse)(text, config)? {
+        Some(_) if config.versioning == Versioning::Off => Err(NO_VERSIONS.to_owned()),
+        stored => Ok(stored),
+    },
+    ..FLAG
+};
+
 pub(super) const SEARCH: Codec = Codec {
     form: "`true`, `false` or `\"default\"`",
     parse: |text, _| match text {
@@ -134,7 +144,7 @@ fn parse_period(text: &str, config: &BucketConfig) -> Result<Option<String>, Str
         return Err(format!("the period must be 0 to {} days", Period::DAYS_MAX));
     }
     if days > 0 && config.versioning == Versioning::Off {
-        return Err("the bucket keeps no versions: turn versioning on first".to_owned());
+        return Err(NO_VERSIONS.to_owned());
     }
     let max_bytes = match limit {
         None => Period::of(config).and_then(|period| period.max_bytes),

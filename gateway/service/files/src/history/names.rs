@@ -22,6 +22,7 @@ const TOLD_EVERY: Duration = Duration::from_secs(1);
 /// A running restore of the names in a directory. Call [`step`](Self::step) until it returns `None`.
 pub struct NameRestore {
     space: Space,
+    path: Vec<u8>,
     at_ms: u64,
     phase: Phase,
     _slot: Option<Seat<String>>,
@@ -40,6 +41,8 @@ enum Phase {
         /// Folders that were made after the moment. Their shares and links must not return around earlier files.
         newer: BTreeSet<NodeId>,
     },
+    /// Asks the undo log what is still missing.
+    Checking,
     Done,
 }
 
@@ -52,6 +55,12 @@ impl NameRestore {
         let mut report = RestoreReport::default();
         let (mut steps, mut astray, mut newer) = match std::mem::replace(&mut self.phase, Phase::Done) {
             Phase::Done => return Ok(None),
+            Phase::Checking => {
+                if self.space.clone().rewinder().has_left_out(&self.path, self.at_ms).await? {
+                    report.failures.push((self.path.clone(), Failure::OutOfReach));
+                }
+                return Ok(Some(report));
+            }
             Phase::Reading { mut scope, before, pages_left } => {
                 if pages_left == 0 {
                     report.is_cut = true;
@@ -82,6 +91,7 @@ impl NameRestore {
             }
         };
         let started = Instant::now();
+        self.phase = Phase::Checking;
         while let Some(step) = steps.next() {
             if let Some(rename) = astray.admit(step) {
                 let is_changed =
@@ -105,7 +115,13 @@ impl Space {
     /// If the space kept no versions at that time, the caller may not write, or is restoring names already.
     pub async fn restore_names(self, path: &[u8], at_ms: u64) -> Result<NameRestore> {
         if self.clone().rewinder().covers(at_ms).await? {
-            return Ok(NameRestore { space: self, at_ms, phase: Phase::Done, _slot: None });
+            return Ok(NameRestore {
+                space: self,
+                path: path.to_vec(),
+                at_ms,
+                phase: Phase::Done,
+                _slot: None,
+            });
         }
         let path: &[u8] = &self.resolve_in_history(path).await?;
         let mut key = self.restore_root(path, at_ms)?;
@@ -115,7 +131,13 @@ impl Space {
             key.push(b'/');
         }
         if self.directory_at(&key).await?.is_none() {
-            return Ok(NameRestore { space: self, at_ms, phase: Phase::Done, _slot: None });
+            return Ok(NameRestore {
+                space: self,
+                path: path.to_vec(),
+                at_ms,
+                phase: Phase::Checking,
+                _slot: None,
+            });
         }
         let Some(slot) = self.files.0.name_restores.take(self.caller.user.clone()) else {
             return fail(
@@ -125,7 +147,7 @@ impl Space {
         };
         let scope = Scope::new(self.share_around(&key), key);
         let phase = Phase::Reading { scope, before: None, pages_left: JOURNAL_RECORDS_MAX.div_ceil(LINES) };
-        Ok(NameRestore { space: self, at_ms, phase, _slot: Some(slot) })
+        Ok(NameRestore { space: self, path: path.to_vec(), at_ms, phase, _slot: Some(slot) })
     }
 
     /// Whether anything was changed for it. What cannot have its name back is added to `taken`.

@@ -17,10 +17,14 @@ use holdfast_gateway_bucket::{
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_meta_raft_machine::{
     ask::{DocumentsOf, LookedUp, Object, VersionsOf},
+    cluster_version::PRIVATE_HISTORY,
     command::{Changed, Command, Demand, NewContent, NewObject, Precondition, TreeChange},
     list::VersionShown,
     moves::ARRIVED,
-    records::{Content, ENCRYPTION, ENDED_IN, Extra, FileAction, STORAGE_CLASS, VersionName, Versioning},
+    records::{
+        Content, ENCRYPTION, ENDED_IN, Extra, FILE_SINCE, FileAction, RESTORES, STORAGE_CLASS, VersionName,
+        Versioning,
+    },
 };
 use holdfast_proto::sync::REPLACED_MARK;
 
@@ -236,7 +240,11 @@ impl Space {
         let found = self.meta().ask(question).await?.into_iter().next().flatten();
         let (version, extra) = found.ok_or_else(no_such_file)?;
         self.require_on_object(Operation::ReadVersion, &path, &extra)?;
+        let file = extra.documents.get(FILE_SINCE).cloned().unwrap_or_default();
         let mut extra = inherited(extra);
+        if !self.gateway().is_before(PRIVATE_HISTORY).await? {
+            extra.documents.insert(RESTORES.to_owned(), file);
+        }
         let is_unsealed = self.bucket.encryption.is_some() && !extra.documents.contains_key(ENCRYPTION);
         if is_unsealed && !(long && version.bytes <= RESEALED_MAX) {
             return fail(ErrorKind::Invalid, UNSEALED);

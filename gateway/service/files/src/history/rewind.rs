@@ -3,7 +3,7 @@
 
 use crate::{
     AdminRole, Caller, Files, Locks, Operation, RestoreReport, Space, activity::file_events::event, fail,
-    history::restore::inherited,
+    history::restore::inherited, tree::paths::with_slash,
 };
 use holdfast_boxed::boxed;
 use holdfast_core::codec;
@@ -13,8 +13,9 @@ use holdfast_gateway_bucket::{
     write::{NewVersion, Writer},
 };
 use holdfast_gateway_common::clock::{rfc3339_s, unix_ms};
+use holdfast_gateway_identity::teams::TeamRole;
 use holdfast_meta_raft_machine::{
-    ask::{ChangeChart, HeldVersions, ProtectionOf, RewindPage, RewindStart},
+    ask::{ChangeChart, CurrentVersion, HeldVersions, ProtectionOf, RewindPage, RewindStart},
     cluster_version::PROTECTION_PERIOD,
     command::{self, Actor, ProtectionChange, Rejection, RewindAction, RewindStep, TreeChange},
     protection::{
@@ -22,7 +23,7 @@ use holdfast_meta_raft_machine::{
         chart::{self, Chart},
         rewind::{Access, Authors, Cursor, Difference, Planned, Problem, Request},
     },
-    records::{Extra, FileAction, FileEvent},
+    records::{Extra, FileAction, FileEvent, Period},
 };
 use std::{
     collections::BTreeSet,
@@ -63,6 +64,10 @@ pub enum Failure {
     BeforePeriod,
     #[error("it is restored, but is not encrypted until it is saved again")]
     Unencrypted,
+    #[error("files of that time were purged or moved out of your share: ask the owner to restore them")]
+    OutOfReach,
+    #[error("it stays as it is, because a share or a link would otherwise show what was written elsewhere")]
+    WouldReveal,
 }
 
 impl From<Problem> for Failure {
@@ -74,6 +79,7 @@ impl From<Problem> for Failure {
             Problem::EditedByOthers => Self::EditedByOthers,
             Problem::NameTaken => Self::NameTaken,
             Problem::Refused => Self::Refused,
+            Problem::WouldReveal => Self::WouldReveal,
         }
     }
 }
@@ -95,6 +101,8 @@ pub struct Timeline {
     pub name: String,
     /// `None` without a period, and for guests.
     pub status: Option<Status>,
+    /// The length of the period. A legal hold does not show in it.
+    pub days: u32,
     pub chart: Chart,
 }
 
@@ -182,7 +190,46 @@ impl Rewinder {
         let Space { auth, file, link, .. } = &self.space;
         file.is_none()
             && link.is_none()
-            && (self.is_administrator || !auth.is_cross_account() || auth.is_team_manager())
+            && (self.is_administrator
+                || !auth.is_cross_account()
+                || auth.team_role() >= Some(TeamRole::Editor))
+    }
+
+    /// Undoing a person's changes passes that person's locks, so an editor undoes only the editor's own.
+    fn require_authority(&self, request: &Request) -> Result<()> {
+        let is_other = request.authors.as_ref().is_some_and(|authors| authors.user != self.space.caller.user);
+        if is_other && !self.is_administrator && self.space.auth.team_role() == Some(TeamRole::Editor) {
+            return fail(ErrorKind::Denied, "you can undo only your own changes: ask a manager of the space");
+        }
+        Ok(())
+    }
+
+    /// Whether the log knows a file of the chosen time that a restore from versions has left out of the folder at `path`.
+    /// A recipient of a share learns no more than that.
+    pub(crate) async fn has_left_out(&self, path: &[u8], at_ms: u64) -> Result<bool> {
+        if self.space.gateway().is_before(PROTECTION_PERIOD).await? {
+            return Ok(false);
+        }
+        let request = Request { at_ms, path: path.to_vec(), authors: None, is_preview: true };
+        let (space, root) = (&self.space, self.root_key(&request).await?);
+        let (bucket, inside) =
+            (space.bucket.bucket.id, if root.is_empty() { Vec::new() } else { with_slash(&root) });
+        let request = Request { path: root, ..request };
+        let mut next = space.meta().ask(RewindStart { bucket, request, now_ms: unix_ms() }).await?;
+        while let Some(cursor) = next {
+            let Some(page) = space.meta().ask(RewindPage { bucket, cursor }).await? else { break };
+            for Difference { key, wanted_key, .. } in page.differences {
+                // A deleted folder can have come back under another id, and its files are judged by themselves.
+                if let Some(wanted) = wanted_key.filter(|wanted| wanted.starts_with(&inside))
+                    && key.map_or(!wanted.ends_with(b"/"), |key| !key.starts_with(&inside))
+                    && space.meta().ask(CurrentVersion { bucket, key: wanted }).await?.is_none()
+                {
+                    return Ok(true);
+                }
+            }
+            next = page.next;
+        }
+        Ok(false)
     }
 
     fn require_history(&self) -> Result<()> {
@@ -249,7 +296,9 @@ impl Rewinder {
         } else {
             self.space.name.clone()
         };
-        let mut timeline = Timeline { name, status: self.status().await?, chart: Chart::default() };
+        let status = self.status().await?;
+        let days = status.as_ref().and(Period::of(&view.config)).map_or(0, |period| period.days);
+        let mut timeline = Timeline { name, status, days, chart: Chart::default() };
         let range = chart::Range { start_ms: start_ms.min(now_ms), slot_ms, now_ms, authors };
         let (mut from, mut has_more) = (None, timeline.status.is_some());
         while has_more {
@@ -272,6 +321,7 @@ impl Rewinder {
     #[boxed]
     pub async fn step(&self, request: &Request, after: Vec<u8>) -> Result<RestoreReport> {
         self.require_history()?;
+        self.require_authority(request)?;
         if !self.is_administrator {
             self.space.require_write_access()?;
         }
@@ -453,6 +503,21 @@ impl Rewinder {
         }
     }
 
+    /// A file that is taken away for the time of the rewind must not stay in the trash for lack of a permission.
+    async fn may_bring_back(
+        &self,
+        Planned { step, access, is_aside }: &Planned,
+        locks: &Locks,
+    ) -> Result<bool> {
+        let Some(to) =
+            access.former_key.as_deref().filter(|_| *is_aside && step.action == RewindAction::Remove)
+        else {
+            return Ok(true);
+        };
+        Ok(self.allows(&step.key, Change::Move { to }, access, locks).await?
+            && self.allows(to, Change::Restore { is_deleted: true }, access, locks).await?)
+    }
+
     async fn authorize(&self, key: &[u8], change: Change<'_>, access: &Access) -> Result<()> {
         let (space, Access { version, former_key, trash_key }) = (&self.space, access);
         let new_key = match change {
@@ -513,7 +578,9 @@ impl Rewinder {
         let (mut requests, mut events) = (Vec::new(), Vec::new());
         for mut planned in steps {
             let event = event_of(&planned.step);
-            if !self.allows(&event.key, change_of(&planned.step), &planned.access, locks).await? {
+            if !self.allows(&event.key, change_of(&planned.step), &planned.access, locks).await?
+                || !self.may_bring_back(&planned, locks).await?
+            {
                 continue;
             }
             self.prepare(&mut planned.step).await?;
@@ -537,9 +604,8 @@ impl Rewinder {
                     return Err(rejection.into());
                 }
                 Err(_) => continue,
-                Ok(_) if event.to.is_some() || event.key.ends_with(b"/") => {
-                    report.names += u32::from(!is_aside)
-                }
+                Ok(_) if is_aside => {}
+                Ok(_) if event.to.is_some() || event.key.ends_with(b"/") => report.names += 1,
                 Ok(_) => {
                     report.files += 1;
                     report.removed += u32::from(event.action == FileAction::Delete);

@@ -105,7 +105,7 @@ impl Space {
             latest: shown.latest,
             name,
             surplus: surplus.contains(&at),
-            author: authors.get(at).and_then(|document| Author::parse(document.as_ref()?)),
+            author: authors.get(at).and_then(|document| self.author(document.as_ref()?)),
         });
         Ok(versions.collect())
     }

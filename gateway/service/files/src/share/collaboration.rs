@@ -20,7 +20,7 @@ use std::cmp::Reverse;
 pub const COMMENTS_MAX: u32 = 1000;
 
 /// Comments that one command carries to another space. The largest ones must fit.
-const CARRIED_AT_ONCE: u32 = 32;
+pub(crate) const CARRIED_AT_ONCE: u32 = 32;
 
 /// Pages of a space's activity that one request searches for the events of a file.
 const ACTIVITY_PAGES: usize = 5;

@@ -109,7 +109,7 @@ impl Space {
             path,
             is_folder: entry.marker.is_none(),
             deleted_ms: entry.deleted_ms,
-            author: entry.author.as_deref().and_then(Author::parse),
+            author: entry.author.as_deref().and_then(|author| self.author(author)),
             files: entry.files,
             bytes: entry.bytes,
         })

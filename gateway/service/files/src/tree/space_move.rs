@@ -6,6 +6,7 @@ mod undo;
 
 use crate::{
     OnConflict, Operation, Placement, Space, VersionRef, fail,
+    history::MOVED_BY,
     trash::delete::BATCH,
     tree::{
         paths::{
@@ -39,9 +40,9 @@ pub(crate) struct SpaceMove {
     is_resumed: bool,
     /// The files go back to where they came from, and leave nothing in the trash.
     is_undo: bool,
-    /// Guests see only the history from within their share. If the caller is one, the history counts as made in these
-    /// folders of the target, which are written as in `ENDED_IN`.
-    shared_folders: Option<String>,
+    /// The target's members see the moved history, and its guests do not. If the caller is a guest, this is the `ENDED_IN`
+    /// that keeps it readable for the caller alone.
+    ended_in: Option<String>,
     /// Changes of the target that are not committed yet.
     pending: Vec<Guarded>,
     /// The nodes of this page's copies, by key.
@@ -86,7 +87,7 @@ impl SpaceMove {
             placement,
             is_resumed: false,
             is_undo: false,
-            shared_folders: None,
+            ended_in: None,
             pending: Vec::new(),
             copies: BTreeMap::new(),
             comment_credit: 0,
@@ -104,7 +105,7 @@ impl SpaceMove {
         };
         self.to.clone_from(&destination.key);
         if self.target.is_guest() {
-            self.shared_folders = Some(self.target.comment_audience(&self.to).await?.0);
+            self.ended_in = Some(format!("{MOVED_BY}{}", self.target.caller.user));
         }
         Ok(destination)
     }

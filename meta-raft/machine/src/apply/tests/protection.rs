@@ -1,5 +1,8 @@
 //! The protection period against random histories, floods and wrong clocks.
 
+mod limits;
+mod readers;
+
 use super::{BUCKET, DOMAIN, Machine};
 use crate::{
     CLUSTER_VERSION, apply,

@@ -3,6 +3,7 @@
 use super::{SpaceMove, undo::UNDO_MS, version_of};
 use crate::{
     Operation, StoredComment, VersionRef, fail,
+    share::collaboration::CARRIED_AT_ONCE,
     trash::delete::BATCH,
     tree::{
         paths::{Node, quoted},
@@ -29,9 +30,9 @@ use std::{mem::take, time::Duration};
 const VERSIONS_AT_ONCE: usize = 100;
 
 /// Comments count towards no quota, and the original keeps its own for an undo. So that repeated moves cannot fill a
-/// space with them, a user moves 16 MiB of them at once, and then no faster than the longest comments can be written.
+/// space with them, a user moves them no faster than the longest comments can be written.
 const COMMENT_UNIT_BYTES: usize = 16 << 10;
-const COMMENT_UNITS_AT_ONCE: u32 = 1024;
+const COMMENT_UNITS_AT_ONCE: u32 = 100;
 const COMMENT_UNIT_PAUSE: Duration = Duration::from_secs(10);
 
 /// What moves of one file.
@@ -159,10 +160,7 @@ impl SpaceMove {
                     .retain(|name, _| name != AUTHOR && (depth == 0 || !name.starts_with(REPLICATION)));
                 extra.documents.extend(kept.into_iter().flatten());
                 extra.documents.extend(
-                    self.shared_folders
-                        .clone()
-                        .filter(|_| depth > 0)
-                        .map(|folders| (ENDED_IN.to_owned(), folders)),
+                    self.ended_in.clone().filter(|_| depth > 0).map(|text| (ENDED_IN.to_owned(), text)),
                 );
                 let moved = MovedVersion { original, depth, saved_ms, object: *object, extra };
                 change = TreeChange::Transfer { path: path.clone(), step: MoveStep::Copy(Box::new(moved)) };
@@ -211,8 +209,7 @@ impl SpaceMove {
         let mut comments = self.source.comments_of(key, node).await?;
         self.source.hide_comments(key, &mut comments).await?;
         for (_, comment) in &mut comments {
-            (comment.folders, comment.file_shares) =
-                (self.shared_folders.clone().unwrap_or_default(), Vec::new());
+            (comment.folders, comment.file_shares) = (self.ended_in.clone().unwrap_or_default(), Vec::new());
         }
         Ok(comments)
     }
@@ -232,9 +229,12 @@ impl SpaceMove {
                 && let Some((copy, edits)) =
                     self.target.missing_comments(&self.new_key(key), self.comments(key, node).await?).await?
             {
-                let bytes = edits.iter().flat_map(|edit| &edit.value).map(String::len).sum();
-                self.admit_comments(bytes).await?;
-                self.target.attach_comments(copy, edits).await?;
+                // In parts, so that a repeated move gets further even if one file has more than the limit.
+                for some in edits.chunks(CARRIED_AT_ONCE as usize) {
+                    self.admit_comments(some.iter().flat_map(|edit| &edit.value).map(String::len).sum())
+                        .await?;
+                    self.target.attach_comments(copy, some.to_vec()).await?;
+                }
             }
         }
         Ok(())
@@ -247,7 +247,7 @@ impl SpaceMove {
             if accounts.count_attempt(&key, COMMENT_UNITS_AT_ONCE, COMMENT_UNIT_PAUSE).await?.is_some() {
                 return fail(
                     ErrorKind::Quota,
-                    "you have moved too many comments between spaces: try again in three hours",
+                    "you have moved too many comments between spaces: repeat the move in 20 minutes",
                 );
             }
             self.comment_credit += COMMENT_UNIT_BYTES;
