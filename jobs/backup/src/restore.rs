@@ -7,6 +7,7 @@ mod browser;
 mod copy;
 mod job;
 mod plan;
+mod restricted;
 mod source;
 mod worker;
 

@@ -33,6 +33,7 @@ mod people;
 mod placement;
 mod protection;
 mod quotas;
+mod restrictions;
 mod rewind;
 mod share_issuers;
 mod time;
@@ -209,7 +210,7 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
         self.cause = undo_log::Cause::default();
         let header = self.header.clone();
         let outcome =
-            match self.command(request.command).and_then(|outcome| self.log_changes().map(|()| outcome)) {
+            match self.command(request.command).and_then(|outcome| self.finish_command().map(|()| outcome)) {
                 Ok(outcome) => {
                     self.assert_follows(&header);
                     outcome
@@ -228,6 +229,11 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
             };
         self.remember(request.id, &outcome);
         Ok(outcome)
+    }
+
+    fn finish_command(&mut self) -> Step<()> {
+        self.release_restricted_paths()?;
+        self.log_changes()
     }
 
     /// Asserts what no command may do to the header.
@@ -428,7 +434,7 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
             Command::RemoveBucket { bucket } => self.remove_bucket(bucket),
             Command::ConfigureBucket { bucket, change } => self.configure_bucket(bucket, change),
             Command::PutVersion { bucket, key, condition, object, extra } => {
-                self.put_object(bucket, &key, condition, object, extra)
+                self.put_version(bucket, &key, condition, object, extra)
             }
             Command::DeleteVersion { bucket, key, version, precondition, bypass, owner, demand } => {
                 let removed = match version {

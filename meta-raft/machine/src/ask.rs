@@ -25,7 +25,7 @@ use crate::{
     names::{self, ChangesPage, Named, NamesPage},
     nodes, partitions, people,
     prefetch::{Prefetched, prefetch},
-    protection::{self, chart, rewind, unusual},
+    protection::{self, chart, rewind, snapshot, unusual},
     query,
     queues::{self, Queue},
     quotas,
@@ -37,6 +37,7 @@ use crate::{
         Version, VersionName,
     },
     renames::{self, RenamesPage},
+    restrictions,
     scope::Scoped,
     search::{self, SearchPage},
 };
@@ -281,7 +282,7 @@ questions! {
     false CurrentVersion { bucket: BucketId, key: Vec<u8> } => Option<Version>:
         |question, view| query::object(view, question.bucket, &question.key);
     true InlineBytes { bucket: BucketId, node: NodeId, version: VersionId } => Option<Vec<u8>>:
-        |question, view| query::inline(view, question.bucket, question.node, question.version);
+        |question, view| protection::inline(view, question.bucket, (question.node, question.version));
     true SegmentOf { id: SegmentId } => Option<Segment>: |question, view| query::segment(view, question.id);
     /// In the order asked.
     true ChunksOf { domain: DomainId, ids: Vec<ChunkId> } => Vec<Option<Chunk>>:
@@ -665,6 +666,18 @@ questions! {
     /// See [`protection::etags`].
     false HeldEtags { bucket: BucketId, wanted: Vec<(NodeId, VersionId)> } => Vec<Option<crate::records::Etag>>:
         |question, view| protection::etags(view, question.bucket, &question.wanted);
+    /// See [`restrictions::page`].
+    false RestrictionsOf { bucket: BucketId, after: NodeId } => restrictions::RestrictionPage:
+        |question, view| restrictions::page(view, question.bucket, question.after);
+    /// A query without the folders that are restricted to others than these users and groups.
+    false AsReader { subjects: BTreeSet<String>, query: restrictions::LimitedAsk } => restrictions::LimitedAnswer:
+        |question, view| question.query.answer(view, &question.subjects);
+    /// See [`snapshot::page`].
+    false SnapshotOf { bucket: BucketId, request: snapshot::Request } => Option<snapshot::Page>:
+        |question, view| snapshot::page(view, question.bucket, &question.request);
+    /// A version from a file's history or from the protection period.
+    false KeptVersion { bucket: BucketId, of: (NodeId, VersionId) } => Option<(Version, Extra)>:
+        |question, view| Ok(protection::kept(view, question.bucket, question.of)?.map(|kept| (kept.version, kept.extra)));
 }
 
 #[cfg(test)]

@@ -316,5 +316,9 @@ pub const CAUTIOUS_PROTECTION: u32 = 30;
 /// answers `HeldEtags`.
 pub const PRIVATE_HISTORY: u32 = 30;
 
-/// A bucket can be on a legal hold, and a lower quota leaves room for what the protection periods must keep.
+/// A bucket can be on a legal hold, and every member answers `SnapshotOf` and `KeptVersion`. A lower quota leaves room for
+/// what the protection periods must keep.
 pub const LEGAL_HOLDS: u32 = 30;
+
+/// Folders can be [restricted](crate::restrictions), and a space's shares and links can belong to its team.
+pub const RESTRICTED_FOLDERS: u32 = 30;

@@ -126,6 +126,8 @@ pub enum Table {
     Move = b'>',
     /// See [`crate::history`].
     History = b'^',
+    /// See [`crate::restrictions`].
+    Restriction = b'!',
 }
 
 /// A tree of names. Each has directories of its own; a name with versions is in one of them.

@@ -44,6 +44,7 @@ pub mod quotas;
 pub mod records;
 pub mod renames;
 pub mod restore;
+pub mod restrictions;
 pub mod scope;
 pub mod search;
 pub mod time;

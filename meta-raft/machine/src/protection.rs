@@ -7,6 +7,7 @@
 pub mod chart;
 mod goal;
 pub mod rewind;
+pub mod snapshot;
 pub mod unusual;
 
 use crate::{
@@ -351,4 +352,24 @@ pub fn etags(
 ) -> Result<Vec<Option<Etag>>, KvError> {
     let log = Log { view, bucket };
     wanted.iter().map(|(node, id)| Ok(log.content(*node, *id)?.map(|held| held.version.etag))).collect()
+}
+
+pub(crate) fn kept(
+    view: &dyn View,
+    bucket: BucketId,
+    (node, id): (NodeId, VersionId),
+) -> Result<Option<HeldVersion>, KvError> {
+    Log { view, bucket }.content(node, id)
+}
+
+/// The bytes of a small version, also of a held one.
+pub(crate) fn inline(
+    view: &dyn View,
+    bucket: BucketId,
+    (node, id): (NodeId, VersionId),
+) -> Result<Option<Vec<u8>>, KvError> {
+    match query::inline(view, bucket, node, id)? {
+        None => Ok(read::<Pin>(view, &pin_key(bucket, node, id))?.and_then(|pin| pin.held?.inline)),
+        found => Ok(found),
+    }
 }

@@ -90,11 +90,13 @@ pub use file_log::{
     FileAction, FileBatch, FileEvent, FileLogAccount, FileLogState, FileOrigin, StoredFileBatch, Via,
 };
 pub use history::{BranchEnd, Head};
-pub use import::{IMPORT, IMPORTED, Import};
+pub use import::{IMPORT, IMPORTED, INTERIM, Import};
 pub use layout::{Layout, Retired};
 pub use moves::{Arrival, Forward, Original};
 pub use partition::{Allowance, BucketRoute, Mirror, OwnerUse, Partition, PartitionPhase, Presence};
-pub use people::{Account, DatedShares, FileShare, IssuedFileShare, IssuedShares, Link, Share, Shares};
+pub use people::{
+    Account, DatedShares, FileShare, IssuedFileShare, IssuedShares, Link, Members, Restriction, Share, Shares,
+};
 pub use protection::{
     Authors, DeletedBucket, FileImage, HeldVersion, LEGAL_HOLD, Location, NodeImage, PROTECTION, Period, Pin,
     Protection, Stamp, UNDELETES, UndoRecord,

@@ -69,7 +69,8 @@ scopes! {
     LinksOf, UploadsShown, JournalLines, NamesIn, OwnersOf, RenamesSince, DirectoryTimes, NamesMatching,
     RecentEvents, UploadLinkOf, UploadLinksOf, FileShareOf, IssuedSharesFor, IssuedFileShareOf, StoredIn,
     TrashBelow, DetailedEvents, FolderStatsOf, MatchingVersions, DatedSharesFor, ProtectionOf,
-    HeldVersions, HeldEtags, RewindStart, RewindPage, ChangeChart, UnusualChanges, ArrivalOf, EarlierVersions
+    HeldVersions, HeldEtags, RewindStart, RewindPage, ChangeChart, UnusualChanges, ArrivalOf, EarlierVersions,
+    RestrictionsOf, SnapshotOf, KeptVersion
         => |query| Scope::In(query.bucket.partition());
     HeaderNow, SegmentOf, DegradedPacks, ReclaimablePacks, TopologyBefore3, PartsOf, ArchiveNow, BacklogNow,
     TopologyBefore6, UploadOwner, TopologyBefore21, PlainChunksOf, TopologyNow, RewriteLeft, PackDamageNow,
@@ -85,6 +86,7 @@ scopes! {
     ShareListing => |query| Scope::of_filter(query.filter.bucket);
     ChunksOf, Locate, Deduplicates => |query| Scope::of_domain(query.domain);
     PackOf, TombstoneOf, BucketById => |query| Scope::In(query.id.partition());
+    AsReader => |reader| Scope::In(reader.query.bucket().partition());
     KeyOfNode => |query| Scope::In(query.node.partition());
     AttachedRecords => |query| Scope::In(query.holder.partition());
     Packs => |query| query.pg.map_or(Scope::Chosen, |pg| Scope::In(pg.partition()));

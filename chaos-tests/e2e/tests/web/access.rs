@@ -115,11 +115,12 @@ fn walk_all_routes(is_team: bool) {
         "/files/by-id id": ok(alice.get("/files/entry", &[("space", "docs"), ("path", "plans/a.png")]))["id"],
         "address": "new@example.org", "/account/iam/{kind} kind": "users", "disabled": true, "flow": "0-guess",
         "following": true, "/files/follow path": "plans", "/links/{id}/adopt id": link["id"], "start_ms": 0, "slot_ms": 1_u64 << 40, "device": "laptop",
+        "members": [], "/restrictions path": "plans", "sharing": "editors", "/files/access/preview to": "plans",
         "at_ms": ok(alice.get("/versions", &[("space", "docs"), ("path", "plans/a.png")]))[1]["modified_ms"],
     }));
     let document = ok(alice.get("/openapi.json", &[]));
     let state = || {
-        ["/activity", "/shares", "/links", "/trash", "/members"]
+        ["/activity", "/shares", "/links", "/trash", "/members", "/restrictions"]
             .map(|route| ok(alice.get(route, &[("space", "docs")])))
     };
     let before = state();
@@ -215,6 +216,7 @@ fn walk_all_routes(is_team: bool) {
         "GET /activity",
         "GET /changes",
         "GET /members",
+        "GET /sharing-rule",
         "GET /files/follow",
         "PUT /files/follow",
     ];
@@ -226,6 +228,28 @@ fn walk_all_routes(is_team: bool) {
         expected.retain(|route| !["POST /spaces", "PUT /account/display-name"].contains(&route.as_str()));
         assert_eq!(open_to(guest, &[403, 404]), expected);
     }
+    assert_eq!(state(), before);
+
+    // An editor to whom the folder is closed can use only the routes about the whole space, and the folder's own name.
+    let excluded = Web::new_user(&world, "excluded");
+    ok(alice.json("PUT", giving, json!({ "space": "docs", "path": "", "user": "excluded", "role": "editor" })));
+    ok(alice.json("PUT", "/restrictions", json!({ "space": "docs", "path": "plans", "members": [] })));
+    let (before, mut open) = (state(), BTreeSet::new());
+    let skipped = ["/events", "/shares/decline", "/session", "/account/sign-out-everywhere"];
+    for (method, route) in routes(&document).into_iter().filter(|(_, route)| !skipped.contains(&route.as_str())) {
+        let response = samples.call(&excluded, &document, &method, &route);
+        let text = response.text();
+        assert!(response.status < 500, "{method} {route}: {text}");
+        let tells = text.contains(SECRET) || text.contains("gone.txt") || (response.status < 300 && text.contains("a.png"));
+        assert!(!tells, "{method} {route}: {text}");
+        open.extend((response.status < 300).then(|| format!("{method} {route}")));
+    }
+    let of_space: &[&str] = &[
+        "GET /files", "GET /zip", "GET /search", "GET /content-search", "GET /trash", "GET /trash/items", "GET /activity",
+        "GET /changes", "GET /members", "GET /sharing-rule", "GET /files/follow", "PUT /files/follow", "POST /files/marks",
+        "POST /files/sharing-counts",
+    ];
+    assert_eq!(&open - &set(&[own_account]), set(&[of_space]));
     assert_eq!(state(), before);
     assert_eq!(world.client().get("/docs/plans/a.png"), SECRET.as_bytes());
 }

@@ -1,7 +1,7 @@
 //! What an administrator keeps in a protection period, and takes out of it.
 
 use crate::{
-    client::{Web, ok, refused},
+    client::{Web, each, ok, refused},
     protection::{purge, reasons, to},
     visibility::history,
 };
@@ -34,6 +34,35 @@ fn a_legal_hold_keeps_everything_while_work_goes_on() {
 
     server.order(&["protection", "release", "docs"]);
     refused(alice.json("POST", "/rewind/preview", then), 400);
+}
+
+#[test]
+fn an_administrator_browses_and_exports_an_earlier_time_of_a_held_space() {
+    let world = World::new();
+    let (alice, admin, server) = (Web::alice(&world), Web::administrator(&world), world.server.as_ref().unwrap());
+    let large = "large evidence ".repeat(20_000);
+    for (path, text) in [("case/mail", "evidence"), ("case/deep/report", &large), ("case/same", "unchanged")] {
+        alice.put("docs", path, text.as_bytes());
+    }
+    let at_ms = world.moment().to_string();
+    let get = |web: &Web, route: &str, id: &str| web.get(route, &[("space", "docs"), ("at_ms", &at_ms), ("id", id)]);
+    assert!(refused(get(&admin, "/holds/files", "0"), 403).contains("legal hold"));
+    server.order(&["protection", "hold", "docs"]);
+    refused(get(&alice, "/holds/files", "0"), 403);
+    ok(alice.json("POST", "/files/move", json!({ "space": "docs", "from": "case", "to": "renamed" })));
+    alice.put("docs", "renamed/later", b"later");
+    ["renamed/mail", "renamed/deep/report"].iter().for_each(|path| purge(&alice, "docs", path));
+
+    let case = each(&ok(get(&admin, "/holds/files", "0"))["entries"], "id").remove(0);
+    let listed = ok(get(&admin, "/holds/files", &case));
+    assert_eq!(each(&listed["entries"], "name"), ["deep", "mail", "same"]);
+    assert_eq!(get(&admin, "/holds/content", &each(&listed["entries"], "id")[1]).text(), "evidence");
+    let archive = get(&admin, "/holds/zip", "0").text();
+    assert!(["case/deep/report", &large, "evidence", "unchanged"].iter().all(|text| archive.contains(text)));
+    assert!(!archive.contains("later"));
+    assert_eq!(alice.names("docs", "renamed"), ["deep", "later", "same"]);
+    let log = server.order(&["audit", "list"]);
+    assert_eq!([log.matches("hold.browse").count(), log.matches("hold.export").count()], [2, 2]);
 }
 
 #[test]

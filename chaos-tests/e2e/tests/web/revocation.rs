@@ -27,7 +27,7 @@ enum Outcome {
     Pauses,
 }
 
-const EVENTS: [Event; 13] = [
+const EVENTS: [Event; 14] = [
     Event::Disabled,
     Event::Deleted,
     Event::SignedOutEverywhere,
@@ -41,6 +41,7 @@ const EVENTS: [Event; 13] = [
     Event::SharesRevoked,
     Event::LinksSwitchedOff,
     Event::RevokedOneByOne,
+    Event::FolderRestricted,
 ];
 
 /// The outcomes of a credential, one for each of [`EVENTS`].
@@ -51,24 +52,24 @@ const TABLE: [Row; 16] = {
     use Credential::*;
     use Outcome::*;
     [
-        //                disabled deleted signed removed  password TOTP   role    left    removed handed  shares  links  revoked
-        //                                 out    by SCIM  reset           lowered group   member  over    revoked off    itself
-        (Session,        [Ends,    Ends,   Ends,  Ends,    Ends,    Ends,  Stays,  Pauses, Pauses, Pauses, Stays,  Stays, Ends]),
-        (EventStream,    [Ends,    Ends,   Ends,  Ends,    Ends,    Ends,  Stays,  Ends,   Ends,   Ends,   Stays,  Stays, Ends]),
-        (AppPassword,    [Pauses,  Ends,   Ends,  Ends,    Stays,   Stays, Stays,  Pauses, Pauses, Pauses, Stays,  Stays, Ends]),
-        (Device,         [Pauses,  Ends,   Ends,  Ends,    Stays,   Stays, Stays,  Pauses, Pauses, Pauses, Stays,  Stays, Ends]),
-        (PairingCode,    [Ends,    Ends,   Ends,  Ends,    Ends,    Stays, Stays,  Stays,  Stays,  Stays,  Stays,  Stays, Ends]),
-        (AccessKey,      [Pauses,  Ends,   Ends,  Ends,    Stays,   Stays, Stays,  Pauses, Pauses, Pauses, Stays,  Stays, Ends]),
-        (IamUserKey,     [Pauses,  Ends,   Ends,  Ends,    Stays,   Stays, Stays,  Stays,  Stays,  Pauses, Stays,  Stays, Ends]),
-        (StsSession,     [Ends,    Ends,   Ends,  Ends,    Stays,   Stays, Stays,  Pauses, Pauses, Pauses, Stays,  Stays, Ends]),
-        (PresignedUrl,   [Pauses,  Ends,   Ends,  Ends,    Stays,   Stays, Stays,  Pauses, Pauses, Pauses, Stays,  Stays, Ends]),
-        (GivenShare,     [Pauses,  Ends,   Stays, Pauses,  Stays,   Stays, Stays,  Pauses, Pauses, Stays,  Ends,   Stays, Ends]),
-        (ReceivedShare,  [Pauses,  Ends,   Stays, Pauses,  Stays,   Stays, Stays,  Stays,  Stays,  Stays,  Ends,   Stays, Ends]),
-        (Link,           [Pauses,  Ends,   Stays, Pauses,  Stays,   Stays, Stays,  Pauses, Pauses, Ends,   Stays,  Ends,  Ends]),
-        (UploadLink,     [Pauses,  Ends,   Stays, Pauses,  Stays,   Stays, Stays,  Pauses, Pauses, Ends,   Stays,  Ends,  Ends]),
-        (ConsoleSession, [Ends,    Ends,   Ends,  Ends,    Ends,    Ends,  Pauses, Stays,  Stays,  Stays,  Stays,  Stays, Ends]),
-        (PasswordLink,   [Ends,    Ends,   Ends,  Ends,    Stays,   Stays, Ends,   Stays,  Stays,  Stays,  Stays,  Stays, Ends]),
-        (DownloadLink,   [Ends,    Ends,   Ends,  Ends,    Stays,   Stays, Ends,   Stays,  Stays,  Stays,  Stays,  Stays, Stays]),
+        //                disabled deleted signed removed  password TOTP   role    left    removed handed  shares  links  revoked folder
+        //                                 out    by SCIM  reset           lowered group   member  over    revoked off    itself  restricted
+        (Session,        [Ends,    Ends,   Ends,  Ends,    Ends,    Ends,  Stays,  Pauses, Pauses, Pauses, Stays,  Stays, Ends,   Pauses]),
+        (EventStream,    [Ends,    Ends,   Ends,  Ends,    Ends,    Ends,  Stays,  Ends,   Ends,   Ends,   Stays,  Stays, Ends,   Stays]),
+        (AppPassword,    [Pauses,  Ends,   Ends,  Ends,    Stays,   Stays, Stays,  Pauses, Pauses, Pauses, Stays,  Stays, Ends,   Pauses]),
+        (Device,         [Pauses,  Ends,   Ends,  Ends,    Stays,   Stays, Stays,  Pauses, Pauses, Pauses, Stays,  Stays, Ends,   Pauses]),
+        (PairingCode,    [Ends,    Ends,   Ends,  Ends,    Ends,    Stays, Stays,  Stays,  Stays,  Stays,  Stays,  Stays, Ends,   Stays]),
+        (AccessKey,      [Pauses,  Ends,   Ends,  Ends,    Stays,   Stays, Stays,  Pauses, Pauses, Pauses, Stays,  Stays, Ends,   Pauses]),
+        (IamUserKey,     [Pauses,  Ends,   Ends,  Ends,    Stays,   Stays, Stays,  Stays,  Stays,  Pauses, Stays,  Stays, Ends,   Stays]),
+        (StsSession,     [Ends,    Ends,   Ends,  Ends,    Stays,   Stays, Stays,  Pauses, Pauses, Pauses, Stays,  Stays, Ends,   Pauses]),
+        (PresignedUrl,   [Pauses,  Ends,   Ends,  Ends,    Stays,   Stays, Stays,  Pauses, Pauses, Pauses, Stays,  Stays, Ends,   Pauses]),
+        (GivenShare,     [Pauses,  Ends,   Stays, Pauses,  Stays,   Stays, Stays,  Pauses, Pauses, Stays,  Ends,   Stays, Ends,   Pauses]),
+        (ReceivedShare,  [Pauses,  Ends,   Stays, Pauses,  Stays,   Stays, Stays,  Stays,  Stays,  Stays,  Ends,   Stays, Ends,   Stays]),
+        (Link,           [Pauses,  Ends,   Stays, Pauses,  Stays,   Stays, Stays,  Pauses, Pauses, Ends,   Stays,  Ends,  Ends,   Pauses]),
+        (UploadLink,     [Pauses,  Ends,   Stays, Pauses,  Stays,   Stays, Stays,  Pauses, Pauses, Ends,   Stays,  Ends,  Ends,   Stays]),
+        (ConsoleSession, [Ends,    Ends,   Ends,  Ends,    Ends,    Ends,  Pauses, Stays,  Stays,  Stays,  Stays,  Stays, Ends,   Stays]),
+        (PasswordLink,   [Ends,    Ends,   Ends,  Ends,    Stays,   Stays, Ends,   Stays,  Stays,  Stays,  Stays,  Stays, Ends,   Stays]),
+        (DownloadLink,   [Ends,    Ends,   Ends,  Ends,    Stays,   Stays, Ends,   Stays,  Stays,  Stays,  Stays,  Stays, Stays,  Stays]),
     ]
 };
 
@@ -76,6 +77,10 @@ const TABLE: [Row; 16] = {
 fn test_column(site: &Site, column: usize, event: Event) -> Vec<String> {
     let person = Person::new(site, &format!("person-{column}"), event);
     let mut credentials = Credentials::new(site, &person);
+    // Only a manager can share a whole space, and no restriction binds one.
+    if event == Event::FolderRestricted {
+        person.set_role(site, Some("editor"));
+    }
     let mut wrong = Vec::new();
     let mut check = |credentials: &mut Credentials, when: &str, should_work: fn(Outcome) -> bool| {
         for gateway in [OTHER, FIRST] {

@@ -1,11 +1,15 @@
 //! No rewind, restore, move or deletion shows a person or a link what was written in a place that they may not read.
 
+mod random;
+mod reader;
+mod restricted;
+
 use crate::{
     client::{Web, each, ok, refused},
     protection::{purge, reasons, to},
     teams::{set_member, team},
 };
-use holdfast_e2e::{backup, devices::World, hosts::operate, random::Rng};
+use holdfast_e2e::{backup, devices::World, hosts::operate};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -68,101 +72,7 @@ fn served(world: &World, link: &str) -> Option<String> {
     NAMES.into_iter().map(get).find(|reply| reply.status == 200).map(|reply| reply.text())
 }
 
-/// Bob reads the first, dave the second, and neither the third.
-const TOPS: [&str; 3] = ["one", "two", "private"];
-const FOLDERS: [&str; 2] = ["x", "y"];
 const NAMES: [&str; 3] = ["a", "b", "c"];
-
-/// A version's text is `FILE.STEP`, where FILE is the step that created the file.
-fn file_of(text: &str) -> &str {
-    text.split('.').next().unwrap_or_default()
-}
-
-/// Alice and carol work at random. A guest may know a text only if somebody saved it in the share or moved it there.
-fn run_at_random(seeds: std::ops::Range<u64>, steps: u32) {
-    let world = World::new();
-    let (alice, carol) = (Web::alice(&world), Web::new_user(&world, "carol"));
-    let guests = ["bob", "dave"].map(|name| (name, Web::new_user(&world, name)));
-    for seed in seeds {
-        let (mut random, space) = (Rng::new(seed), &format!("space-{seed}"));
-        ok(alice.json("POST", "/spaces", json!({ "name": space })));
-        for top in TOPS {
-            alice.put(space, &format!("{top}/a"), format!("{top}.0").as_bytes());
-        }
-        share(&alice, space, "", "carol", "editor");
-        guests.iter().zip(TOPS).for_each(|((name, _), top)| share(&alice, space, top, name, "viewer"));
-        let (mut known, mut links) = (TOPS.map(|top| BTreeSet::from([format!("{top}.0")])), Vec::new());
-        let (mut moments, mut told) = (vec![(world.moment(), files(&alice, space, ""))], Vec::new());
-        for step in 1..=steps {
-            let now = moments.last().expect("a moment").1.clone();
-            let mut pick = |all: &[&'static str]| all[random.below(all.len())];
-            let (top, name, folder) = (pick(&TOPS), pick(&NAMES), pick(&FOLDERS));
-            let place =
-                if random.below(2) == 0 { format!("{top}/{name}") } else { format!("{top}/{folder}/{name}") };
-            let (kind, file) = (random.below(14), now.iter().nth(random.below(now.len().max(1))));
-            told.push(format!("{step}: kind {kind}, file {file:?}, place {place}"));
-            match (kind, file) {
-                (0..=2, Some((path, text))) => {
-                    alice.put(space, path, format!("{}.{step}", file_of(text)).as_bytes());
-                }
-                (3 | 4, Some((path, _))) => drop(move_to(&alice, (space, path), (space, &place))),
-                (5..=7, Some((path, _))) if path.matches('/').count() == 2 => {
-                    let from = path.rsplit_once('/').expect("a folder").0;
-                    move_to(&alice, (space, from), (space, &format!("{top}/{folder}")));
-                }
-                (8, Some((path, _))) => delete(&alice, space, path),
-                (9, Some((path, text))) => links.push((link(&alice, space, path), file_of(text).to_owned())),
-                // Another person's file is no save of the deleted one.
-                (10, Some((path, _))) => {
-                    delete(&alice, space, path);
-                    carol.put(space, path, format!("{step}.{step}").as_bytes());
-                    links.push((link(&alice, space, path), step.to_string()));
-                }
-                (11 | 12, _) => {
-                    let (at_ms, then) = &moments[random.below(moments.len())];
-                    assert_eq!(
-                        reasons(&alice, "/rewind", &to(space, *at_ms)),
-                        [""; 0],
-                        "seed {seed}: {told:#?}"
-                    );
-                    assert_eq!(files(&alice, space, ""), *then, "seed {seed}: {told:#?}");
-                }
-                _ if !now.contains_key(&place) => {
-                    drop(carol.put(space, &place, format!("{step}.{step}").as_bytes()))
-                }
-                _ => {}
-            }
-            let now = files(&alice, space, "");
-            for (((name, guest), top), known) in guests.iter().zip(TOPS).zip(&mut known) {
-                let is_shared = |path: &String| path.starts_with(top) && !matches!(kind, 11 | 12);
-                known.extend(now.iter().filter(|(path, _)| is_shared(path)).map(|(_, text)| text.clone()));
-                let read = all_history(guest, &format!("{space}/{top}"));
-                assert!(read.is_subset(known), "seed {seed}: {name} reads {read:?} of {known:?}: {told:#?}");
-                assert!(now.iter().all(|(path, text)| !path.starts_with(top) || read.contains(text)));
-            }
-            for (link, file) in &links {
-                let text = served(&world, link);
-                assert!(
-                    text.as_deref().is_none_or(|text| file_of(text) == file),
-                    "seed {seed}: the link of {file} serves {text:?}: {told:#?}"
-                );
-            }
-            moments.push((world.moment(), now));
-        }
-    }
-}
-
-#[test]
-fn random_work_and_rewinds_reveal_nothing() {
-    run_at_random(0..2, 30);
-}
-
-mod long {
-    #[test]
-    fn random_work_and_rewinds_reveal_nothing() {
-        super::run_at_random(2..30, 40);
-    }
-}
 
 #[test]
 fn a_link_ends_when_another_file_returns_under_its_name() {
@@ -290,6 +200,8 @@ fn a_restore_from_the_backup_keeps_hidden_what_was_hidden() {
     let then = backup::now(server);
     purge(&alice, "docs", "client/work/offer");
     backup::order(server, &["restore", "docs/client", "--at", &then, "--overwrite"]);
+    let versions = ok(alice.get("/versions", &[("space", "docs"), ("path", "client/work/offer")]));
+    assert_eq!(versions.as_array().map(Vec::len), Some(3), "no interim marker stays: {versions}");
     assert_eq!((all_history(&alice, "docs"), all_history(&kim, "docs/client")), (of_alice, of_kim));
     assert_eq!(ok(kim.get("/trash/items", &[("space", "docs/client")]))["items"], json!([]));
 }

@@ -186,7 +186,7 @@ impl Item {
             false => may(Operation::Write, &key),
         };
         let delete = !self.place.is_top() && may(Operation::Delete, &key);
-        Rights { write, delete, share: !self.place.shown.is_empty() && space.is_owned_by_caller() }
+        Rights { write, delete, share: !self.place.shown.is_empty() && space.may_share() }
     }
 
     /// The letters of `oc:permissions`.

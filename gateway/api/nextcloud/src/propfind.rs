@@ -348,7 +348,7 @@ impl BranchFacts {
             owner_name: owner_name.unwrap_or_default(),
             ..Self::default()
         };
-        if with_shares && branch.kind() != MountKind::Shared && space.is_owned_by_caller() {
+        if with_shares && branch.kind() != MountKind::Shared && space.may_share() {
             for share in space.visible_shares().await? {
                 let (number, name) =
                     groups::name_of(&share.subject).map_or((USER, &*share.subject), |name| (GROUP, name));

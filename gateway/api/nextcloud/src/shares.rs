@@ -277,7 +277,7 @@ async fn replace_link(
     kind: LinkKind,
     change: LinkChange,
 ) -> Result<LinkDetails> {
-    if old.info.creator != session.caller.user || old.usage.last_used_ms.is_some() {
+    if matches!(old.address, LinkAddress::NotCreator) || old.usage.last_used_ms.is_some() {
         let message = "this change would end the link's address, which others may have: create a new link";
         return fail(StatusCode::BAD_REQUEST, message);
     }

@@ -529,6 +529,10 @@ impl Scene {
             LookedUp::Found(found) => Some(&found.extra),
             LookedUp::NotAsked | LookedUp::NoKey | LookedUp::NoVersion => None,
         };
+        // Otherwise the answer would tell whether the key exists.
+        if self.is_excluded(action, key, object) {
+            return Err(error::denied());
+        }
         let is_there = object.is_some_and(|extra| !extra.marker);
         // Where no policy is asked, the body changes nothing, and strangers are to learn nothing by what is wrong with theirs.
         let has_policies = self.is_restricted() || self.bucket()?.policy.is_some();

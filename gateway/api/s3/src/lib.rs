@@ -60,6 +60,7 @@ pub use xml::XML_BYTES_MAX;
 use access::{Guard, Query, Scene};
 use addressing::Hosts;
 use holdfast_core::ids::BucketId;
+use holdfast_gateway_bucket::{AuthContext, restricted};
 use holdfast_gateway_bucket::{
     BucketView, Gateway,
     access_log::AccessLog,
@@ -67,6 +68,7 @@ use holdfast_gateway_bucket::{
     write::{NewVersion, PreparedVersion, Writer},
 };
 use holdfast_gateway_common::RequestIds;
+use holdfast_meta_raft_machine::restrictions::Limited;
 use holdfast_meta_raft_machine::{
     ask::{LookedUp, Question},
     command::{Command, Outcome},
@@ -165,6 +167,12 @@ impl S3Door {
     /// The answer of the metadata to a question.
     async fn ask<Q: Question>(&self, question: Q) -> S3Result<Q::Answer> {
         self.engine.meta().ask(question).await.map_err(|failed| error::engine(failed.into()))
+    }
+
+    /// Asks for a listing without the folders that are closed to the caller.
+    async fn ask_as<Q: Limited>(&self, caller: &AuthContext, question: Q) -> S3Result<Q::Answer> {
+        let answer = restricted::ask_as(self.engine.meta(), caller.clearance(), question).await;
+        answer.map_err(|failed| error::engine(failed.into()))
     }
 
     /// Asks a bucket's partition a query that does not name the bucket.

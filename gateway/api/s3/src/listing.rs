@@ -148,7 +148,7 @@ pub async fn list_objects(
         after: input.marker.clone().unwrap_or_default().into_bytes(),
         max,
     };
-    let page = door.ask(Listing { bucket: bucket.bucket.id, wanted }).await?;
+    let page = door.ask_as(&scene, Listing { bucket: bucket.bucket.id, wanted }).await?;
     let also = input.optional_object_attributes.as_ref();
     let with_owners = !matches!(scene.who, Who::Anonymous);
     let (contents, common_prefixes) = objects(door, bucket, &page, encoding, with_owners, also).await?;
@@ -190,7 +190,7 @@ pub async fn list_objects_v2(
         after,
         max,
     };
-    let page = door.ask(Listing { bucket: bucket.bucket.id, wanted }).await?;
+    let page = door.ask_as(&scene, Listing { bucket: bucket.bucket.id, wanted }).await?;
     let with_owners = input.fetch_owner == Some(true);
     let also = input.optional_object_attributes.as_ref();
     let (contents, common_prefixes) = objects(door, bucket, &page, encoding, with_owners, also).await?;

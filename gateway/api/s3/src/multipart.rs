@@ -339,6 +339,9 @@ pub async fn list_multipart_uploads(
             if !key.starts_with(&prefix) {
                 break 'pages;
             }
+            if scene.is_closed(&key) {
+                continue;
+            }
             let common = delimiter.as_ref().and_then(|delimiter| {
                 let rest = String::from_utf8_lossy(&key[prefix.len()..]).into_owned();
                 let at = rest.find(delimiter.as_str())?;

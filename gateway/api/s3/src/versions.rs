@@ -207,7 +207,7 @@ pub async fn list_object_versions(
         max,
     };
     let after = version_marker.as_deref().map(parse_version).transpose()?;
-    let page = door.ask(VersionListing { bucket: bucket.bucket.id, wanted, after }).await?;
+    let page = door.ask_as(&scene, VersionListing { bucket: bucket.bucket.id, wanted, after }).await?;
     let shown = page.items.iter().filter_map(|item| match item {
         VersionItem::Version(shown) => Some((shown.key.clone(), Some(shown.name))),
         VersionItem::CommonPrefix(_) => None,

@@ -251,6 +251,8 @@ struct Session {
     first_checks: Semaphore,
     /// Ends the connection after a recovery of the metadata.
     recovered: Notify,
+    /// The [`Space::closed_digest`] with which the last listing of each space began, until its changes are read.
+    listed: std::sync::Mutex<std::collections::HashMap<u64, u32>>,
 }
 
 /// A device at a space.
@@ -360,6 +362,7 @@ impl SyncDoor {
             watches: Arc::new(Semaphore::new(subscription::WATCHES_MAX)),
             first_checks: Semaphore::new(subscription::FIRST_CHECKS_MAX),
             recovered: Notify::new(),
+            listed: std::sync::Mutex::default(),
         });
         // One after another, and soon: who does not say who it is goes.
         let until = Instant::now() + STRANGE_FOR;

@@ -1,14 +1,14 @@
 //! The calls that list names and follow changes.
 
-use crate::{Answer, At, Refused, Session, say};
+use crate::{Answer, At, Refused, Session, say, subscription::WATCHES_MAX};
 use holdfast_client_link::Stream;
-use holdfast_gateway_files::{Entry, EntryChange, FileInfo, FolderInfo, Listing, Properties};
+use holdfast_gateway_files::{ChangePage, Entry, EntryChange, FileInfo, FolderInfo, Listing, Properties};
 use holdfast_meta_raft_machine::records::Versioning;
 use holdfast_proto::sync::{
     Change, Changes, File, FolderTotals, ListDirectory, ListNames, Name, Names, ReadChanges, change,
     reply::Reply,
 };
-use std::time::Duration;
+use std::{sync::PoisonError, time::Duration};
 
 pub(super) fn encode_file(file: FileInfo) -> File {
     let FileInfo { version, bytes, modified_ms, content, properties } = file;
@@ -38,7 +38,7 @@ fn encode_entry(entry: Entry) -> Name {
 
 /// Syncing needs no totals, so only a listing of one directory has them.
 fn encode_with_totals(entry: Entry) -> Name {
-    let encode = |FolderInfo { bytes, files, folders, changed_ms, tag }| FolderTotals {
+    let encode = |FolderInfo { bytes, files, folders, changed_ms, tag, .. }| FolderTotals {
         bytes,
         files,
         folders,
@@ -63,7 +63,15 @@ fn encode_change(changed: EntryChange) -> Change {
 impl Session {
     pub(super) async fn list_names(&self, stream: &mut Stream, call: ListNames) -> Answer {
         let at = self.at(&call.space).await?;
+        let is_first = call.after.is_empty();
         let Listing { entries, after, cursor, directory } = at.list_tree(call.after, call.limit).await?;
+        if is_first {
+            let mut listed = self.listed.lock().unwrap_or_else(PoisonError::into_inner);
+            if listed.len() >= WATCHES_MAX {
+                listed.clear();
+            }
+            listed.insert(at.id(Some(directory)), at.closed_digest());
+        }
         let names = entries.into_iter().map(encode_entry).collect();
         say(stream, Reply::Names(Names { names, after, cursor, space: at.id(Some(directory)), node: 0 }))
             .await
@@ -85,11 +93,22 @@ impl Session {
             at = self.at(&call.space).await?;
         }
         let here = self.mark(&at, call.cursor).await?;
-        let page = at.changes_without_totals(call.cursor, call.limit).await?;
+        let mut page = at.changes_without_totals(call.cursor, call.limit).await?;
         let space = at.id(page.root);
-        if call.mark != 0 && here.is_some_and(|here| here != call.mark) {
+        let differences = here.filter(|_| call.mark != 0).map_or(0, |here| here ^ call.mark);
+        if differences > u64::from(u32::MAX) {
             return say(stream, Reply::Changes(Changes { cursor: call.cursor, space, ..Changes::default() }))
                 .await;
+        }
+        // A client has no mark after a listing.
+        let listed = self
+            .listed
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .remove(&space)
+            .filter(|_| call.mark == 0);
+        if differences != 0 || listed.is_some_and(|listed| listed != at.closed_digest()) {
+            page = ChangePage { changes: Vec::new(), next: call.cursor, lost: true, ..page };
         }
         let mark = if page.next == call.cursor { here } else { self.mark(&at, page.next).await? };
         let changes = Changes {
@@ -108,8 +127,10 @@ impl Session {
         say(stream, Reply::Changes(changes)).await
     }
 
-    /// A fingerprint of the journal at `cursor`. A server that was rolled back and went on has another one.
+    /// A fingerprint of the journal at `cursor`. A server that was rolled back and went on has another one. Only its
+    /// lower half changes when a folder is opened or closed to the caller, which a change of groups can do without a record.
     async fn mark(&self, at: &At, cursor: u64) -> Result<Option<u64>, Refused> {
-        Ok(at.record_before(cursor).await?.map(|record| self.door.receipts.mark(&record)))
+        let closed = u64::from(at.closed_digest());
+        Ok(at.record_before(cursor).await?.map(|record| self.door.receipts.mark(&record) ^ closed))
     }
 }

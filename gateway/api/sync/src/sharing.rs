@@ -23,10 +23,13 @@ impl Session {
 
     pub(super) async fn list_shares(&self, stream: &mut Stream, call: ListShares) -> Answer {
         let shares = self.at(&call.space).await?.list_shares().await?;
-        let encode = |ShareInfo { path, user, role, suspended, is_unused, .. }| Share {
+        let encode = |ShareInfo {
+                          path, user, role, suspended, recipient_disabled, is_restricted, ..
+                      }| Share {
             path,
             user,
-            role: if suspended || is_unused { "suspended" } else { role.name() }.to_owned(),
+            role: if suspended || recipient_disabled || is_restricted { "suspended" } else { role.name() }
+                .to_owned(),
         };
         say(stream, Reply::Shares(Shares { shares: shares.into_iter().map(encode).collect() })).await
     }

@@ -100,12 +100,12 @@ impl Session {
         }
     }
 
-    /// Also returns the shares that give the caller access now.
-    async fn begin_watch(&self, call: &Watch) -> Result<(SpaceWatch, Vec<u64>), Refused> {
+    /// Also returns the shares that give the caller access now, and the digest of the closed folders.
+    async fn begin_watch(&self, call: &Watch) -> Result<(SpaceWatch, (Vec<u64>, u32)), Refused> {
         let (signed, _) = self.caller()?;
         self.door.gateway().charge_within(Payer::User(&signed.user), LIMIT_PATIENCE).await?;
         let at = self.at(&call.space).await?;
-        Ok((at.watch().await, at.grants()))
+        Ok((at.watch().await, (at.grants(), at.closed_digest())))
     }
 
     /// Authorizes the caller again, so that no notice follows a revocation.
@@ -113,7 +113,7 @@ impl Session {
         &self,
         call: &Watch,
         watch: &mut SpaceWatch,
-        grants: &[u64],
+        grants: &(Vec<u64>, u32),
     ) -> Result<Option<Notice>, Refused> {
         loop {
             let at = self.at(&call.space).await?;
@@ -128,7 +128,7 @@ impl Session {
             let read_only = at.is_read_only();
             let incoming = call.incoming_mark.map(|_| self.door.incoming.list(&at)).unwrap_or_default();
             let incoming_mark = mark_of(&incoming);
-            let has_other_grants = at.grants() != grants;
+            let has_other_grants = (at.grants(), at.closed_digest()) != *grants;
             let is_news = head != call.cursor
                 || has_other_grants
                 || call.read_only.is_some_and(|known| known != read_only)

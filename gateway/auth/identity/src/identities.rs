@@ -194,6 +194,16 @@ impl Identities {
         account.user(name).cloned()
     }
 
+    /// Whose permissions a link has: those of its creator, which can be the group that owns the space.
+    pub fn link_principal(&self, creator: &str) -> Option<Arc<Principal>> {
+        match groups::name_of(creator) {
+            Some(_) => {
+                self.is_subject(creator).then(|| Arc::new(Principal::account(creator, "", Vec::new())))
+            }
+            None => self.principal(creator),
+        }
+    }
+
     /// A user who is neither disabled nor suspended.
     fn active_user(&self, name: &str) -> Option<Arc<Known>> {
         self.user(name).filter(|known| !known.user.disabled && !status::is_suspended(self, known))

@@ -92,7 +92,11 @@ impl Accounts {
     pub fn cached_identity(&self, caller: &Caller) -> Result<Who> {
         let identities = self.gateway().identities.directory.now();
         let is_paired = |device: &String| identities.device_name(&caller.user, device, unix_ms()).is_some();
-        match identities.principal(&caller.user).filter(|_| caller.device.as_ref().is_none_or(is_paired)) {
+        let principal = match caller.via {
+            Via::Link => identities.link_principal(&caller.user),
+            _ => identities.principal(&caller.user),
+        };
+        match principal.filter(|_| caller.device.as_ref().is_none_or(is_paired)) {
             Some(principal) => Ok(Who::User(principal)),
             None => fail(
                 ErrorKind::Unauthenticated,

@@ -11,7 +11,13 @@ mod policy_request;
 pub use action::{Action, Grant};
 pub use policy_request::RequestAttributes;
 
-use crate::{BucketView, author::Author, encryption, settings::Ownership};
+use crate::{
+    BucketView,
+    author::Author,
+    encryption,
+    restricted::{Clearance, FolderAccess},
+    settings::Ownership,
+};
 use decision::{allowed, own_policies, says};
 use denial::{Cause, explain};
 use holdfast_gateway_common::{Peer, clock::unix_ms, facts::Denial, meter::Meter};
@@ -32,6 +38,8 @@ pub struct AuthContext {
     attributes: Arc<dyn RequestAttributes>,
     /// The name of the caller's device; `None` for S3.
     device: Option<Arc<str>>,
+    /// The holder of a download link acts in the caller's name.
+    is_public: bool,
 }
 
 impl AuthContext {
@@ -43,7 +51,53 @@ impl AuthContext {
         now_ms: u64,
         attributes: Arc<dyn RequestAttributes>,
     ) -> Self {
-        Self { who, bucket, peer, now_ms, attributes, device: None }
+        Self { who, bucket, peer, now_ms, attributes, device: None, is_public: false }
+    }
+
+    /// Closes all restricted folders, for what the caller publishes.
+    #[must_use]
+    pub fn for_public(self) -> Self {
+        Self { is_public: true, ..self }
+    }
+
+    /// `None` if no restricted folder binds the caller.
+    pub fn clearance(&self) -> Option<Clearance<'_>> {
+        self.clearance_in(self.bucket.as_deref()?)
+    }
+
+    /// [`clearance`](Self::clearance) in a newer view of the bucket.
+    pub fn clearance_in<'a>(&'a self, bucket: &'a BucketView) -> Option<Clearance<'a>> {
+        bucket.clearance(if self.is_public { &Who::Anonymous } else { &self.who })
+    }
+
+    /// The caller's role at `key`, if a restricted folder decides it.
+    pub fn folder_access(&self, key: &[u8]) -> Option<FolderAccess> {
+        self.clearance()?.access(key)
+    }
+
+    /// Whether `key` is a folder that is restricted to others, or is in one.
+    pub fn is_closed(&self, key: &[u8]) -> bool {
+        self.folder_access(key) == Some(FolderAccess::Closed)
+    }
+
+    /// Whether a restricted folder forbids `action`. No policy, ACL or share overrides that.
+    pub fn is_excluded(&self, action: Action, key: Option<&str>, object: Option<&Extra>) -> bool {
+        let (Some(clearance), Some(bucket), Some(name)) = (self.clearance(), &self.bucket, key) else {
+            return false;
+        };
+        let is_excluded = match clearance.access(name.as_bytes()) {
+            Some(FolderAccess::Closed) => true,
+            Some(FolderAccess::Viewer) if !action.only_reads() => true,
+            _ => action.names_version() && object.is_some_and(|version| clearance.hides_version(version)),
+        };
+        if is_excluded {
+            let (resource, reason) =
+                (bucket.resource(key), (Cause::ResourceDeny, "the folder is restricted".into()));
+            noted(false, || {
+                denial::denial(&PolicyRequest::new(self, action, &resource, object), Some(bucket), reason)
+            });
+        }
+        is_excluded
     }
 
     /// Names the device that the versions written in this context come from.
@@ -191,9 +245,11 @@ impl AuthContext {
         self.is_denied_on(action, Some(key), None)
     }
 
-    /// Whether a policy explicitly denies `action` on the bucket, or on `key` and its existing version.
+    /// Whether a policy or a restricted folder denies `action` on the bucket, or on `key` and its existing version.
     pub fn is_denied_on(&self, action: Action, key: Option<&str>, object: Option<&Extra>) -> bool {
-        let Some(bucket) = &self.bucket else { return true };
+        let Some(bucket) = self.bucket.as_ref().filter(|_| !self.is_excluded(action, key, object)) else {
+            return true;
+        };
         let resource = bucket.resource(key);
         let request = PolicyRequest::new(self, action, &resource, object);
         let is_denied = [own_policies(&request), says(&request, bucket)].contains(&Some(Effect::Deny));
@@ -226,9 +282,16 @@ impl AuthContext {
         object: Option<&Extra>,
         shared: bool,
     ) -> bool {
-        let Some(bucket) = &self.bucket else { return false };
+        let Some(bucket) = self.bucket.as_ref().filter(|_| !self.is_excluded(action, key, object)) else {
+            return false;
+        };
         let resource = bucket.resource(key);
-        let shared = shared || action.least_team_role().is_some_and(|least| self.team_role() >= Some(least));
+        let is_editor_here =
+            || key.and_then(|key| self.folder_access(key.as_bytes())) == Some(FolderAccess::Editor);
+        let role = self
+            .team_role()
+            .map(|role| if role == TeamRole::Viewer && is_editor_here() { TeamRole::Editor } else { role });
+        let shared = shared || action.least_team_role().is_some_and(|least| role >= Some(least));
         let request = PolicyRequest::new(self, action, &resource, object);
         let is_allowed = (shared || !self.is_guest()) && allowed(&request, bucket, grant, object, shared);
         noted(is_allowed, || explain(&request, Some(bucket)))

@@ -2,20 +2,21 @@
 
 use crate::{
     BucketView, GatewayError, Result, admission::Budgets, buckets::is_hidden, encryption,
-    minio_defaults::MinioDefaults, rates::Rates, requests::Requests, settings::Buckets,
+    minio_defaults::MinioDefaults, rates::Rates, requests::Requests, restricted::RestrictedFolders,
+    settings::Buckets,
 };
 use holdfast_boxed::boxed;
 use holdfast_gateway_common::priority::Callers;
 use holdfast_gateway_identity::{Authenticator, Credentials, OWNER_ACCOUNT};
 use holdfast_gateway_pipeline::Engine;
 use holdfast_meta_raft_machine::{
-    ask::{BucketNamed, CurrentVersion, HeaderNow, Look, LookAt, LookToRead, LookedUp, Object},
+    ask::{HeaderNow, LookAt, LookToRead, LookedUp},
     cluster_version::READ_PREFETCH,
     command::{Command, ConfigChange},
     prefetch::Prefetched,
-    records::{Bucket, BucketConfig, Extra, VersionName},
+    records::{Bucket, BucketConfig, VersionName},
 };
-use holdfast_meta_raft_server::{Meta, MetaError};
+use holdfast_meta_raft_server::Meta;
 use std::{
     ops::Deref,
     sync::{
@@ -27,6 +28,9 @@ use std::{
 /// Bytes of one document of a bucket, and of all: they are one record, which is read with the bucket.
 const DOCUMENT_BYTES_MAX: usize = 512 << 10;
 const DOCUMENTS_BYTES_MAX: usize = 2 << 20;
+
+/// Attempts to read a bucket together with its restricted folders.
+const LOOKUPS_MAX: usize = 16;
 
 /// The chunk pipeline, the identities and the bucket cache of one gateway. Cheap to clone.
 #[derive(Clone)]
@@ -117,7 +121,7 @@ impl Gateway {
         self.buckets.get(name)
     }
 
-    /// Parses a bucket's settings.
+    /// Parses a bucket's settings. Only [`lookup`](Self::lookup) adds its restricted folders.
     pub fn view(&self, bucket: Bucket, config: BucketConfig) -> BucketView {
         let account = self.account_of(&config.owner);
         let view = BucketView::new(bucket, config);
@@ -161,55 +165,52 @@ impl Gateway {
         if is_hidden(bucket) {
             return Ok((None, LookedUp::NotAsked, None));
         }
-        let directory = &self.identities.directory;
-        let cached = self.buckets.get(bucket);
-        let seen = cached.as_ref().map(|view| (view.bucket.id, view.config.number));
-        let query = LookAt { bucket: bucket.to_owned(), seen, key: key.clone() };
-        let plain = cached.as_ref().is_none_or(|view| view.config.number == 0) && directory.now().number == 0;
-        let answer = match prefetch && !self.is_before(READ_PREFETCH).await? {
-            true => self.meta().ask(LookToRead { at: query }).await,
-            false => self.meta().ask(query).await.map(|look| (look, None)),
-        };
-        let (look, prefetched) = match answer {
-            // The fallback ignores settings and users, so it is only safe if none was ever seen.
-            Err(MetaError::Refused(_)) if plain => (self.lookup_before_version_4(bucket, key).await?, None),
-            other => other?,
-        };
-        directory.refresh(look.identities).await?;
-        let Some(found) = look.bucket else {
-            self.buckets.forget(bucket);
-            return Ok((None, look.object, None));
-        };
-        if !found.id.partition().is_root() {
-            self.engine.of(found.id).load_placement().await?;
+        for _ in 0..LOOKUPS_MAX {
+            let cached = self.buckets.get(bucket);
+            let seen = cached.as_ref().map(|view| (view.bucket.id, view.config.number));
+            let query = LookAt { bucket: bucket.to_owned(), seen, key: key.clone() };
+            let (look, prefetched) = match prefetch && !self.is_before(READ_PREFETCH).await? {
+                true => self.meta().ask(LookToRead { at: query }).await?,
+                false => (self.meta().ask(query).await?, None),
+            };
+            self.identities.directory.refresh(look.identities).await?;
+            let Some(found) = look.bucket else {
+                self.buckets.forget(bucket);
+                return Ok((None, look.object, None));
+            };
+            if !found.id.partition().is_root() {
+                self.engine.of(found.id).load_placement().await?;
+            }
+            // An answer that is older than the cached view comes from recovered metadata, and must replace that view.
+            if look.config.as_ref().is_some_and(|config| seen > Some((found.id, config.number))) {
+                self.buckets.forget(bucket);
+            }
+            let view = match (look.config, cached) {
+                (None, Some(view)) => Some(view),
+                (config, _) => self.load(found, config.unwrap_or_default()).await?,
+            };
+            if view.is_some() {
+                return Ok((view, look.object, prefetched));
+            }
         }
-        // An answer that is older than the cached view comes from recovered metadata, and must replace that view.
-        if look.config.as_ref().is_some_and(|config| seen > Some((found.id, config.number))) {
-            self.buckets.forget(bucket);
-        }
-        let view = match (look.config, cached) {
-            (None, Some(view)) => view,
-            (config, _) => self.buckets.keep(self.view(found, config.unwrap_or_default())),
-        };
-        Ok((Some(view), look.object, prefetched))
+        Err(GatewayError::new(
+            crate::ErrorKind::Busy,
+            "the bucket's restricted folders keep changing: try again",
+        ))
     }
 
-    /// The lookup for metadata members older than cluster version 4, where buckets have no settings.
-    async fn lookup_before_version_4(
-        &self,
-        bucket: &str,
-        key: Option<(Vec<u8>, Option<VersionName>)>,
-    ) -> Result<Look> {
-        let found = self.meta().ask(BucketNamed { name: bucket.to_owned() }).await?;
-        let mut object = LookedUp::NotAsked;
-        if let (Some(bucket), Some((key, _))) = (&found, key) {
-            let version = self.meta().ask(CurrentVersion { bucket: bucket.id, key }).await?;
-            let plain = |version| {
-                LookedUp::Found(Box::new(Object { version, extra: Extra::default(), latest: true }))
-            };
-            object = version.map_or(LookedUp::NoKey, plain);
+    /// Completes and caches a view. `None` if its restrictions have changed since `config` was read.
+    #[boxed]
+    async fn load(&self, bucket: Bucket, config: BucketConfig) -> Result<Option<Arc<BucketView>>> {
+        let mut view = self.view(bucket, config);
+        if view.restricted.is_some() {
+            view.restricted =
+                RestrictedFolders::load(self.meta(), view.bucket.id, view.config.number).await?;
+            if view.restricted.is_none() {
+                return Ok(None);
+            }
         }
-        Ok(Look { bucket: found, config: Some(BucketConfig::default()), identities: 0, object })
+        Ok(Some(self.buckets.keep(view)))
     }
 
     /// A number that changes when the metadata is recovered or restored from a backup, and so may have lost changes.

@@ -11,6 +11,40 @@ pub const ADMIN_LINK_POLICY: &str = "link-policy";
 /// The bucket's document with the link policy that its owner sets. It is separate, so that it can only add restrictions.
 pub const OWNER_LINK_POLICY: &str = "owner-link-policy";
 
+/// The document of a team space with its [`Sharing`].
+pub const SHARING: &str = "sharing";
+
+/// Who issues the new shares and links of a team space.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Sharing {
+    /// Each manager, in the manager's own name.
+    #[default]
+    Personal,
+    /// The managers, in the team's name.
+    Team,
+    /// The managers and the editors, in the team's name.
+    Editors,
+}
+
+impl Sharing {
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Personal => "personal",
+            Self::Team => "team",
+            Self::Editors => "editors",
+        }
+    }
+
+    pub fn parse(text: &str) -> Option<Self> {
+        [Self::Personal, Self::Team, Self::Editors].into_iter().find(|sharing| sharing.name() == text)
+    }
+
+    /// The meaning of a stored document.
+    pub fn of(text: Option<&String>) -> Self {
+        text.and_then(|text| Self::parse(text)).unwrap_or_default()
+    }
+}
+
 /// Whether `issuer` can give access to a bucket of `owner` now: it is that owner or a manager of that team space, and is
 /// enabled. The shares and links of any other issuer are suspended.
 pub fn may_issue(identities: &Identities, bucket: BucketId, owner: &str, issuer: &str) -> bool {

@@ -4,10 +4,7 @@
 use crate::identity_signals::IdentitySignals;
 use holdfast_core::ids::{BucketId, PartitionId};
 use holdfast_gateway_common::priority::spawn_shared;
-use holdfast_meta_raft_machine::{
-    ask::{JournalHeads, UsageOf},
-    changes::ChangeCursor,
-};
+use holdfast_meta_raft_machine::{ask::JournalHeads, changes::ChangeCursor};
 use holdfast_meta_raft_server::{Meta, MetaError};
 use holdfast_net_timers::next_tick;
 use std::{
@@ -148,22 +145,6 @@ impl Heads {
         followed.looks
     }
 
-    /// The numbers of the next records of spaces' journals.
-    async fn heads_of(&self, buckets: &[BucketId]) -> Result<Vec<Option<u64>>, MetaError> {
-        match self.meta.ask(JournalHeads { buckets: buckets.to_vec() }).await {
-            // A member of the version before is asked for one at a time.
-            Err(MetaError::Refused(_)) => {
-                let mut heads = Vec::new();
-                for bucket in buckets {
-                    let usage = self.meta.ask(UsageOf { bucket: *bucket }).await?;
-                    heads.push(usage.map(|usage| usage.journal_next));
-                }
-                Ok(heads)
-            }
-            heads => heads,
-        }
-    }
-
     /// Looks at the spaces that are new, or that changed since `seen`.
     async fn look_once(&self, partition: PartitionId, seen: &mut ChangeCursor) -> Result<(), MetaError> {
         let changes = self.meta.partition(partition).changed_buckets(*seen).await?;
@@ -178,7 +159,11 @@ impl Heads {
             }
         };
         for some in due.chunks(AT_ONCE) {
-            let heads = self.heads_of(some).await.inspect_err(|_| *seen = ChangeCursor::default())?;
+            let heads = self
+                .meta
+                .ask(JournalHeads { buckets: some.to_vec() })
+                .await
+                .inspect_err(|_| *seen = ChangeCursor::default())?;
             let followed = self.followed(partition);
             for (bucket, next) in some.iter().zip(heads) {
                 // Of a space that is gone, those who wait are told so when they look.

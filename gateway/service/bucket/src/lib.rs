@@ -35,6 +35,7 @@ pub mod recheck;
 pub mod remote;
 pub mod replication;
 pub mod requests;
+pub mod restricted;
 pub mod root_access;
 pub mod settings;
 pub mod versions;

@@ -270,6 +270,10 @@ pub fn may_save(auth: &AuthContext, bucket: &BucketView, rule: &Rule) -> bool {
         .is_some_and(|(request, progress)| request.all_rules && !progress.done);
     // Owners can change any bucket policy that denies them.
     let is_owner = matches!(auth.who, Who::Owner) || !(auth.is_cross_account() || auth.is_restricted());
+    // A replica has no restricted folders.
+    if auth.clearance().is_some_and(|clearance| clearance.digest() != 0) {
+        return false;
+    }
     if is_owner || !(rule.existing || joins_copy) {
         return true;
     }

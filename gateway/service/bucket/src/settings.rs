@@ -8,6 +8,7 @@ use crate::{
     lifecycle::rules::Rule,
     logging,
     minio_defaults::{MINIO_DEFAULTS, MinioDefaults},
+    restricted::RestrictedFolders,
     xml::from_xml,
 };
 use holdfast_gateway_policy::Policy;
@@ -67,6 +68,7 @@ pub struct BucketView {
     pub encryption: Option<Result<encryption::Default, ()>>,
     /// `cors` and `encryption` include them.
     pub has_minio_defaults: bool,
+    pub restricted: Option<RestrictedFolders>,
 }
 
 fn ownership(text: &str) -> Ownership {
@@ -117,6 +119,7 @@ impl BucketView {
         let by_default = encrypts.then_some(Ok(encryption::Default::System));
         Self {
             has_minio_defaults: defaults.is_some(),
+            restricted: RestrictedFolders::unknown(&config),
             account: String::new(),
             policy,
             acl: Acl::kept(document(ACL), &config.owner),

@@ -10,7 +10,7 @@ use crate::{Author, Operation, Space, activity::activity_rows::rows};
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_bucket::Result;
 pub use holdfast_meta_raft_machine::activity::EventKind;
-use holdfast_meta_raft_machine::ask::{DetailedEvents, RecentEvents};
+use holdfast_meta_raft_machine::ask::RecentEvents;
 
 /// The cluster version from which every host knows the query.
 pub(crate) const ACTIVITY_SINCE: u32 = 21;
@@ -73,9 +73,7 @@ impl Space {
             before.filter(|_| self.base.is_empty()).map(|before| before.saturating_add(OVERLAP));
         let (mut events, mut found) = (Vec::new(), Vec::new());
         for _ in 0..GROUPED_QUERIES {
-            let question =
-                DetailedEvents { bucket: self.bucket.bucket.id, base: self.base.clone(), before: position };
-            let (page, next) = self.meta().ask(question).await?;
+            let (page, next) = self.events(self.base.clone(), position).await?;
             events.extend(page);
             position = next;
             found = rows(&events);

@@ -4,7 +4,7 @@ pub(crate) mod archive;
 pub(crate) mod read;
 pub(crate) mod write;
 
-use crate::{Operation, Space, VersionRef, fail};
+use crate::{Operation, Space, VersionRef, fail, history::Past};
 use bytes::Bytes;
 use holdfast_boxed::boxed;
 use holdfast_gateway_bucket::{ErrorKind, GatewayError, Result, encryption::Encryption};
@@ -66,9 +66,7 @@ impl Space {
     async fn version_at(&self, path: &[u8], of: Option<VersionRef>) -> Result<(Version, Extra)> {
         let path = &self.to_key(path);
         self.require(Operation::Read, Some(path))?;
-        let name = &self.bucket.bucket.name;
-        let (_, newest) = self.gateway().lookup(name, Some((path.clone(), None))).await?;
-        let LookedUp::Found(newest) = newest else { return Err(no_such_file()) };
+        let LookedUp::Found(newest) = self.look_up(path).await? else { return Err(no_such_file()) };
         let Some((node, id)) = of.filter(|of| *of != (newest.version.node, newest.version.id)) else {
             // It was deleted.
             if newest.extra.marker {
@@ -85,7 +83,7 @@ impl Space {
         let found = self.meta().ask(VersionsOf { bucket: self.bucket.bucket.id, wanted }).await?;
         let found = found.into_iter().next().flatten();
         let (version, extra) = found.filter(|(_, extra)| !extra.marker).ok_or_else(no_such_file)?;
-        if self.predates_file_share(id) || self.is_hidden(path, &extra).await? {
+        if !self.history_reader().await?.may_read(path, Past::Version(id, &extra)) {
             return Err(no_such_file());
         }
         self.require_on_object(Operation::ReadVersion, path, &extra)?;

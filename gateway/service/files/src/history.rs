@@ -1,21 +1,23 @@
-//! What was replaced or deleted, and what guests see of that: what was so in a directory that is shared with them.
+//! Who may read an earlier version, a comment or a deleted file.
 //!
-//! To its owner a move into a share is a rename. To the guests it is a copy: the file comes without its past, and a directory
-//! without its trash. No move has to be looked at for that, as each version says where it ended.
+//! Each of them records the folders in which it was written, so no move has to be looked at. A file that is moved into a share,
+//! or out of a restricted folder, reaches its new readers without its past.
 
 pub(crate) mod matching;
 pub(crate) mod names;
 pub(crate) mod restore;
 pub(crate) mod rewind;
+pub(crate) mod snapshot;
 pub(crate) mod versions;
 
 use crate::{Operation, Space, StoredComment, share::file_share::parse_space_name};
-use holdfast_core::ids::NodeId;
+use holdfast_core::ids::{NodeId, VersionId};
 use holdfast_gateway_bucket::Result;
 use holdfast_meta_raft_machine::{
     ask::{DocumentsOf, VersionListing},
-    list::{ListRequest, VersionItem, VersionShown},
+    list::{ListRequest, VersionItem, VersionPage, VersionShown},
     records::{ENDED_IN, Extra, VersionName},
+    restrictions::origins,
 };
 
 /// Versions that are looked at for one page.
@@ -24,19 +26,57 @@ const PAGE: usize = 1000;
 /// In place of directories, a history that a guest has moved in from another space names that guest after this.
 pub(crate) const MOVED_BY: &str = "by:";
 
-/// The directories that are shared with a guest.
-pub(crate) struct Shared(Vec<NodeId>);
+/// Something that remembers where it was written.
+#[derive(Clone, Copy)]
+pub(crate) enum Past<'a> {
+    /// A version that is not the current one, or a delete marker.
+    Version(VersionId, &'a Extra),
+    /// A file or folder in the trash.
+    Deleted(&'a Extra),
+    Comment(&'a StoredComment),
+}
 
-impl Shared {
-    /// Whether a version that ended so is no business of the guest's.
-    pub(crate) fn hides(&self, space: &Space, key: &[u8], object: &Extra, ended_in: Option<&String>) -> bool {
-        let mut directories = ended_in.into_iter().flat_map(|numbers| numbers.split(' '));
-        let is_shared = |word: &str| match word.strip_prefix(MOVED_BY) {
-            Some(user) => user == space.caller.user,
-            None => word.parse().is_ok_and(|node| self.0.contains(&NodeId(node))),
+/// Decides what a caller may read of the past.
+pub(crate) struct HistoryReader<'a> {
+    space: &'a Space,
+    /// The folders that are shared with the caller. `None` for a caller who has the whole space.
+    shared: Option<Vec<NodeId>>,
+}
+
+impl HistoryReader<'_> {
+    /// Whether the caller may read both the place where something was written, and `key`, where it is now. Policies apply too.
+    pub(crate) fn may_read(&self, key: &[u8], past: Past<'_>) -> bool {
+        let (space, user, plain) = (self.space, &self.space.caller.user, Extra::default());
+        let (object, folders) = match past {
+            Past::Comment(comment) if comment.author == *user || comment.mentions.contains(user) => {
+                return true;
+            }
+            Past::Comment(comment) => (&plain, comment.folders.as_str()),
+            Past::Version(_, extra) | Past::Deleted(extra) => {
+                (extra, extra.documents.get(ENDED_IN).map_or("", String::as_str))
+            }
         };
-        !directories.any(is_shared)
-            && !Operation::ReadVersion.is_allowed(&space.auth, Some(key), Some(object), false)
+        if space
+            .auth
+            .clearance()
+            .is_some_and(|clearance| clearance.closes(key) || clearance.closes_any(origins(folders)))
+        {
+            return false;
+        }
+        if let Some((share, (_, number))) = space.file.as_ref().zip(parse_space_name(&space.name)) {
+            return match past {
+                Past::Version(id, _) => id >= share.since,
+                Past::Deleted(_) => false,
+                Past::Comment(comment) => comment.file_shares.contains(&number),
+            };
+        }
+        let Some(shared) = &self.shared else { return true };
+        let is_shared = |word: &str| match word.strip_prefix(MOVED_BY) {
+            Some(mover) => mover == user,
+            None => word.parse().is_ok_and(|node| shared.contains(&NodeId(node))),
+        };
+        folders.split(' ').any(is_shared)
+            || Operation::ReadVersion.is_allowed(&space.auth, Some(key), Some(object), false)
     }
 }
 
@@ -54,10 +94,9 @@ impl Space {
         around.min().cloned().unwrap_or_default()
     }
 
-    /// `None` for whoever sees all.
-    pub(crate) async fn shared_in(&self) -> Result<Option<Shared>> {
+    pub(crate) async fn history_reader(&self) -> Result<HistoryReader<'_>> {
         if !self.is_guest() {
-            return Ok(None);
+            return Ok(HistoryReader { space: self, shared: None });
         }
         let mut nodes = Vec::new();
         for share in &self.shares {
@@ -65,32 +104,22 @@ impl Space {
                 nodes.extend(self.directory_at(&share.path).await?);
             }
         }
-        Ok(Some(Shared(nodes)))
+        Ok(HistoryReader { space: self, shared: Some(nodes) })
     }
 
-    /// Whether a version of a key, which is not the file now, is kept from the caller.
-    pub(crate) async fn is_hidden(&self, key: &[u8], version: &Extra) -> Result<bool> {
-        let shared = self.shared_in().await?;
-        Ok(shared.is_some_and(|shared| shared.hides(self, key, version, version.documents.get(ENDED_IN))))
-    }
-
-    /// Removes the comments that were written outside a guest's share, unless they are by or mention that guest.
+    /// Removes the comments on the file at `key` that the caller may not read.
     ///
     /// # Errors
     /// If the metadata service does not answer.
     pub async fn hide_comments(&self, key: &[u8], all: &mut Vec<(String, StoredComment)>) -> Result<()> {
-        let (shared, user, object) = (self.shared_in().await?, &self.caller.user, Extra::default());
-        let is_hidden = |it: &StoredComment| match parse_space_name(&self.name) {
-            Some((_, number)) => !it.file_shares.contains(&number),
-            None => shared.as_ref().is_some_and(|own| own.hides(self, key, &object, Some(&it.folders))),
-        };
-        all.retain(|(_, it)| it.author == *user || it.mentions.contains(user) || !is_hidden(it));
+        let reader = self.history_reader().await?;
+        all.retain(|(_, comment)| reader.may_read(key, Past::Comment(comment)));
         Ok(())
     }
 
     /// Whether a key has more versions than the caller has `seen`.
     pub(crate) async fn has_hidden(&self, key: &[u8], seen: usize) -> Result<bool> {
-        if !self.is_guest() {
+        if !self.is_guest() && self.auth.clearance().is_none() {
             return Ok(false);
         }
         let (all, _) = self.history(key, Vec::new(), None).await?;
@@ -104,14 +133,12 @@ impl Space {
         after: Vec<u8>,
         marker: Option<VersionName>,
     ) -> Result<(Vec<VersionShown>, bool)> {
+        Ok(versions_in(self.meta().ask(self.version_query(prefix, after, marker)).await?))
+    }
+
+    fn version_query(&self, prefix: &[u8], after: Vec<u8>, marker: Option<VersionName>) -> VersionListing {
         let wanted = ListRequest { prefix: prefix.to_vec(), after, max: PAGE, ..ListRequest::default() };
-        let question = VersionListing { bucket: self.bucket.bucket.id, wanted, after: marker };
-        let page = self.meta().ask(question).await?;
-        let versions = page.items.into_iter().filter_map(|item| match item {
-            VersionItem::Version(shown) => Some(shown),
-            VersionItem::CommonPrefix(_) => None,
-        });
-        Ok((versions.collect(), page.truncated))
+        VersionListing { bucket: self.bucket.bucket.id, wanted, after: marker }
     }
 
     /// The same without what is kept from the caller. No page but the last is empty: where the next begins is told to the caller.
@@ -121,28 +148,30 @@ impl Space {
         mut after: Vec<u8>,
         mut marker: Option<VersionName>,
     ) -> Result<(Vec<VersionShown>, bool)> {
-        if let Some(share) = &self.file {
-            let (mut page, more) = self.history(prefix, after, marker).await?;
-            let is_seen = |shown: &VersionShown| {
-                shown.key == share.path && (shown.latest || !self.predates_file_share(shown.id))
-            };
-            let more = more && page.last().is_some_and(is_seen);
-            page.retain(is_seen);
-            return Ok((page, more));
-        }
-        let Some(shared) = self.shared_in().await? else {
-            return self.history(prefix, after, marker).await;
-        };
+        let reader = self.history_reader().await?;
         loop {
-            let (page, more) = self.history(prefix, after, marker).await?;
+            // The query itself leaves out what restrictions hide.
+            let (mut page, mut more) =
+                versions_in(self.ask(self.version_query(prefix, after, marker)).await?);
+            if let Some(share) = &self.file {
+                more &= page.last().is_some_and(|last| last.key == share.path);
+                page.retain(|shown| shown.key == share.path);
+            } else if reader.shared.is_none() {
+                return Ok((page, more));
+            }
             let next = page.last().filter(|_| more).map(|last| (last.key.clone(), Some(last.name)));
             let wanted = page.iter().map(|shown| (shown.key.clone(), Some(shown.name))).collect();
             let question = DocumentsOf { bucket: self.bucket.bucket.id, wanted, name: ENDED_IN.to_owned() };
             let ends = self.meta().ask(question).await?;
             let is_seen = |(shown, ended_in): &(VersionShown, Option<String>)| {
-                let object =
-                    Extra { owner: shown.owner.clone(), tags: shown.tags.clone(), ..Extra::default() };
-                shown.latest && !shown.marker || !shared.hides(self, &shown.key, &object, ended_in.as_ref())
+                let documents = ended_in.iter().map(|text| (ENDED_IN.to_owned(), text.clone())).collect();
+                let extra = Extra {
+                    owner: shown.owner.clone(),
+                    tags: shown.tags.clone(),
+                    documents,
+                    ..Extra::default()
+                };
+                shown.latest && !shown.marker || reader.may_read(&shown.key, Past::Version(shown.id, &extra))
             };
             let seen: Vec<_> = page.into_iter().zip(ends).filter(is_seen).map(|(shown, _)| shown).collect();
             match next.filter(|_| seen.is_empty()) {
@@ -151,4 +180,12 @@ impl Space {
             }
         }
     }
+}
+
+fn versions_in(page: VersionPage) -> (Vec<VersionShown>, bool) {
+    let versions = page.items.into_iter().filter_map(|item| match item {
+        VersionItem::Version(shown) => Some(shown),
+        VersionItem::CommonPrefix(_) => None,
+    });
+    (versions.collect(), page.truncated)
 }

@@ -11,6 +11,7 @@ mod content;
 mod history;
 mod link;
 mod operation;
+mod restriction;
 mod search;
 mod share;
 mod space;
@@ -30,6 +31,7 @@ pub use history::matching::{LocalFile, VersionMatch};
 pub use history::names::NameRestore;
 pub use history::restore::RestoreReport;
 pub use history::rewind::{Failure, Foreseen, Rewinder, Timeline};
+pub use history::snapshot::{Snapshot, SnapshotItem};
 pub use history::versions::VersionInfo;
 pub use holdfast_gateway_accounts::{
     AccessKeyInfo, Accounts, Callback, Caller, Credential, CredentialKind, LoginError, PairedDevice,
@@ -39,6 +41,7 @@ pub use holdfast_gateway_bucket::kinds::{DISPLAY_NAME, parse_display_name};
 pub use holdfast_gateway_bucket::{
     ErrorKind, GatewayError, LinkLimit, Result, author::Author, checksum::Checksum, properties::Properties,
 };
+pub use holdfast_gateway_bucket::{grants::Sharing, restricted::FolderAccess};
 pub use holdfast_gateway_identity::administrators::AdminRole;
 pub use holdfast_gateway_identity::iam_admin::{IamEntry, IamKind};
 pub use holdfast_gateway_identity::link_policy::{LinkPolicy, LinkPolicyChange};
@@ -52,6 +55,7 @@ pub use link::link_use::LinkUse;
 pub use link::link_visit::LinkVisit;
 pub use link::{CreatedLink, LinkInfo, LinkKind, NewLink, stored_links};
 pub use operation::Operation;
+pub use restriction::{RestrictedFolder, readers::AccessChange};
 pub use search::search_roots::SearchRoot;
 pub use search::{Candidate, SearchResults};
 pub use share::collaboration::{COMMENT_PREFIX, COMMENTS_MAX, ReceivedShare, StoredComment, VisibleShare};

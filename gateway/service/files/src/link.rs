@@ -91,7 +91,7 @@ pub struct LinkInfo {
     pub downloads: Option<u64>,
     pub has_password: bool,
     pub creator: String,
-    /// False if the link policy has ended the link, or its creator can no longer share the space.
+    /// False if the link policy has ended the link, its creator can no longer share the space, or it would serve a restricted folder.
     pub active: bool,
     /// Only its creator's leaving has stopped the link.
     pub adoptable: bool,
@@ -142,7 +142,7 @@ impl Space {
     }
 
     async fn store_link(&self, new: NewLink) -> Result<CreatedLink> {
-        self.require_owner()?;
+        self.require_sharer()?;
         let NewLink { path, kind, password, until_ms, downloads, settings } = new;
         check_link_limits(kind, until_ms, downloads)?;
         let settings = settings.checked(kind)?;
@@ -155,6 +155,14 @@ impl Space {
             LinkKind::Upload => self.upload_link_key(&path).await?,
         };
         self.require(if kind == LinkKind::Upload { Operation::Write } else { Operation::Read }, Some(&key))?;
+        self.require_grantable(&key)?;
+        // The key may be that of a folder without its slash.
+        if kind == LinkKind::Download && self.bucket.is_restricted(&[key.as_slice(), b"/"].concat()) {
+            return fail(
+                ErrorKind::Invalid,
+                "public links do not work in a restricted folder: share with a person on its list, or copy the file out",
+            );
+        }
         if key.len() > KEY_BYTES_MAX {
             return fail(
                 ErrorKind::Malformed,
@@ -167,7 +175,7 @@ impl Space {
             None => None,
         };
         let secret: [u8; 16] = rand::random();
-        let (id, bucket, creator) = (link_id(&secret), self.bucket.bucket.id, self.caller.user.clone());
+        let (id, bucket, creator) = (link_id(&secret), self.bucket.bucket.id, self.issuer());
         add_detail("link", name_of(&id));
         let link = Link { path: key, creator, created_ms, password, until_ms, downloads };
         let create = |link: Link| {
@@ -226,16 +234,19 @@ impl Space {
     }
 
     pub(crate) async fn listed_links(&self) -> Result<Vec<([u8; 32], Link, LinkInfo)>> {
-        self.require_owner()?;
+        self.require_sharer()?;
         let links = self.stored_links().await?;
         let identities = self.gateway().identities.directory.now();
         let policy = link_policy(&identities, &self.bucket);
         let is_listed = |link: &Link| {
-            link.path.starts_with(&self.base) && policy.expiry_ms(link).is_none_or(|until| unix_ms() < until)
+            link.path.starts_with(&self.base)
+                && self.manages_grant(&link.path, Some(&link.creator))
+                && policy.expiry_ms(link).is_none_or(|until| unix_ms() < until)
         };
         let info = |kind: LinkKind, id: [u8; 32], link: Link| LinkInfo {
             name: name_of(&id),
-            active: link_is_active(&identities, &self.bucket, &link, unix_ms()),
+            active: link_is_active(&identities, &self.bucket, &link, unix_ms())
+                && (kind == LinkKind::Upload || !self.bucket.is_restricted(&link.path)),
             adoptable: policy.allows(&link)
                 && !holdfast_meta_raft_machine::trash::is_suspended(&link.path)
                 && !may_issue(&identities, self.bucket.bucket.id, &self.bucket.config.owner, &link.creator),
@@ -261,30 +272,33 @@ impl Space {
     }
 
     async fn delete_link(&self, name: &str) -> Result<()> {
-        self.require_owner()?;
-        let links = self.stored_links().await?;
+        self.require_sharer()?;
+        let mut links = self.stored_links().await?;
+        links.retain(|(_, _, link)| self.manages_grant(&link.path, Some(&link.creator)));
         let Some((_, id, _)) = links.into_iter().find(|(_, id, _)| name_of(id) == name) else {
             return fail(ErrorKind::NotFound, "this space has no link with that ID");
         };
         self.end_link(id).await
     }
 
-    /// Makes the caller the creator of a link whose creator can no longer share the space. Its URL stays the same.
+    /// Makes the caller, or the team, the creator of a link whose creator can no longer share the space. A manager can also
+    /// give a link of the manager's own to the team. Its URL stays the same.
     ///
     /// # Errors
     /// If the caller is not the owner, or the link is not suspended for that reason.
     #[holdfast_boxed::boxed]
     pub async fn adopt_link(&self, name: &str) -> Result<()> {
         let work = async {
+            self.require_owner()?;
             let Some((id, link, info)) =
                 self.listed_links().await?.into_iter().find(|(_, _, info)| info.name == name)
             else {
                 return fail(ErrorKind::NotFound, "this space has no link with that ID");
             };
-            if link.creator == self.caller.user {
+            if link.creator == self.issuer() {
                 return Ok(());
             }
-            if !info.adoptable {
+            if !info.adoptable && link.creator != self.caller.user {
                 return fail(
                     ErrorKind::Invalid,
                     "only a link whose creator has left can be adopted: create a link of your own",
@@ -296,7 +310,7 @@ impl Space {
             )?;
             self.files.require_cluster_version(TEAMS).await?;
             add_detail("from", &link.creator);
-            let change = ShareChange::AdoptLink { id, creator: self.caller.user.clone() };
+            let change = ShareChange::AdoptLink { id, creator: self.issuer() };
             self.change_link(Command::ChangeShares { bucket: self.bucket.bucket.id, change }).await
         };
         // Anything else may be a URL, which is a secret.

@@ -75,6 +75,8 @@ impl Space {
             self.file.as_ref().map_or_else(|| key.starts_with(&self.base), |share| share.path == key);
         if candidate.bucket != self.bucket.bucket.id
             || !is_inside
+            // The key can be newer than the space's restrictions.
+            || self.auth.clearance().is_some_and(|clearance| clearance.closes_any(candidate.ancestors.iter().flatten().copied()))
             || !self.is_allowed_on_object(Operation::Read, Some(key), object)
         {
             return None;
@@ -131,7 +133,7 @@ impl Space {
             });
         }
         let query = NamesMatching { bucket, base: root.key.clone(), after, words, limit: RESULTS as u32 };
-        let page = self.meta().ask(query).await?;
+        let page = self.ask(query).await?;
         let wanted: Vec<_> = (page.matches.iter())
             .filter_map(|(_, named)| Some((named.node, named.file.as_ref()?.version)))
             .collect();
@@ -181,8 +183,7 @@ impl Space {
         loop {
             let (bucket, base, limit) =
                 (self.bucket.bucket.id, self.base.clone(), (RESULTS - found.len()) as u32);
-            let page =
-                self.meta().ask(NamesMatching { bucket, base, after, words: words.clone(), limit }).await?;
+            let page = self.ask(NamesMatching { bucket, base, after, words: words.clone(), limit }).await?;
             let result = |(key, named)| (self.to_path(key), entry(named, None, &BTreeMap::new()));
             found.extend(page.matches.into_iter().map(result));
             let time_limit = if found.is_empty() { EMPTY_PAGE_AFTER } else { PAGE_AFTER };

@@ -6,6 +6,7 @@ pub(crate) mod invitation;
 pub(crate) mod issuer;
 pub(crate) mod share_listing;
 pub(crate) mod share_notice;
+pub(crate) mod sharers;
 pub(crate) mod sharing_counts;
 
 use crate::{
@@ -74,7 +75,9 @@ pub struct ShareInfo {
     /// Its folder is in the trash. The share returns with the folder, and its path has a label until then.
     pub in_trash: bool,
     /// The recipient is disabled or has left, and cannot use it.
-    pub is_unused: bool,
+    pub recipient_disabled: bool,
+    /// A restricted folder does not list the recipient, who therefore cannot use it.
+    pub is_restricted: bool,
 }
 
 impl ShareInfo {
@@ -162,6 +165,8 @@ impl Space {
             return Err(not_found(path));
         }
         let key = if is_file { self.checked_key(path)? } else { self.share_key(path, user)? };
+        self.require_manageable(&key, user).await?;
+        self.require_listed(&key, user)?;
         if !writes {
             self.check_no_editor_above(&key, user).await?;
         }
@@ -181,7 +186,7 @@ impl Space {
     }
 
     fn check_grant(&self, user: &str, role: Role) -> Result<()> {
-        self.require_owner()?;
+        self.require_sharer()?;
         if role == Role::Owner {
             return fail(ErrorKind::Invalid, "the role must be viewer or editor");
         }
@@ -209,8 +214,7 @@ impl Space {
         let has_issuers = !self.gateway().is_before(SHARE_ISSUERS).await?;
         Ok(match writes {
             Some(writes) if has_issuers => {
-                let change =
-                    ShareChange::Issue { path, guest: user, writes, issuer: self.caller.user.clone() };
+                let change = ShareChange::Issue { path, guest: user, writes, issuer: self.issuer() };
                 Command::ChangeShares { bucket, change }
             }
             _ if path.is_empty() || path.ends_with(b"/") => Command::Share { bucket, path, user, writes },
@@ -218,19 +222,19 @@ impl Space {
         })
     }
 
-    /// Makes the caller the issuer of a share, which ends its suspension.
+    /// Makes the caller, or the team, the issuer of a share, which ends its suspension.
     ///
     /// # Errors
     /// If the caller is neither the owner nor a manager, or there is no such share.
     pub async fn adopt_share(&self, path: &[u8], user: &str) -> Result<()> {
         let work = async {
+            self.require_owner()?;
             self.check_grant(user, Role::Viewer)?;
             self.files.require_cluster_version(SHARE_ISSUERS).await?;
             // A file and a directory can have the same name.
             let mut is_found = false;
             for path in [self.share_key(path, user)?, self.to_key(path)] {
-                let change =
-                    ShareChange::Adopt { path, guest: user.to_owned(), issuer: self.caller.user.clone() };
+                let change = ShareChange::Adopt { path, guest: user.to_owned(), issuer: self.issuer() };
                 match self
                     .gateway()
                     .engine
@@ -318,8 +322,9 @@ impl Space {
             return self.decline_share(path).await;
         }
         let work = async {
-            self.require_owner()?;
+            self.require_sharer()?;
             let (directory, file) = (self.share_key(path, user)?, self.to_key(path));
+            self.require_manageable(&directory, user).await?;
             let files = self.files.file_shares(Some(self.bucket.bucket.id), Some(user)).await?;
             if !files.iter().any(|(_, _, share)| share.path == file) {
                 return self.set_share(directory, user, None).await;
@@ -337,7 +342,7 @@ impl Space {
     /// # Errors
     /// If the caller is not the owner.
     pub async fn list_shares(&self) -> Result<Vec<ShareInfo>> {
-        self.require_owner()?;
+        self.require_sharer()?;
         let found = self.files.folder_shares(Some(self.bucket.bucket.id), None).await?;
         let all = found
             .into_iter()
@@ -346,12 +351,15 @@ impl Space {
         let files = files.map(|(_, _, file)| {
             (file.user, Share { path: file.path, writes: file.writes, issuer: file.issuer, granted_ms: 0 })
         });
-        let inside = all.chain(files).filter(|(_, share)| share.path.starts_with(&self.base));
+        let inside = all.chain(files).filter(|(_, share)| {
+            share.path.starts_with(&self.base) && self.manages_grant(&share.path, share.issuer.as_deref())
+        });
         let (identities, owner) =
             (self.gateway().identities.directory.now(), self.bucket.config.owner.as_str());
         let info = |(user, share): (String, Share)| ShareInfo {
             issuer: identities.shown_login(shown(share.issuer.as_deref().unwrap_or(owner))),
-            is_unused: !identities.is_enabled(&user),
+            recipient_disabled: !identities.is_enabled(&user),
+            is_restricted: self.require_listed(&share.path, &user).is_err(),
             suspended: is_suspended(&share.path)
                 || !is_active(&identities, self.bucket.bucket.id, owner, share.issuer.as_deref()),
             in_trash: is_suspended(&share.path),

@@ -1,7 +1,7 @@
 //! A caller's handle on a space, and the permission checks that all operations use.
 
 use crate::{
-    Author, Caller, Files, Operation, fail,
+    Author, Caller, Files, FolderAccess, Operation, fail,
     link::link_visit::LinkAccess,
     share::{
         file_share::{self, NO_DIRECTORY, file_name},
@@ -16,6 +16,7 @@ use holdfast_core::{
 };
 use holdfast_gateway_bucket::{
     Action, AuthContext, BucketView, ErrorKind, Gateway, GatewayError, Result, recheck::Recheck,
+    restricted::Clearance,
 };
 use holdfast_gateway_common::{clock::unix_ms, facts::set_once, meter::Meter};
 use holdfast_gateway_identity::teams::{self, TeamRole};
@@ -33,6 +34,8 @@ const NOT_ALLOWED: &str =
     "you do not have permission to do that here: ask the owner of the space for the editor role";
 const DENIED_BY_POLICY: &str = "your share covers this, but a policy denies it to you or to the person who shared it: \
      ask the owner of the space or an administrator";
+const CLOSED: &str = "this folder is restricted: ask a manager of the space for access";
+const VIEWER_HERE: &str = "this folder is restricted, and you may only view it: ask a manager of the space";
 const NOT_ALLOWED_IN_TEAM: &str =
     "you do not have permission to do that in this team space: ask an administrator";
 
@@ -79,7 +82,11 @@ impl Files {
     /// `NotFound` if the space does not exist or the caller may not list it; the two cases look the same.
     #[boxed]
     pub async fn open(&self, caller: &Caller, name: &str) -> Result<Space> {
-        self.open_if(caller, name, |space| space.is_allowed(Operation::List, None)).await
+        let is_visible = |space: &Space| {
+            let root = space.file.as_ref().map_or(&space.base, |share| &share.path);
+            space.is_allowed(Operation::List, None) && !space.auth.is_closed(root)
+        };
+        self.open_if(caller, name, is_visible).await
     }
 
     pub(crate) async fn open_if(
@@ -297,7 +304,9 @@ impl Space {
     }
 
     pub(crate) async fn directory_at(&self, key: &[u8]) -> Result<Option<NodeId>> {
-        self.files.directory_node(self.bucket.bucket.id, key).await
+        let query =
+            NamesAfter { bucket: self.bucket.bucket.id, base: key.to_vec(), after: Vec::new(), limit: 1 };
+        Ok(self.ask(query).await?.base)
     }
 
     /// The bucket's key for a path in the space.
@@ -393,15 +402,23 @@ impl Space {
             return file_share::covers(share, action, place) && counts(&share.issuer);
         }
         let place = place.unwrap_or(&self.base);
+        let is_editor_here = || self.auth.folder_access(place) == Some(FolderAccess::Editor);
         self.shares.iter().any(|share| {
             place.starts_with(&share.path)
-                && (action.reads_files() || action.writes_files() && share.writes)
+                && (action.reads_files() || action.writes_files() && (share.writes || is_editor_here()))
                 && counts(&share.issuer)
         })
     }
 
     /// [`deny`](Self::deny) for one operation. If the caller's role already includes it, another role would not help.
     fn deny_on(&self, operation: Operation, key: Option<&[u8]>) -> Result<()> {
+        match key.and_then(|key| self.auth.folder_access(key)) {
+            Some(FolderAccess::Closed) => return fail(ErrorKind::Denied, CLOSED),
+            Some(FolderAccess::Viewer) if !operation.actions().0.reads_files() => {
+                return fail(ErrorKind::Denied, VIEWER_HERE);
+            }
+            Some(FolderAccess::Viewer | FolderAccess::Editor) | None => {}
+        }
         if self.is_covered(operation, key, |_| true) {
             return fail(ErrorKind::Denied, DENIED_BY_POLICY);
         }
@@ -446,6 +463,7 @@ impl Space {
 
     /// Moving or removing a directory changes its parent, so a share of the directory alone is not enough.
     pub(crate) fn require_detach(&self, key: &[u8]) -> Result<()> {
+        self.require_restricted_detach(key)?;
         let (operation, name) = (Operation::Delete, key.strip_suffix(b"/").unwrap_or(key));
         let shared = self.is_shared(operation, Some(name), Some(key), None);
         if operation.is_allowed(&self.auth, Some(key), None, shared) {
@@ -458,12 +476,18 @@ impl Space {
     }
 
     /// # Errors
-    /// `Denied` unless the caller may write somewhere in the space. A directory in it can have a share of its own.
+    /// `Denied` unless the caller may write somewhere in the space. A directory in it can have a share or a list of its own.
     pub fn require_write_access(&self) -> Result<()> {
         let inside = self.shares.iter().map(|share| &share.path).filter(|key| key.starts_with(&self.base));
-        let is_writable =
-            |key: &Vec<u8>| self.is_allowed(Operation::Write, Some(&[key.as_slice(), b"*"].concat()));
-        if inside.chain([&self.base]).any(is_writable) {
+        let is_writable = |key: &[u8]| self.is_allowed(Operation::Write, Some(&[key, b"*"].concat()));
+        let is_writable_below = |clearance: Clearance<'_>| {
+            let mut restricted = clearance.folders.below(&self.base);
+            restricted
+                .any(|(key, record)| clearance.role_in(record) == FolderAccess::Editor && is_writable(key))
+        };
+        if inside.chain([&self.base]).any(|key| is_writable(key))
+            || self.auth.clearance().is_some_and(is_writable_below)
+        {
             Ok(())
         } else {
             self.deny_on(Operation::Write, None)

@@ -31,6 +31,8 @@ pub enum Reason {
     Share,
     /// A folder above it is shared. The path is absent if that folder is outside the caller's space.
     FolderShare(Option<Vec<u8>>),
+    /// The list of the item's restricted folder, which replaces the team's roles and the shares.
+    Restriction,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -95,7 +97,7 @@ fn child_name(folder: &[u8], key: &[u8]) -> Option<Vec<u8>> {
 
 /// The keys of the active links in the caller's bucket, or `None` for a guest.
 async fn link_keys(files: &Files, caller: &Caller, space: &Space) -> Result<Option<Vec<Vec<u8>>>> {
-    if !space.is_owned_by_caller() {
+    if !space.may_share() {
         return Ok(None);
     }
     let links = files.open(caller, &space.bucket().bucket.name).await?.list_links().await?;
@@ -140,8 +142,25 @@ pub async fn access(files: &Files, caller: &Caller, space: &Space, path: &[u8]) 
         guest: None,
     };
     let mut grants: Vec<Grant> = holders.into_iter().map(holder).collect();
+    let restriction = space.restrictions_around(&key).pop();
+    if let Some(restriction) = restriction {
+        grants.retain(|grant| grant.role == Role::Owner);
+        let is_told = |member: &&String| {
+            !space.auth().is_closed(&key) && (!space.auth().is_guest() || own.contains(member))
+        };
+        let listed = Vec::from_iter(restriction.members.keys().filter(is_told).cloned());
+        let with_access = space.with_access(&key, listed.clone()).await?;
+        grants.extend(listed.into_iter().map(|member| Grant {
+            who: Named::new(&identities, &member),
+            role: if restriction.members.get(&member) == Some(&true) { Role::Editor } else { Role::Viewer },
+            reason: Reason::Restriction,
+            suspended: !with_access.contains(&member),
+            includes_caller: own.contains(&member),
+            guest: identities.user(&member).and_then(|known| known.user.guest.clone()),
+        }));
+    }
     for share in space.visible_shares().await? {
-        if leads_to(&share.key, &key) {
+        if restriction.is_none() && leads_to(&share.key, &key) {
             let above = share.key.strip_prefix(root.as_slice()).map(<[u8]>::to_vec);
             grants.push(Grant {
                 who: Named::new(&identities, &share.subject),
@@ -153,10 +172,13 @@ pub async fn access(files: &Files, caller: &Caller, space: &Space, path: &[u8]) 
             });
         }
     }
-    grants[1..].sort_by_key(|grant| (!grant.includes_caller, grant.reason != Reason::Share));
+    let others = grants.len().min(1);
+    grants[others..].sort_by_key(|grant| (!grant.includes_caller, grant.reason != Reason::Share));
     let has_more = grants.len() > GRANTS_MAX;
     grants.truncate(GRANTS_MAX);
-    let links = link_keys(files, caller, space).await?;
+    let mut links = link_keys(files, caller, space).await?;
+    // Only an upload link of a restricted folder itself leads into it.
+    links.iter_mut().for_each(|links| links.retain(|link| restriction.is_none() || *link == key));
     let above = links.iter().flatten().filter(|link| **link != key && leads_to(link, &key));
     let linked_folders =
         above.filter_map(|link| link.strip_prefix(root.as_slice())).map(<[u8]>::to_vec).collect();

@@ -24,8 +24,8 @@ use holdfast_meta_raft_machine::{
     query,
     records::{
         ANOTHER_FILE, AUTHOR, CONTENT, CUSTOM_PROPERTIES, Content, ENCRYPTION, ENDED_IN, Extra, FILE,
-        FILE_SINCE, IMPORT, IMPORTED, Import, PLAIN_CHUNK, RESTORES, Retention, STORAGE_CLASS, Version,
-        VersionName, Versioning,
+        FILE_SINCE, IMPORT, IMPORTED, INTERIM, Import, PLAIN_CHUNK, RESTORES, Retention, STORAGE_CLASS,
+        Version, VersionName, Versioning,
     },
 };
 use std::sync::Arc;
@@ -313,6 +313,9 @@ impl Copier {
             // The guests of the destination get no version that was hidden from them.
             let ended_in = object.extra.documents.get(ENDED_IN).cloned().unwrap_or_default();
             extra.documents.insert(ENDED_IN.to_owned(), ended_in);
+            if !self.gateway.is_before(PRIVATE_HISTORY).await? {
+                extra.documents.insert(INTERIM.to_owned(), String::new());
+            }
         }
         if let Some(present) = over
             && !self.gateway.is_before(PRIVATE_HISTORY).await?

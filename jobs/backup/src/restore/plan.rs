@@ -1,6 +1,6 @@
 //! Chooses where a restore puts its files, and starts it.
 
-use super::{Opened, RestoreJob, browser::as_folder, job};
+use super::{Opened, RestoreJob, browser::as_folder, job, restricted};
 use crate::{BackupError, show_time};
 use holdfast_boxed::boxed;
 use holdfast_core::ids::{BucketId, NodeId};
@@ -383,6 +383,8 @@ pub async fn start(meta: &Meta, opened: &Opened, new: NewRestore) -> Result<Rest
         );
     }
     check_suspended(meta, opened, &job, source.id, id).await?;
+    let exists = live_bucket(meta, &job.bucket).await?.is_some_and(|(live, _)| live == source.id);
+    restricted::restrict(meta, opened, &mut job, (source.id, exists), id).await?;
     job.to_bucket_id = format!("{:x}", id.0);
     job.notes.extend(warnings(&then, &now));
     job::add(meta, job).await

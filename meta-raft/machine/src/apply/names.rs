@@ -109,9 +109,14 @@ impl<V: View + ?Sized> Tx<'_, V> {
                 if !path.ends_with(b"/") || self.is_taken(bucket, &path)? || self.is_barred(bucket, &path)? {
                     return Err(overtaken.into());
                 }
-                // What was deleted here was in another directory.
-                self.clear_name(bucket, &path, looks)?;
-                let node = self.next_node();
+                let node = match self.continue_restricted(bucket, &path)? {
+                    Some(node) => node,
+                    None => {
+                        // What was deleted here was in another directory.
+                        self.clear_name(bucket, &path, looks)?;
+                        self.next_node()
+                    }
+                };
                 let entry = DirEntry::Kept { node, children: 0 };
                 let parent = self.attach(bucket, Tree::Live, &path, &entry)?;
                 self.journal_rename(bucket, Change::Make, (node, VersionId(0)), parent, (None, &path))?;
@@ -352,6 +357,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
                 Some(current.version)
             }
             DirEntry::Directory { .. } | DirEntry::Kept { .. } | DirEntry::Touched { .. } => {
+                self.move_restrictions(bucket, Tree::Live, from, to)?;
                 self.move_hidden(bucket, from, to, looks)?;
                 self.move_readers(bucket, from, Some(to))?;
                 let tells_others = self.header.cluster_version >= cluster_version::DIRECTORY_RENAME_EVENTS;
@@ -392,6 +398,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         }
         self.detach(bucket, Tree::Hidden, from, &name)?;
         self.attach(bucket, Tree::Hidden, to, &entry)?;
+        self.move_restrictions(bucket, Tree::Hidden, from, to)?;
         if !matches!(entry, DirEntry::Kept { children: 0, .. }) {
             let hidden = (entry.node(), VersionId(0));
             self.journal_rename(bucket, Change::GiveWay, hidden, NodeId::ROOT, (Some(from), to))?;
@@ -416,7 +423,8 @@ impl<V: View + ?Sized> Tx<'_, V> {
             }
         }
         self.detach(bucket, Tree::Hidden, from, &name)?;
-        self.attach(bucket, Tree::Hidden, to, &entry).map(drop)
+        self.attach(bucket, Tree::Hidden, to, &entry)?;
+        self.move_restrictions(bucket, Tree::Hidden, from, to)
     }
 
     /// Whether no key in a directory would be too long if its path had `length` bytes. Of very large ones only a part is
@@ -551,6 +559,9 @@ impl<V: View + ?Sized> Tx<'_, V> {
         }
         self.detach(bucket, Tree::Hidden, path, &name)?;
         self.attach(bucket, Tree::Hidden, &aside, &entry)?;
+        if entry.is_directory() {
+            self.move_restrictions(bucket, Tree::Hidden, path, &aside)?;
+        }
         // An empty folder has no files that a restore to an earlier time must find.
         let is_empty = matches!(entry, DirEntry::Kept { children: 0, .. });
         if self.header.cluster_version >= cluster_version::RENAME_HISTORY && !is_empty {

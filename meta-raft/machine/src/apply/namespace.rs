@@ -75,6 +75,11 @@ impl<V: View + ?Sized> Tx<'_, V> {
         self.forget_shares(bucket.id)?;
         self.forget_links(bucket.id)?;
         self.forget_trash(bucket.id)?;
+        // The protection period can bring the folders back.
+        match self.undo_log(bucket.id).state()? {
+            Some(_) => self.check_restrictions_later(bucket.id, b""),
+            None => self.forget_restrictions(bucket.id)?,
+        }
         for (key, _) in scan_prefix(&self.kv, &keys::cursors_of(bucket.id), usize::MAX)? {
             self.kv.delete(key);
         }

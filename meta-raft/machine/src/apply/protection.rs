@@ -83,7 +83,9 @@ impl<V: View + ?Sized> Tx<'_, V> {
             (state.since, state.floor, state.last_wall_ms) = (self.stamp(), state.next, self.wall_ms);
         }
         if period != known.period {
-            state.due_ms = Some(0);
+            // A hold that is released by mistake can be set again within one period.
+            let pause_ms = if known.period == Period::HOLD { period.millis() } else { 0 };
+            state.due_ms = Some(if pause_ms > 0 { self.expiry_ms + pause_ms } else { 0 });
         }
         self.save_protection(bucket, &known, state)
     }
@@ -235,6 +237,9 @@ impl<V: View + ?Sized> Tx<'_, V> {
             indexed.into_iter().for_each(|(key, _)| self.kv.delete(key));
         }
         self.save_protection(bucket, &known, state)?;
+        if has_ended && known.deleted.is_some() {
+            self.forget_restrictions(bucket)?;
+        }
         if has_ended {
             self.kv.delete(Section::State.key(&[bucket.0]));
         }

@@ -24,6 +24,9 @@ impl<V: View + ?Sized> Tx<'_, V> {
             }
             ShareChange::Remove { path, guest } => (path, guest, None, None),
             ShareChange::AdoptLink { id, creator } => return self.adopt_link(bucket, &id, creator),
+            ShareChange::Restrict { path, node, members } => {
+                return self.restrict(bucket, path, node, members);
+            }
             ShareChange::HandOver { owner, issuer } => return self.hand_shares_over(bucket, &owner, &issuer),
         };
         if path.is_empty() || path.ends_with(b"/") {

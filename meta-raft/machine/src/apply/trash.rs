@@ -117,6 +117,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
     /// Puts the folder that `live` led to into the trash, and suspends its shares and links. They end if the bucket has
     /// no trash, or the command names no actor.
     pub(super) fn trash_folder(&mut self, bucket: BucketId, path: &[u8], live: &Walk) -> Step<()> {
+        self.trash_restriction(bucket, path)?;
         let has_trash = self.config(bucket)?.versioning == Versioning::Enabled;
         let Some(Acted { author, action, at_ms, .. }) = self.acting.clone().filter(|_| has_trash) else {
             // An earlier folder of this name must not return around this one's files.
@@ -146,7 +147,10 @@ impl<V: View + ?Sized> Tx<'_, V> {
         let (walk, own) =
             (self.walk(Tree::Hidden, bucket, path)?, Location { parent: hidden, name: Vec::new() });
         self.index_trash(bucket, walk.locations().chain([(node, own)]))?;
-        self.count_deleted(bucket, path, totals.files, totals.bytes)?;
+        // Those who see the folder above must not learn the size of a restricted one.
+        if !self.is_restricted(bucket, path)? {
+            self.count_deleted(bucket, path, totals.files, totals.bytes)?;
+        }
         let suspended = [trash::suspended_prefix(node).as_slice(), path].concat();
         // Links and shares of the files in it stay with the deleted files.
         self.rewrite_folder_readers(bucket, &|known| (known == path).then(|| suspended.clone()))
@@ -166,6 +170,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
     pub(super) fn drop_folder(&mut self, bucket: BucketId, path: &[u8]) -> Step<()> {
         let Some((name, entry)) = self.entry_in(Tree::Hidden, bucket, path)? else { return Ok(()) };
         self.forget_folder(bucket, entry.node())?;
+        self.check_restrictions_later(bucket, path);
         match entry {
             DirEntry::Kept { children: 0, .. } => self.detach(bucket, Tree::Hidden, path, &name),
             DirEntry::Kept { node, children } => {
@@ -210,6 +215,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
     pub(super) fn revive_folder(&mut self, bucket: BucketId, path: &[u8], node: NodeId) -> Step<()> {
         let parent = self.attach(bucket, Tree::Live, path, &DirEntry::Kept { node, children: 0 })?;
         self.journal_rename(bucket, Change::Make, (node, VersionId(0)), parent, (None, path))?;
+        self.revive_restriction(bucket, path, node)?;
         let suspended = trash::suspended_prefix(node);
         self.rewrite_folder_readers(bucket, &|known| known.starts_with(&suspended).then(|| path.to_vec()))
     }

@@ -224,8 +224,15 @@ impl<V: View + ?Sized> Tx<'_, V> {
             if at < walk.directories.len() {
                 continue;
             }
-            let node = self.next_node();
-            let entry = DirEntry::Directory { node, children: 1 };
+            let continued = match walk.tree {
+                Tree::Live => self.continue_restricted(bucket, &path[..end])?,
+                Tree::Hidden => None,
+            };
+            let entry = match continued {
+                Some(node) => DirEntry::Kept { node, children: 1 },
+                None => DirEntry::Directory { node: self.next_node(), children: 1 },
+            };
+            let node = entry.node();
             self.write(keys::dir_entry(walk.tree, bucket, parent, component), &entry);
             self.tell(walk, bucket, Change::Make, (parent, node), &path[..end])?;
             parent = node;
@@ -256,6 +263,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
             self.kv.delete(keys::dir_entry(walk.tree, bucket, above.parent, &above.component));
             if walk.tree == Tree::Hidden {
                 self.forget_folder(bucket, above.node)?;
+                self.check_restrictions_later(bucket, &walk.path_to(at));
             }
             self.tell(walk, bucket, Change::Vanish, (above.parent, above.node), &walk.path_to(at))?;
         }

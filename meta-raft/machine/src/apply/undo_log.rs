@@ -18,7 +18,7 @@ use holdfast_core::{
     ids::{BucketId, NodeId},
     kv::{KvError, Values, View},
 };
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// See [`UndoRecord::is_follow_up`].
 const FOLLOW_UP_MS: u64 = 60_000;
@@ -32,7 +32,7 @@ const INDEX_BYTES: u64 = 128;
 const FOLLOWED: [Table; 5] =
     [Table::DirEntry, Table::HiddenEntry, Table::Version, Table::Extra, Table::Inline];
 
-/// What the undo log needs to know about a command besides its writes.
+/// What the end of a command needs to know about it besides its writes.
 #[derive(Default)]
 pub(super) struct Cause {
     /// The author of an S3 request. Other commands name an actor.
@@ -51,6 +51,8 @@ pub(super) struct Cause {
     pub keeps_end: bool,
     /// The keys of the directory entries of files whose properties may have changed.
     pub described: Vec<Vec<u8>>,
+    /// The folders at or below which a restriction may have lost its folder.
+    pub vacated: BTreeSet<(BucketId, Vec<u8>)>,
 }
 
 pub(super) fn size_of_record(record: &UndoRecord) -> u64 {

@@ -155,8 +155,9 @@ impl<V: View + ?Sized> Tx<'_, V> {
             Some((node, _)) => self.end_links_of_deleted(bucket, key, *node, draft.etag)?,
             None => false,
         };
-        let carried = self.carried_documents(bucket, place.newest(), import.is_some())?;
-        self.identify_file(bucket, key, place.newest().map(|_| carried), is_replaced, &mut draft.extra)?;
+        let earlier = place.newest().filter(|_| versioning != Versioning::Off);
+        let carried = self.carried_documents(bucket, earlier, import.is_some())?;
+        self.identify_file(bucket, key, earlier.map(|_| carried), is_replaced, &mut draft.extra)?;
         let node = self.make_room(versioning, bucket, &place, &mut usage)?;
         let default = self.default_retention(&config).filter(|_| import.is_none());
         let extra = Extra {

@@ -1,5 +1,7 @@
 //! Changes of a bucket's shares.
 
+use crate::records::Members;
+use holdfast_core::ids::NodeId;
 use serde::{Deserialize, Serialize};
 
 /// A `path` that is empty or ends in `/` names a directory's share, and any other a file's.
@@ -31,5 +33,12 @@ pub enum ShareChange {
     AdoptLink {
         id: [u8; 32],
         creator: String,
+    },
+    /// Sets the members of a [restricted folder](crate::restrictions), or with `None` lifts the restriction.
+    Restrict {
+        path: Vec<u8>,
+        /// The folder that must be at `path`, or in the trash there. With `None`, the folder is created.
+        node: Option<NodeId>,
+        members: Option<Members>,
     },
 }

@@ -1,12 +1,13 @@
 //! Counts the changes in the undo log, by time and by author.
 
 use super::{Log, rewind::Authors};
+use crate::restrictions::Mask;
 use holdfast_core::{
     ids::BucketId,
     kv::{KvError, View},
 };
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, btree_map::Entry};
 
 /// Records that one page reads.
 const RECORDS: usize = 10_000;
@@ -62,12 +63,34 @@ pub fn page(
     range: &Range,
     from: Option<u64>,
 ) -> Result<(Chart, Option<u64>), KvError> {
+    page_for(view, bucket, range, from, None)
+}
+
+/// [`page`] without the changes in the folders that `mask` closes.
+pub(crate) fn page_for(
+    view: &dyn View,
+    bucket: BucketId,
+    range: &Range,
+    from: Option<u64>,
+    mask: Option<&Mask<'_>>,
+) -> Result<(Chart, Option<u64>), KvError> {
     let (log, mut chart) = (Log { view, bucket }, Chart::default());
     let (Some(state), now) = (log.active()?, log.now(range.now_ms)?) else { return Ok((chart, None)) };
     let from = from.map_or_else(|| log.position_after(&state, range.start_ms, now), Ok)?;
     let records = log.records(from..state.next, RECORDS)?;
     let next = records.get(RECORDS - 1).map(|(position, _)| position + 1);
-    for (_, record) in records {
+    let mut closed = BTreeMap::new();
+    for (position, record) in records {
+        if let (Some(mask), Some(image)) = (mask, record.before.as_ref().or(record.after.as_ref())) {
+            let at = position + u64::from(record.before.is_none());
+            let is_closed = match closed.entry(image.location.parent) {
+                Entry::Occupied(known) => *known.get(),
+                Entry::Vacant(unknown) => *unknown.insert(mask.closes_any(log.folders_at(record.node, at)?)?),
+            };
+            if is_closed {
+                continue;
+            }
+        }
         let is_moved =
             record.before.as_ref().zip(record.after.as_ref()).is_some_and(|(a, b)| a.location != b.location);
         let counter: fn(&mut Counts) -> &mut u64 = match record.files() {

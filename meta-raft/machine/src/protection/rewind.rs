@@ -12,6 +12,7 @@ use crate::{
     command::{RewindAction, RewindStep},
     nodes, query,
     records::{DirEntry, ENCRYPTION, Extra, FILE, Location, NodeImage, UndoRecord},
+    restrictions::{Mask, RESTRICTED},
 };
 use holdfast_core::{
     ids::{BucketId, NodeId},
@@ -89,8 +90,10 @@ pub enum Problem {
     EditedByOthers,
     NameTaken,
     Refused,
-    /// The recipients of a share or a link would read what was written elsewhere.
+    /// Somebody would read what was written outside a share, or in a restricted folder.
     WouldReveal,
+    /// It is or was in a folder that is closed to the caller.
+    Restricted,
 }
 
 /// A file or folder that differs from what was asked for.
@@ -195,21 +198,34 @@ fn root_at(log: Log<'_>, path: &[u8], from: u64) -> Result<Root, KvError> {
 /// # Errors
 /// If the state cannot be read.
 pub fn page(view: &dyn View, bucket: BucketId, cursor: &Cursor) -> Result<Option<Page>, KvError> {
+    page_for(view, bucket, cursor, None)
+}
+
+/// [`page`] for a caller who must leave alone what is or was in the folders that `mask` closes.
+pub(crate) fn page_for(
+    view: &dyn View,
+    bucket: BucketId,
+    cursor: &Cursor,
+    mask: Option<&Mask<'_>>,
+) -> Result<Option<Page>, KvError> {
     let log = Log { view, bucket };
     let is_ordered = |floor, next| [floor, cursor.from, cursor.position, cursor.end, next].is_sorted();
     let Some(state) = log.active()?.filter(|state| is_ordered(state.floor, state.next)) else {
         return Ok(None);
     };
+    let documents = query::bucket_config(view, bucket)?.documents;
+    let is_private = query::header(view)?.unwrap_or_default().cluster_version >= PRIVATE_HISTORY;
     let mut planner = Planner {
         log,
         cursor,
+        mask,
         planned_at: state.next,
-        encrypts: query::bucket_config(view, bucket)?.documents.contains_key(ENCRYPTION),
+        encrypts: documents.contains_key(ENCRYPTION),
         images: BTreeMap::new(),
         occupants: BTreeMap::new(),
         former: BTreeMap::new(),
         settled: BTreeSet::new(),
-        readers: Readers::new(query::header(view)?.unwrap_or_default().cluster_version >= PRIVATE_HISTORY),
+        readers: Readers::new(is_private, documents.contains_key(RESTRICTED)),
         page: Page { has_match: cursor.has_match, ..Page::default() },
     };
     let mut next = cursor.clone();
@@ -241,6 +257,7 @@ pub fn page(view: &dyn View, bucket: BucketId, cursor: &Cursor) -> Result<Option
 struct Planner<'a> {
     log: Log<'a>,
     cursor: &'a Cursor,
+    mask: Option<&'a Mask<'a>>,
     planned_at: u64,
     encrypts: bool,
     images: BTreeMap<NodeId, Option<NodeImage>>,
@@ -260,6 +277,9 @@ impl Planner<'_> {
             && record.is_file() != matches!(pass, Pass::RemoveFiles | Pass::RestoreFiles | Pass::BringBack)
         {
             return Ok(());
+        }
+        if self.is_closed(node)? {
+            return if pass == Pass::Compare { self.compare_closed(position, record) } else { Ok(()) };
         }
         if matches!(pass, Pass::RemoveFiles | Pass::RemoveFolders) && record.before.is_none() {
             self.remove(node)?;

@@ -8,6 +8,9 @@ pub const IMPORTED: &str = "imported";
 /// The document of a command or an upload that holds a whole [`Import`]. The commit replaces it with [`IMPORTED`].
 pub const IMPORT: &str = "import";
 
+/// The document of an import that a later one will replace, and of the delete marker that hides it until then.
+pub const INTERIM: &str = "interim";
+
 /// Bytes of an id. S3 allows version ids of 1,024 bytes.
 const ID_BYTES_MAX: usize = 1100;
 

@@ -1,8 +1,13 @@
 //! What people may have, and what they let others have.
 
 use super::Record;
-use holdfast_core::{codec, ids::VersionId, kv::KvError};
+use holdfast_core::{
+    codec,
+    ids::{NodeId, VersionId},
+    kv::KvError,
+};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
 /// What an owner of buckets stores, where that is limited.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -12,6 +17,22 @@ pub struct Account {
     pub quota: u64,
 }
 record!(Account, "an account");
+
+/// Users and groups, each with whether it may write.
+pub type Members = BTreeMap<String, bool>;
+
+/// A [restricted folder](crate::restrictions).
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Restriction {
+    pub node: NodeId,
+    /// Its key, or the key of its trash. `None` once it is purged.
+    pub path: Option<Vec<u8>>,
+    pub is_deleted: bool,
+    pub members: Members,
+    /// Earlier keys, oldest first, each with the number of the first journal record after it.
+    pub former_paths: Vec<(u64, Vec<u8>)>,
+}
+record!(Restriction, "a restricted folder");
 
 /// A directory of a bucket that somebody else may see.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -97,7 +97,8 @@ pub const PLAIN_CHUNK: &str = "plain-chunk";
 pub const CONTENT: &str = "content";
 
 /// The document of a version that was replaced or deleted, and of a delete marker: the directories that the file was in then, from
-/// the outermost on, as the numbers of their nodes with spaces between. The root is not among them.
+/// the outermost on, as the numbers of their nodes with spaces between. The root is not among them. A number after `!` is a
+/// directory that the same command moved the file into or out of: its restriction applies, and its shares do not.
 pub const ENDED_IN: &str = "ended-in";
 
 /// The document of the versions of a file that took the name of a deleted one, and so continues its node: the id of that

@@ -75,19 +75,20 @@ impl Device {
         })
     }
 
-    /// Whether the device can list `space`, on its open connection or on a new one.
+    /// Whether the device finds a file in `space`, on its open connection or on a new one.
     pub fn can_list(&self, site: &Site, gateway: usize, space: &str) -> Result<bool, String> {
-        let list = Request::ListNames(ListNames { space: space.into(), after: Vec::new(), limit: 10 });
+        let list = Request::ListNames(ListNames { space: space.into(), after: Vec::new(), limit: 1000 });
+        let has_file = |reply: &Reply| matches!(reply, Reply::Names(page) if page.names.iter().any(|name| name.name == b"small"));
         site.runtime.block_on(async {
-            if matches!(call(&self.connections[gateway], list.clone()).await, Ok(Some(Reply::Names(_)))) {
-                return Ok(true);
+            if let Ok(Some(reply)) = call(&self.connections[gateway], list.clone()).await {
+                return Ok(has_file(&reply));
             }
             let (connection, sign_in) = (connect(site, gateway).await, Request::SignIn(self.sign_in.clone()));
             if accepted(call(&connection, sign_in.clone()).await)?.is_none() {
                 return Ok(false);
             }
             connection.greet(Call { call: Some(sign_in) }, None);
-            Ok(accepted(call(&connection, list).await)?.is_some())
+            Ok(accepted(call(&connection, list).await)?.as_ref().is_some_and(has_file))
         })
     }
 }

@@ -2,7 +2,8 @@
 
 use super::{
     credentials::{Credential, Credentials},
-    site::{LIBRARY, OTHER, text},
+    person::MANAGER,
+    site::{FIRST, LIBRARY, OTHER, text},
 };
 use crate::client::{Web, ok, url};
 use serde_json::{Value, json};
@@ -23,6 +24,8 @@ pub enum Event {
     SharesRevoked,
     LinksSwitchedOff,
     RevokedOneByOne,
+    /// The person is an editor, whose shares and links belong to the team. The folders in use are restricted to others.
+    FolderRestricted,
 }
 
 impl Event {
@@ -59,6 +62,12 @@ impl Event {
                 site.manage("PATCH", &format!("/link-policy?bucket={space}"), json!({ "enabled": false }));
             }
             Self::RevokedOneByOne => revoke_one_by_one(held),
+            Self::FolderRestricted => {
+                let manager = Web::sign_in(&site.gateways[FIRST].web, MANAGER);
+                for path in ["files", "inbox"] {
+                    ok(manager.json("PUT", "/restrictions", json!({ "space": space, "path": path, "members": [] })));
+                }
+            }
         }
     }
 
@@ -86,6 +95,12 @@ impl Event {
             }
             Self::LinksSwitchedOff => {
                 site.manage("PATCH", &format!("/link-policy?bucket={space}"), json!({ "enabled": true }));
+            }
+            Self::FolderRestricted => {
+                let manager = Web::sign_in(&site.gateways[FIRST].web, MANAGER);
+                for path in ["files", "inbox"] {
+                    ok(manager.send("DELETE", &url("/restrictions", &[("space", space), ("path", path)]), b""));
+                }
             }
             Self::SignedOutEverywhere | Self::PasswordReset | Self::SharesRevoked | Self::RevokedOneByOne => {
                 return false;

@@ -8,6 +8,9 @@ use crate::client::{Web, ok};
 use holdfast_e2e::devices::PASSWORD;
 use serde_json::json;
 
+/// Restricts folders in the space of [`Event::FolderRestricted`].
+pub const MANAGER: &str = "manager";
+
 pub struct Person {
     pub name: String,
     /// The space on which credentials are tried. It is the person's own, except for the events of teams.
@@ -37,6 +40,16 @@ impl Person {
             site.manage("POST", "/user-groups", json!({ "name": "project" }));
             site.manage("POST", "/buckets", json!({ "name": person.space, "owner": "group:project" }));
             person.set_role(site, Some("manager"));
+        }
+        if event == Event::FolderRestricted {
+            person.space = "company-files".to_owned();
+            site.manage("POST", "/users", json!({ "name": MANAGER, "password": PASSWORD }));
+            site.manage("POST", "/user-groups", json!({ "name": "board" }));
+            site.manage("POST", "/user-groups/board/add-member", json!({ "user": MANAGER }));
+            site.manage("POST", "/buckets", json!({ "name": person.space, "owner": "group:board" }));
+            person.set_role(site, Some("manager"));
+            let rule = json!({ "space": person.space, "sharing": "team" });
+            ok(Web::sign_in(&site.gateways[FIRST].web, MANAGER).json("PUT", "/sharing-rule", rule));
         }
         site.manage("PATCH", &format!("/users/{name}"), json!({ "role": "administrator" }));
         let share = json!({ "space": LIBRARY, "path": "", "user": name, "role": "viewer" });

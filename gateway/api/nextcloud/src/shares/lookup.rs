@@ -123,7 +123,7 @@ pub(super) async fn given(
     for branch in branches {
         // A team's member can also have a share of the team's folder. Its shares must be found only once.
         let is_repeated = branches.len() > 1 && branch.kind() == MountKind::Shared;
-        if is_repeated || !branch.space.is_owned_by_caller() {
+        if is_repeated || !branch.space.may_share() {
             continue;
         }
         for (path, grant) in grants_in(branch).await? {

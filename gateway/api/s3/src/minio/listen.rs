@@ -74,7 +74,7 @@ impl Listener {
             scene.bucket().ok().filter(|_| scene.is_allowed(Action::ListBucket, Grant::Read, None, None))?;
         let mut text = String::new();
         if let Some((last, _)) = lines.last() {
-            self.from = last + 1;
+            let first = std::mem::replace(&mut self.from, last + 1);
             let wanted = lines.iter().map(|(_, line)| (line.record.node, line.record.version)).collect();
             let versions = self.door.ask(VersionsOf { bucket, wanted }).await.ok()?;
             let entries = lines.iter().zip(&versions).map(|((number, line), version)| Entry {
@@ -84,6 +84,10 @@ impl Listener {
                 made: line.made.as_ref(),
             });
             for event in events(&entries.collect::<Vec<_>>(), &mut self.fresh, &mut self.gone) {
+                if scene.clearance().is_some_and(|clearance| clearance.hides_record(&event.record.key, first))
+                {
+                    continue;
+                }
                 let key = String::from_utf8_lossy(&event.record.key);
                 let readable = event.version.filter(|(_, extra)| {
                     scene.is_allowed(Action::GetObject, Grant::Read, Some(&key), Some(extra))

@@ -19,7 +19,7 @@ use axum::{
 };
 use bytes::Bytes;
 use futures::{Stream, StreamExt, TryStreamExt};
-use holdfast_core::ids::NodeId;
+use holdfast_core::{ids::NodeId, seats::Seat};
 use holdfast_gateway_bucket::admission::Work;
 use holdfast_gateway_bucket::versions::{WantedBytes, range_applies};
 use holdfast_gateway_files::{OpenFile, Placement, WriteOptions};
@@ -176,6 +176,13 @@ async fn upload_file(
     Ok(Json(space.write_file(query.path.as_bytes(), options, body).await?.into()))
 }
 
+pub(super) fn archive_seat(app: &App, user: &User) -> ApiResult<Seat<String>> {
+    let message = "too many of your ZIP downloads are running: wait until one has finished";
+    app.archives
+        .take(user.caller.user.clone())
+        .ok_or_else(|| ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "busy", message))
+}
+
 /// Download a folder as a ZIP archive
 #[utoipa::path(get, path = "/zip",
     params(AtPath, ("name" = Option<Vec<String>>, Query, description = "Only these children: name=a&name=b.")),
@@ -189,10 +196,7 @@ async fn download_zip(
     let query = query.unwrap_or_default();
     let names = form_urlencoded::parse(query.as_bytes()).filter(|(key, _)| key == "name");
     let names: Vec<String> = names.map(|(_, name)| name.into_owned()).collect();
-    let Some(seat) = app.archives.take(user.caller.user.clone()) else {
-        let message = "too many of your ZIP downloads are running: wait until one has finished";
-        return Err(ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "busy", message));
-    };
+    let seat = archive_seat(&app, &user)?;
     let title = match names.as_slice() {
         [only] => only,
         // A shared folder's id ends with "@NODE".

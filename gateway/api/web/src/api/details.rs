@@ -18,7 +18,8 @@ pub(super) fn routes() -> OpenApiRouter<App> {
     OpenApiRouter::new().routes(routes!(get_access)).routes(routes!(get_marks))
 }
 
-/// `share` is a share of the item itself, and `folder_share` one of a folder above it.
+/// `share` is a share of the item itself, and `folder_share` one of a folder above it. `restriction` is the list of its
+/// restricted folder.
 #[derive(Serialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 enum AccessReason {
@@ -26,6 +27,7 @@ enum AccessReason {
     Team,
     Share,
     FolderShare,
+    Restriction,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -51,6 +53,7 @@ impl From<teamwork::Grant> for AccessGrant {
         let (reason, folder) = match grant.reason {
             Reason::Owner => (AccessReason::Owner, None),
             Reason::Team => (AccessReason::Team, None),
+            Reason::Restriction => (AccessReason::Restriction, None),
             Reason::Share => (AccessReason::Share, None),
             Reason::FolderShare(path) => (AccessReason::FolderShare, path.map(path_text)),
         };

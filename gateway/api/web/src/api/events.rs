@@ -90,8 +90,10 @@ impl Follower {
             self.space.wait_for_change(self.cursor, HEARTBEAT).await;
         }
         // The user's access may have ended meanwhile.
+        let closed = self.space.closed_digest();
         self.space = self.space.reopen().await?;
-        let page = self.space.changes(self.cursor, CHANGES_PER_EVENT).await?;
+        let mut page = self.space.changes(self.cursor, CHANGES_PER_EVENT).await?;
+        page.lost |= closed != self.space.closed_digest();
         let head = page.head;
         let changes = Changes::from(page);
         (self.cursor, self.has_caught_up) = (changes.cursor, changes.cursor >= head);

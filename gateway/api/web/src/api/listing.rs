@@ -4,7 +4,7 @@ use super::{
     error::{ApiError, ApiResult},
     extract::{Json, Query, User},
     locks::FileLock,
-    model::{Entry, Found, page_token, parse_page_token, path_text, text},
+    model::{Entry, FolderAccess, Found, page_token, parse_page_token, path_text, text},
 };
 use crate::app::App;
 use holdfast_core::ids::NodeId;
@@ -43,6 +43,9 @@ struct Listing {
     cursor: u64,
     /// If false, deleting or replacing a file is permanent.
     keeps_versions: bool,
+    /// Present if the folder, or one above it, is restricted. It then replaces your role in the space.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    restricted: Option<FolderAccess>,
 }
 
 /// List a folder
@@ -70,6 +73,7 @@ async fn list_folder(user: User, Query(query): Query<ListQuery>) -> ApiResult<Js
         next: page_token(after),
         cursor: first.cursor,
         keeps_versions: space.keeps_versions(),
+        restricted: space.folder_access(&space.resolve(path).await?).map(FolderAccess::from),
     }))
 }
 

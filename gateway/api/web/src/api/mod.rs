@@ -14,6 +14,7 @@ mod extract;
 mod files;
 mod follow;
 mod history;
+mod holds;
 mod home;
 mod links;
 mod listing;
@@ -23,6 +24,7 @@ mod model;
 mod notifications;
 mod openapi;
 mod people;
+mod restrictions;
 mod rewind;
 mod scim;
 mod search;
@@ -71,7 +73,9 @@ fn protected_routes() -> OpenApiRouter<App> {
         .merge(members::routes())
         .merge(notifications::routes())
         .merge(people::routes())
+        .merge(restrictions::routes())
         .merge(rewind::routes())
+        .merge(holds::routes())
         .merge(search::routes())
         .merge(session::routes())
         .merge(sharing::routes())

@@ -44,16 +44,40 @@ pub(crate) struct Entry {
     /// Only in folder listings and from /files/entry.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub lock: Option<FileLock>,
+    /// Present if the folder itself is restricted. It is absent wherever `tag` is.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub restricted: Option<FolderAccess>,
+}
+
+/// What you may do in a restricted folder. A closed one looks empty.
+#[derive(Debug, Clone, Copy, Serialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum FolderAccess {
+    Closed,
+    Viewer,
+    Editor,
+}
+
+impl From<files::FolderAccess> for FolderAccess {
+    fn from(access: files::FolderAccess) -> Self {
+        match access {
+            files::FolderAccess::Closed => Self::Closed,
+            files::FolderAccess::Viewer => Self::Viewer,
+            files::FolderAccess::Editor => Self::Editor,
+        }
+    }
 }
 
 impl From<files::Entry> for Entry {
     fn from(entry: files::Entry) -> Self {
         let (file, folder) = (entry.file.as_ref(), entry.folder);
+        let restricted = folder.and_then(|folder| folder.restricted).map(FolderAccess::from);
         Self {
+            restricted,
             id: entry.node.to_string(),
             kind: if file.is_some() { EntryKind::File } else { EntryKind::Folder },
             bytes: file.map(|file| file.bytes).or(folder.map(|folder| folder.bytes)).unwrap_or(0),
-            modified_ms: entry.modified_ms(),
+            modified_ms: entry.modified_ms().filter(|_| !matches!(restricted, Some(FolderAccess::Closed))),
             version: file.map(|file| file.version.to_string()),
             files: folder.map(|folder| folder.files),
             folders: folder.map(|folder| folder.folders),

@@ -61,6 +61,7 @@ enum RewindReason {
     Unencrypted,
     OutOfReach,
     WouldReveal,
+    Restricted,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -83,6 +84,7 @@ impl From<(Vec<u8>, Failure)> for RewindFailure {
             Failure::Unencrypted => RewindReason::Unencrypted,
             Failure::OutOfReach => RewindReason::OutOfReach,
             Failure::WouldReveal => RewindReason::WouldReveal,
+            Failure::Restricted => RewindReason::Restricted,
         };
         Self { path: path_text(path), reason }
     }
@@ -246,6 +248,8 @@ struct ChangeChart {
     /// False without a protection period, and for guests. The lists are then empty.
     protected: bool,
     days: u32,
+    /// You are an administrator and the space is on a legal hold, so /holds/files works.
+    may_browse: bool,
     /// The earliest time that a rewind can reach.
     #[serde(skip_serializing_if = "Option::is_none")]
     oldest_ms: Option<u64>,
@@ -264,7 +268,7 @@ struct ChangeChart {
 #[utoipa::path(get, path = "/changes", params(ChangesQuery), responses((status = 200, body = ChangeChart)))]
 async fn chart_changes(user: User, Query(query): Query<ChangesQuery>) -> ApiResult<Json<ChangeChart>> {
     let rewinder = user.rewinder(&query.space).await?;
-    let Timeline { name, status, days, chart } =
+    let Timeline { name, status, days, may_browse, chart } =
         rewinder.timeline(query.start_ms, query.slot_ms, authors(&user, query.user, query.device)?).await?;
     let slots = chart.slots.into_iter().map(|(number, counts)| ChangeSlot {
         start_ms: query.start_ms + number * query.slot_ms,
@@ -288,6 +292,7 @@ async fn chart_changes(user: User, Query(query): Query<ChangesQuery>) -> ApiResu
         name,
         protected: status.is_some(),
         days,
+        may_browse,
         oldest_ms: status.as_ref().map(|status| status.oldest_ms),
         held_bytes: status.as_ref().map_or(0, |status| status.state.bytes),
         limit_bytes: status.and_then(|status| status.limit_bytes),

@@ -1,4 +1,5 @@
-//! Shares with other users, and the policy for public links. Only a space's owner can give and list them.
+//! Shares with other users, and the policy for public links. A space's owner or managers give and list them, and its editors if
+//! the space allows that.
 
 use super::{
     error::ApiResult,
@@ -18,6 +19,7 @@ pub(super) fn routes() -> OpenApiRouter<App> {
         .routes(routes!(list_shares, share, unshare))
         .routes(routes!(adopt_share))
         .routes(routes!(decline_share))
+        .routes(routes!(sharing_rule, change_sharing_rule))
         .routes(routes!(link_policy, change_link_policy))
 }
 
@@ -59,7 +61,7 @@ struct Share {
     /// Who gave the share: a user, or `group:NAME` for a team.
     issuer: String,
     issuer_display_name: String,
-    /// The share gives nothing: it is `in_trash`, or its issuer has left, or is disabled or deleted, and nobody has adopted it.
+    /// The share gives nothing: one of the next three fields says why, or else its issuer has left and nobody has adopted it.
     suspended: bool,
     /// Its folder is in the trash, and `path` begins with `[in trash] `. The share returns when the folder is restored.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -67,6 +69,9 @@ struct Share {
     /// The recipient is disabled or has left, and cannot use it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     recipient_disabled: bool,
+    /// A restricted folder does not list the recipient.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    restricted: bool,
 }
 
 /// List the shares of a space
@@ -81,9 +86,10 @@ async fn list_shares(user: User, Query(at): Query<InSpace>) -> ApiResult<Json<Ve
         user: share.user,
         role: share.role.into(),
         issuer: share.issuer,
-        suspended: share.suspended,
+        suspended: share.suspended || share.recipient_disabled || share.is_restricted,
         in_trash: share.in_trash,
-        recipient_disabled: share.is_unused,
+        recipient_disabled: share.recipient_disabled,
+        restricted: share.is_restricted,
     };
     Ok(Json(user.open(&at.space).await?.list_shares().await?.into_iter().map(convert).collect()))
 }
@@ -152,6 +158,57 @@ struct DeclineShare {
 #[utoipa::path(post, path = "/shares/decline", request_body = DeclineShare, responses((status = 204)))]
 async fn decline_share(user: User, Json(share): Json<DeclineShare>) -> ApiResult<StatusCode> {
     user.open(&share.space).await?.decline_share(b"").await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// `personal`: managers share in their own name. `team`: they share in the team's name, so the shares and links outlast
+/// them. `editors`: editors do so too.
+#[derive(Clone, Copy, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+enum Sharing {
+    Personal,
+    Team,
+    Editors,
+}
+
+#[derive(Serialize, ToSchema)]
+struct SharingRule {
+    /// Absent unless it is a team space.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    sharing: Option<Sharing>,
+    /// Whether you may create shares and links.
+    may_share: bool,
+}
+
+/// Show who may share in a space
+#[utoipa::path(get, path = "/sharing-rule", params(InSpace), responses((status = 200, body = SharingRule)))]
+async fn sharing_rule(user: User, Query(at): Query<InSpace>) -> ApiResult<Json<SharingRule>> {
+    let space = user.open(&at.space).await?;
+    let sharing = space.sharing().map(|sharing| match sharing {
+        files::Sharing::Personal => Sharing::Personal,
+        files::Sharing::Team => Sharing::Team,
+        files::Sharing::Editors => Sharing::Editors,
+    });
+    Ok(Json(SharingRule { sharing, may_share: space.may_share() }))
+}
+
+#[derive(Deserialize, ToSchema)]
+struct SharingRuleChange {
+    space: String,
+    sharing: Sharing,
+}
+
+/// Change who may share in a team space
+///
+/// Existing shares and links keep their issuers. Adopting one gives it to the team.
+#[utoipa::path(put, path = "/sharing-rule", request_body = SharingRuleChange, responses((status = 204)))]
+async fn change_sharing_rule(user: User, Json(change): Json<SharingRuleChange>) -> ApiResult<StatusCode> {
+    let sharing = match change.sharing {
+        Sharing::Personal => files::Sharing::Personal,
+        Sharing::Team => files::Sharing::Team,
+        Sharing::Editors => files::Sharing::Editors,
+    };
+    user.open(&change.space).await?.set_sharing(sharing).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

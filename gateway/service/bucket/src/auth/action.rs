@@ -119,6 +119,15 @@ impl Action {
         matches!(self, Self::ListBucket | Self::GetObject | Self::GetObjectVersion)
     }
 
+    pub(super) fn only_reads(self) -> bool {
+        self.name().starts_with("s3:Get") || self.name().starts_with("s3:List")
+    }
+
+    /// Whether the action is about a version that the caller names.
+    pub(super) fn names_version(self) -> bool {
+        self.name().contains("ObjectVersion")
+    }
+
     /// Whether the action writes or deletes files. An editor of a share may perform these.
     pub fn writes_files(self) -> bool {
         matches!(self, Self::PutObject | Self::DeleteObject)

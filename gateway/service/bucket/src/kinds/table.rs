@@ -9,7 +9,7 @@ use crate::{
     buckets::LOCATION,
     classes::HAS_CLASSES,
     encryption,
-    grants::{ADMIN_LINK_POLICY, OWNER_LINK_POLICY},
+    grants::{ADMIN_LINK_POLICY, OWNER_LINK_POLICY, SHARING, Sharing},
     lifecycle::{SMALL, SPACING},
     logging,
     minio_defaults::{MINIO_DEFAULTS, MinioDefaults},
@@ -29,6 +29,7 @@ use holdfast_meta_raft_machine::{
     records::{
         ACL, ENCRYPTION, LEGAL_HOLD, NOTIFICATION, PROTECTION, Period, QUOTA, READERS, UNDELETES, Versioning,
     },
+    restrictions::RESTRICTED,
     trash::PURGE_RESERVED,
 };
 use s3s::{
@@ -120,6 +121,29 @@ pub(super) static KINDS: &[Kind] = &[
         is_readable: is_json::<LinkPolicy>,
         if_damaged: "no link works",
         restore: Restore::Tighten(|later| later.link_rules()),
+        ..Kind::DEFAULT
+    },
+    Kind {
+        key: SHARING,
+        name: "sharing",
+        about: "Whether a team space's [shares and links belong to the team](../user/sharing.md#shares-that-belong-to-the-team), and editors may create them",
+        since: cluster_version::RESTRICTED_FOLDERS,
+        input: Input::Value(values::SHARERS),
+        is_readable: |text| Sharing::parse(text).is_some(),
+        if_damaged: "only managers share, in their own name",
+        restore: Restore::Tighten(|later| {
+            later.repeat_if(Sharing::of(later.after) < Sharing::of(later.restored))
+        }),
+        ..Kind::DEFAULT
+    },
+    Kind {
+        key: RESTRICTED,
+        name: "restricted_folders",
+        about: "The last change of the bucket's [restricted folders](../user/restricted-folders.md)",
+        since: cluster_version::RESTRICTED_FOLDERS,
+        input: Input::Elsewhere("the web app"),
+        is_readable: |text| text.starts_with("change "),
+        if_damaged: "they still apply",
         ..Kind::DEFAULT
     },
     Kind {

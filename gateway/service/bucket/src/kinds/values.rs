@@ -3,6 +3,7 @@
 use super::Codec;
 use crate::{
     ErrorKind, GatewayError,
+    grants::Sharing,
     minio_defaults::{MINIO_DEFAULTS, MinioDefaults},
 };
 use holdfast_meta_raft_machine::records::{BucketConfig, Period, Versioning};
@@ -64,6 +65,16 @@ pub(super) const MINIO: Codec = Codec {
         Ok((switch(text)? == Some(true)).then(document))
     },
     ..FLAG
+};
+
+pub(super) const SHARERS: Codec = Codec {
+    form: "`\"personal\"`, `\"team\"` or `\"editors\"`",
+    parse: |text, _| match Sharing::parse(text) {
+        None if !text.is_empty() => Err("the sharing rule must be personal, team or editors".to_owned()),
+        None | Some(Sharing::Personal) => Ok(None),
+        Some(sharing) => Ok(Some(sharing.name().to_owned())),
+    },
+    show: str::to_owned,
 };
 
 pub(super) const STRATEGY: Codec = Codec {

@@ -3,7 +3,7 @@
 use crate::{Author, EventKind, Operation, Space};
 use holdfast_boxed::boxed;
 use holdfast_gateway_bucket::Result;
-use holdfast_meta_raft_machine::ask::{DetailedEvents, HeaderNow, UsageOf};
+use holdfast_meta_raft_machine::ask::{HeaderNow, UsageOf};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
@@ -52,8 +52,7 @@ impl Space {
             if before.is_none_or(|before| before <= from.journal) {
                 break;
             }
-            let question = DetailedEvents { bucket: self.bucket.bucket.id, base: base.clone(), before };
-            let (page, next) = self.meta().ask(question).await?;
+            let (page, next) = self.events(base.clone(), before).await?;
             before = next;
             // Newest first, so the oldest event of a file decides who has added it.
             for change in page.into_iter().filter(|change| change.event.number >= from.journal) {

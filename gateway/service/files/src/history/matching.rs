@@ -1,6 +1,6 @@
 //! Tells a sync client which of its files the space's history already holds.
 
-use crate::{Operation, Space, fail};
+use crate::{Operation, Space, fail, history::Past};
 use holdfast_core::ids::{NodeId, VersionId};
 use holdfast_gateway_bucket::{ErrorKind, Result};
 use holdfast_meta_raft_machine::{
@@ -104,8 +104,7 @@ impl Space {
         }
         Ok(self.is_allowed(Operation::Read, Some(&key))
             && self.is_allowed_on_object(Operation::ReadVersion, Some(&key), Some(&matched.extra))
-            && !self.predates_file_share(matched.version)
-            && !self.is_hidden(&key, &matched.extra).await?)
+            && self.history_reader().await?.may_read(&key, Past::Version(matched.version, &matched.extra)))
     }
 
     pub(crate) async fn recent_moves(&self) -> Result<Moves> {

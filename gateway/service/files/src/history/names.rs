@@ -158,6 +158,15 @@ impl Space {
         newer: &mut BTreeSet<NodeId>,
         taken: &mut Vec<(Vec<u8>, Failure)>,
     ) -> Result<bool> {
+        let (Rename::Made(key) | Rename::Removed(key) | Rename::Moved { to: key, .. }) = &rename;
+        // The restore has reported the closed folders as a whole.
+        if self
+            .auth
+            .clearance()
+            .is_some_and(|clearance| clearance.closes(key) || clearance.hides_record(key, 0))
+        {
+            return Ok(false);
+        }
         match rename {
             Rename::Made(path) => {
                 newer.extend(self.directory_at(&path).await?);
@@ -208,6 +217,9 @@ impl Space {
 
     async fn remove_if_empty(&self, path: Vec<u8>) -> Result<bool> {
         let Some(node) = self.directory_at(&path).await? else { return Ok(false) };
+        if self.require_restricted_detach(&path).is_err() {
+            return Ok(false);
+        }
         self.require_detach(&path)?;
         self.try_change(TreeChange::RemoveDirectory { node, path }).await
     }

@@ -223,8 +223,7 @@ impl Space {
 
     /// What a path has now, which may be a marker.
     pub(crate) async fn newest(&self, path: &[u8]) -> Result<Object> {
-        let name = &self.bucket.bucket.name;
-        match self.gateway().lookup(name, Some((path.to_vec(), None))).await?.1 {
+        match self.look_up(path).await? {
             LookedUp::Found(newest) => Ok(*newest),
             LookedUp::NotAsked | LookedUp::NoKey | LookedUp::NoVersion => Err(no_such_file()),
         }

@@ -23,7 +23,8 @@ use holdfast_meta_raft_machine::{
         chart::{self, Chart},
         rewind::{Access, Authors, Cursor, Difference, Planned, Problem, Request},
     },
-    records::{Extra, FileAction, FileEvent, Period},
+    records::{Extra, FileAction, FileEvent, LEGAL_HOLD, Period},
+    restrictions::Limited,
 };
 use std::{
     collections::BTreeSet,
@@ -66,8 +67,12 @@ pub enum Failure {
     Unencrypted,
     #[error("files of that time were purged or moved out of your share: ask the owner to restore them")]
     OutOfReach,
-    #[error("it stays as it is, because a share or a link would otherwise show what was written elsewhere")]
+    #[error(
+        "it stays as it is, because people would otherwise read what was written in a place that is closed to them"
+    )]
     WouldReveal,
+    #[error("it is or was in a restricted folder that you cannot open: ask a manager to restore it")]
+    Restricted,
 }
 
 impl From<Problem> for Failure {
@@ -80,6 +85,7 @@ impl From<Problem> for Failure {
             Problem::NameTaken => Self::NameTaken,
             Problem::Refused => Self::Refused,
             Problem::WouldReveal => Self::WouldReveal,
+            Problem::Restricted => Self::Restricted,
         }
     }
 }
@@ -103,6 +109,8 @@ pub struct Timeline {
     pub status: Option<Status>,
     /// The length of the period. A legal hold does not show in it.
     pub days: u32,
+    /// The caller is an administrator, and a legal hold allows [browsing](Files::snapshot) the period.
+    pub may_browse: bool,
     pub chart: Chart,
 }
 
@@ -217,7 +225,7 @@ impl Rewinder {
         let request = Request { path: root, ..request };
         let mut next = space.meta().ask(RewindStart { bucket, request, now_ms: unix_ms() }).await?;
         while let Some(cursor) = next {
-            let Some(page) = space.meta().ask(RewindPage { bucket, cursor }).await? else { break };
+            let Some(page) = self.ask(RewindPage { bucket, cursor }).await? else { break };
             for Difference { key, wanted_key, .. } in page.differences {
                 // A deleted folder can have come back under another id, and its files are judged by themselves.
                 if let Some(wanted) = wanted_key.filter(|wanted| wanted.starts_with(&inside))
@@ -230,6 +238,30 @@ impl Rewinder {
             next = page.next;
         }
         Ok(false)
+    }
+
+    /// Runs a query of the undo log. Restricted folders do not bind an administrator, who sees no content here.
+    async fn ask<Q: Limited>(&self, query: Q) -> Result<Q::Answer> {
+        if self.is_administrator {
+            Ok(self.space.meta().ask(query).await?)
+        } else {
+            self.space.ask(query).await
+        }
+    }
+
+    /// The closed folders that a restore to a time leaves out. They are named whether they have changed or not.
+    async fn closed_folders(&self, request: &Request) -> Result<Vec<(Vec<u8>, Failure)>> {
+        let clearance = self.space.auth.clearance().filter(|_| !self.is_administrator);
+        let Some(clearance) = clearance else { return Ok(Vec::new()) };
+        let root = self.root_key(request).await?;
+        let root = if root.is_empty() { root } else { with_slash(&root) };
+        if clearance.closes(&root) {
+            self.space.require(Operation::Write, Some(&root))?;
+        }
+        let inside = self.space.restricted_below(&root).into_iter();
+        let closed =
+            inside.filter(|key| request.authors.is_none() && clearance.closes(key) && !clearance.hides(key));
+        Ok(closed.take(NAMED_MAX).map(|key| (self.path_of(key), Failure::Restricted)).collect())
     }
 
     fn require_history(&self) -> Result<()> {
@@ -298,15 +330,13 @@ impl Rewinder {
         };
         let status = self.status().await?;
         let days = status.as_ref().and(Period::of(&view.config)).map_or(0, |period| period.days);
-        let mut timeline = Timeline { name, status, days, chart: Chart::default() };
+        let may_browse = self.is_administrator && view.config.documents.contains_key(LEGAL_HOLD);
+        let mut timeline = Timeline { name, status, days, may_browse, chart: Chart::default() };
         let range = chart::Range { start_ms: start_ms.min(now_ms), slot_ms, now_ms, authors };
         let (mut from, mut has_more) = (None, timeline.status.is_some());
         while has_more {
-            let (part, next) = self
-                .space
-                .meta()
-                .ask(ChangeChart { bucket: view.bucket.id, range: range.clone(), from })
-                .await?;
+            let (part, next) =
+                self.ask(ChangeChart { bucket: view.bucket.id, range: range.clone(), from }).await?;
             timeline.chart.merge(part);
             (from, has_more) = (next, next.is_some());
         }
@@ -320,6 +350,15 @@ impl Rewinder {
     /// If the caller may not write, the space has no history of that time, or nothing matches the request.
     #[boxed]
     pub async fn step(&self, request: &Request, after: Vec<u8>) -> Result<RestoreReport> {
+        let (is_first, closed) = (after.is_empty(), self.closed_folders(request).await?);
+        let mut report = self.advance(request, after).await?;
+        report.failures.retain(|failure| !closed.contains(failure));
+        report.failures.dedup();
+        report.failures.extend(closed.into_iter().filter(|_| is_first));
+        Ok(report)
+    }
+
+    async fn advance(&self, request: &Request, after: Vec<u8>) -> Result<RestoreReport> {
         self.require_history()?;
         self.require_authority(request)?;
         if !self.is_administrator {
@@ -346,7 +385,7 @@ impl Rewinder {
         let (locks, had_failures) = (self.locks(request).await?, cursor.has_failures);
         while started.elapsed() < STEP_TIME && report.failures.is_empty() && report.foreseen.is_empty() {
             let query = RewindPage { bucket: self.space.bucket.bucket.id, cursor };
-            let Some(page) = self.space.meta().ask(query).await? else {
+            let Some(page) = self.ask(query).await? else {
                 return fail(
                     ErrorKind::Invalid,
                     "the protection period no longer reaches that time: choose a later one",
@@ -438,7 +477,11 @@ impl Rewinder {
                 after,
             };
             let (found, rest) = self.space.meta().ask(query).await?;
-            paths.extend(found.iter().take(NAMED_MAX - paths.len()).map(|held| self.path_of(&held.key)));
+            let clearance = self.space.auth.clearance().filter(|_| !self.is_administrator);
+            let visible = found
+                .iter()
+                .filter(|held| clearance.is_none_or(|clearance| !clearance.hides_record(&held.key, 0)));
+            paths.extend(visible.take(NAMED_MAX - paths.len()).map(|held| self.path_of(&held.key)));
             next = rest;
         }
         Ok(paths)

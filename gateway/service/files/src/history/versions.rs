@@ -79,9 +79,7 @@ impl Space {
         if mine.is_empty() {
             return Err(no_such_file());
         }
-        let name = &self.bucket.bucket.name;
-        let (_, newest) = self.gateway().lookup(name, Some((key, None))).await?;
-        let LookedUp::Found(newest) = newest else { return Err(no_such_file()) };
+        let LookedUp::Found(newest) = self.look_up(&key).await? else { return Err(no_such_file()) };
         let documents = |name: &str| {
             let wanted = mine.iter().map(|shown| (shown.key.clone(), Some(shown.name))).collect();
             self.gateway().meta().ask(DocumentsOf {

@@ -185,7 +185,7 @@ impl Space {
         let mut described = Vec::new();
         for (((id, link, info), (settings, usage)), secret) in links.into_iter().zip(stored).zip(secrets) {
             let address = match secret {
-                _ if link.creator != self.caller.user => LinkAddress::NotCreator,
+                _ if !self.is_own_link(&link.creator) => LinkAddress::NotCreator,
                 None => LinkAddress::NotStored,
                 Some(secret) => {
                     let seal = match seals.get(&secret.version).cloned() {
@@ -235,7 +235,7 @@ impl Space {
             return fail(ErrorKind::NotFound, "this space has no link with that ID");
         };
         self.files.require_cluster_version(LINK_SETTINGS).await?;
-        if link.creator != self.caller.user {
+        if !self.is_own_link(&link.creator) {
             return fail(ErrorKind::Denied, "only a link's creator can edit it: create a link of your own");
         }
         let policy = self.link_policies()?.effective;

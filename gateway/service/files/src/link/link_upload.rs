@@ -13,7 +13,7 @@ use holdfast_boxed::boxed;
 use holdfast_core::{file_names::is_system_litter, ids::NodeId};
 use holdfast_gateway_bucket::{ErrorKind, GatewayError, Result, lifecycle::RESUMABLE_UPLOAD_DAYS};
 use holdfast_gateway_common::clock::unix_ms;
-use holdfast_gateway_identity::keyring::LINK_KEY;
+use holdfast_gateway_identity::{keyring::LINK_KEY, teams};
 use holdfast_gateway_inbox::{Event, Target, notify};
 use holdfast_gateway_pipeline::upload::BoxError;
 use holdfast_meta_raft_machine::{ask::KeyOfNode, cluster_version::LINK_SETTINGS};
@@ -222,7 +222,7 @@ impl LinkVisit {
         }
     }
 
-    /// Counts a received file with the bytes that were not charged already, and notifies the link's creator.
+    /// Counts a received file with the bytes that were not charged already, and notifies the link's creator, or a team's managers.
     pub(crate) async fn announce(&self, space: &Space, bytes: u64) {
         self.count(LinkUse { files: 1, bytes, ..LinkUse::default() });
         let bucket = self.bucket.bucket.name.clone();
@@ -237,7 +237,8 @@ impl LinkVisit {
         let event =
             Event::Uploaded { link: name_of(&self.id), target, sender: self.sender.clone(), files: 1 };
         let identities = space.gateway().identities.directory.now();
-        notify(space.gateway().meta(), &identities, std::slice::from_ref(&self.link.creator), event).await;
+        let creators = teams::managers(&identities, self.bucket.bucket.id, &self.link.creator);
+        notify(space.gateway().meta(), &identities, &creators, event).await;
     }
 }
 

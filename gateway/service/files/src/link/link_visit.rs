@@ -13,6 +13,7 @@ use holdfast_gateway_bucket::{
     encryption::Encryption,
     grants::{link_is_active, link_policy},
     recheck::Recheck,
+    restricted::ask_as,
 };
 use holdfast_gateway_common::Peer;
 use holdfast_gateway_identity::Who;
@@ -48,6 +49,7 @@ pub struct LinkVisit {
 #[derive(Clone)]
 pub(crate) struct LinkAccess {
     pub(crate) id: [u8; 32],
+    kind: LinkKind,
     /// The key of the link's directory.
     directory: Vec<u8>,
     /// The device that the version history names.
@@ -80,9 +82,11 @@ impl LinkAccess {
 impl Space {
     /// Narrows a whole bucket to a link's directory.
     pub(crate) fn through_link(self, link: LinkAccess) -> Self {
+        // An upload link shows nothing, so it can lead into a restricted folder.
+        let auth = if link.kind == LinkKind::Download { self.auth.for_public() } else { self.auth };
         Self {
             base: link.directory.clone(),
-            auth: self.auth.on_device(&link.device),
+            auth: auth.on_device(&link.device),
             // What others have shared with the creator is not the creator's to publish.
             shares: Vec::new(),
             link: Some(link),
@@ -112,7 +116,9 @@ impl Files {
     ) -> Result<Option<(LinkKind, Link)>> {
         let Some((kind, link)) = self.stored_link(bucket.bucket.id, id).await? else { return Ok(None) };
         let identities = self.gateway().identities.directory.now();
-        if !link_is_active(&identities, bucket, &link, at_ms) {
+        if !link_is_active(&identities, bucket, &link, at_ms)
+            || (kind == LinkKind::Download && bucket.is_restricted(&link.path))
+        {
             return Ok(None);
         }
         let until_ms = link_policy(&identities, bucket).expiry_ms(&link);
@@ -138,10 +144,11 @@ impl Files {
         let gateway = self.gateway();
         let (Some(bucket), _) = gateway.lookup(bucket, None).await? else { return Ok(None) };
         let Some((kind, link)) = self.active_link(&bucket, id, at_ms).await? else { return Ok(None) };
-        let Some(creator) = gateway.identities.directory.now().principal(&link.creator) else {
+        let Some(creator) = gateway.identities.directory.now().link_principal(&link.creator) else {
             return Ok(None);
         };
         let auth = AuthContext::for_peer(Who::User(creator), Some(bucket.clone()), peer);
+        let auth = if kind == LinkKind::Download { auth.for_public() } else { auth };
         Ok(Some(LinkVisit { link, id, kind, bucket, files: self.clone(), sender: None, auth, peer, at_ms }))
     }
 }
@@ -166,7 +173,7 @@ impl LinkVisit {
             .as_ref()
             .map_or(UPLOAD_LINK_DEVICE.to_owned(), |name| format!("{UPLOAD_LINK_DEVICE} ({name})"));
         let (directory, password) = (self.link.path.clone(), self.link.password.clone());
-        let link = LinkAccess { id: self.id, directory, device, password, at_ms: self.at_ms };
+        let link = LinkAccess { id: self.id, kind, directory, device, password, at_ms: self.at_ms };
         link.check(&space).await?;
         Ok(space.through_link(link))
     }
@@ -198,10 +205,14 @@ impl LinkVisit {
             return Ok(None);
         }
         let key = self.to_key(path);
-        let (_, found) =
-            self.files.gateway().lookup(&self.bucket.bucket.name, Some((key.clone(), None))).await?;
-        let LookedUp::Found(object) = found else { return Ok(None) };
-        let is_allowed = Operation::Read.is_allowed(&self.auth, Some(&key), Some(&object.extra), false);
+        let (Some(view), LookedUp::Found(object)) =
+            self.files.gateway().lookup(&self.bucket.bucket.name, Some((key.clone(), None))).await?
+        else {
+            return Ok(None);
+        };
+        // A restricted folder can have been renamed since the link was checked.
+        let is_allowed = !view.is_restricted(&key)
+            && Operation::Read.is_allowed(&self.auth, Some(&key), Some(&object.extra), false);
         Ok(Some(object).filter(|object| is_allowed && !object.extra.marker))
     }
 
@@ -261,7 +272,8 @@ impl LinkVisit {
         }
         let after = if after.is_empty() { Vec::new() } else { [&prefix, after].concat() };
         let wanted = ListRequest { prefix, delimiter: b"/".to_vec(), after, max };
-        Ok(Some(self.files.gateway().meta().ask(Listing { bucket: self.bucket.bucket.id, wanted }).await?))
+        let query = Listing { bucket: self.bucket.bucket.id, wanted };
+        Ok(Some(ask_as(self.files.gateway().meta(), self.auth.clearance(), query).await?))
     }
 
     /// Counts one download. It writes metadata only if the link has a limit.

@@ -139,8 +139,7 @@ impl Space {
         if comments.is_empty() {
             return Ok(None);
         }
-        let (_, found) = self.gateway().lookup(&self.bucket.bucket.name, Some((key.to_vec(), None))).await?;
-        let LookedUp::Found(file) = found else { return Err(kept_changing()) };
+        let LookedUp::Found(file) = self.look_up(key).await? else { return Err(kept_changing()) };
         let (node, VersionId(version)) = (file.version.node, file.version.id);
         let (known, since) = (self.stored_comments(node).await?, self.comments_since(key, node).await?);
         let mut edits = Vec::new();
@@ -225,11 +224,12 @@ impl Space {
         let mut visible = Vec::new();
         for (key, subject, writes, issuer) in all {
             let suspended =
-                !is_active(&identities, self.bucket.bucket.id, &self.bucket.config.owner, issuer.as_deref());
+                !is_active(&identities, self.bucket.bucket.id, &self.bucket.config.owner, issuer.as_deref())
+                    || self.require_listed(&key, &subject).is_err();
             let is_reached = self.file.as_ref().is_some_and(|own| own.path == key)
                 || self.shares.iter().any(|own| key.starts_with(&own.path))
                 || self.auth.is_team_member();
-            let is_hidden = self.auth.is_guest() && subject != self.caller.user;
+            let is_hidden = self.auth.is_guest() && subject != self.caller.user || self.auth.is_closed(&key);
             if !is_suspended(&key) && (is_owner || is_reached && !suspended && !is_hidden) {
                 visible.push(VisibleShare { key, subject, role: Role::of_guest(writes), suspended });
             }

@@ -4,7 +4,7 @@
 //! operation that knows nothing about file shares therefore finds nothing beside the file.
 
 use crate::{ChangePage, Entry, EntryChange, Files, Listing, Space, fail, tree::paths::split};
-use holdfast_core::ids::{BucketId, NodeId, VersionId};
+use holdfast_core::ids::{BucketId, NodeId};
 use holdfast_gateway_bucket::{Action, ErrorKind, Result};
 use holdfast_meta_raft_machine::{
     ask::{FileShareOf, FileSharesOf, IssuedFileShareOf, IssuedFileSharesOf, JournalHeads, LookedUp},
@@ -94,11 +94,6 @@ impl Space {
     /// Whether the space is a single shared file.
     pub fn is_file(&self) -> bool {
         self.file.is_some()
-    }
-
-    /// Whether a version had been replaced before the file was shared.
-    pub(crate) fn predates_file_share(&self, version: VersionId) -> bool {
-        self.file.as_ref().is_some_and(|share| version < share.since)
     }
 
     pub(crate) async fn list_shared_file(&self, share: &FileShare) -> Result<Listing> {

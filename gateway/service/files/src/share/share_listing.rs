@@ -5,7 +5,7 @@ use crate::{
     share::{SHOWN_MAX, issuer::is_active},
 };
 use holdfast_gateway_bucket::{Result, grants};
-use holdfast_gateway_identity::shown;
+use holdfast_gateway_identity::{Who, shown};
 use holdfast_meta_raft_machine::records::Shares;
 use std::collections::BTreeMap;
 
@@ -24,6 +24,16 @@ pub(crate) fn fair_selection<T>(shares: Vec<(String, T)>, max: usize) -> Vec<T> 
 }
 
 impl Files {
+    /// Whether a restricted folder keeps a user from a shared key.
+    pub(crate) async fn is_closed_to(&self, user: &str, bucket: &str, key: &[u8]) -> Result<bool> {
+        if key.is_empty() {
+            return Ok(false);
+        }
+        let (view, _) = self.gateway().lookup(bucket, None).await?;
+        let who = self.gateway().identities.directory.now().principal(user).map_or(Who::Anonymous, Who::User);
+        Ok(view.is_some_and(|view| view.clearance(&who).is_some_and(|clearance| clearance.closes(key))))
+    }
+
     /// The directories that are shared with a user, as spaces.
     pub(crate) async fn shared_with(&self, user: &str) -> Result<Vec<SpaceInfo>> {
         let (identities, mut found) = (self.gateway().identities.directory.now(), Vec::new());
@@ -47,6 +57,9 @@ impl Files {
         }
         let mut spaces: Vec<SpaceInfo> = Vec::new();
         for (bucket, name, owner, share) in fair_selection(active, SHOWN_MAX) {
+            if self.is_closed_to(user, name, &share.path).await? {
+                continue;
+            }
             let name = format!("{name}/{}", String::from_utf8_lossy(&share.path));
             let name = name.trim_end_matches('/').to_owned();
             let id = if share.path.is_empty() {

@@ -76,6 +76,9 @@ impl Files {
         }
         for (bucket, owner, number, share) in fair_selection(active, SHOWN_MAX) {
             let Some(bytes) = self.shared_file_size(bucket, &share).await? else { continue };
+            if self.is_closed_to(&caller.user, bucket, &share.path).await? {
+                continue;
+            }
             spaces.push(SpaceOverview {
                 id: space_name(bucket, number),
                 name: String::from_utf8_lossy(file_name(&share)).into_owned(),

@@ -28,7 +28,7 @@ impl Space {
         )
     }
 
-    fn is_limited_by_policy(&self) -> bool {
+    pub(crate) fn is_limited_by_policy(&self) -> bool {
         let is_allowed = |operation: &Operation| operation.is_allowed(&self.auth, Some(b"*"), None, false);
         self.policies_vary_under(b"")
             || ![Operation::Read, Operation::ReadVersion, Operation::Write, Operation::Delete]

@@ -1,12 +1,13 @@
 //! Lists the trash as people see it: one item for each deleted file or folder.
 
-use crate::{Author, Operation, Space, fail, trash::trash_names::original_path, tree::paths::split};
+use crate::{
+    Author, Operation, Space, fail, history::Past, trash::trash_names::original_path, tree::paths::split,
+};
 use holdfast_core::{file_names::is_program_litter, ids::NodeId};
 use holdfast_gateway_bucket::{ErrorKind, Result};
 use holdfast_meta_raft_machine::{
     ask::TrashBelow,
     cluster_version::RESTORABLE_DELETES,
-    records::ENDED_IN,
     trash::{TrashEntries, TrashEntry},
 };
 
@@ -47,13 +48,10 @@ impl Space {
             return Ok(TrashEntries::default());
         }
         let question = TrashBelow { bucket: self.bucket.bucket.id, root: root.to_vec(), after };
-        let mut page = self.meta().ask(question).await?;
-        page.entries.retain(|entry| entry.key != self.base);
-        if let Some(shared) = self.shared_in().await? {
-            page.entries.retain(|entry| {
-                !shared.hides(self, &entry.key, &entry.extra, entry.extra.documents.get(ENDED_IN))
-            });
-        }
+        let (mut page, reader) = (self.ask(question).await?, self.history_reader().await?);
+        page.entries.retain(|entry| {
+            entry.key != self.base && reader.may_read(&entry.key, Past::Deleted(&entry.extra))
+        });
         Ok(page)
     }
 

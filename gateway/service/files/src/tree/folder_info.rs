@@ -1,10 +1,9 @@
 //! The size, item counts, time and tag of folders, from the node index.
 //!
-//! Totals need no permission check of their own: a user who can open a space may list everything below its root, and
-//! folders above that root are never read.
+//! The totals leave out the folders that are closed to the caller. Folders above a space's root are never read.
 
 use crate::{
-    Entry, Space,
+    Entry, FolderAccess, Space,
     share::file_share::file_name,
     tree::paths::{Node, with_slash},
 };
@@ -15,6 +14,7 @@ use holdfast_meta_raft_machine::{
     ask::FolderStatsOf,
     cluster_version::NODE_INDEX,
     nodes::{FolderStats, Totals},
+    restrictions::RESTRICTED,
 };
 use std::collections::BTreeMap;
 
@@ -28,6 +28,8 @@ pub struct FolderInfo {
     pub changed_ms: u64,
     /// Changes whenever anything below the folder changes. Compare it for equality only.
     pub tag: u64,
+    /// What the caller may do, if the folder itself is restricted.
+    pub restricted: Option<FolderAccess>,
 }
 
 impl FolderInfo {
@@ -93,14 +95,15 @@ impl Space {
         Ok(entry)
     }
 
-    /// Changes with the caller's role in the space, the shares that give it, and the bucket's policy.
+    /// Changes with the caller's role in the space, the shares that give it, the bucket's policy and its restricted folders.
     pub fn access_tag(&self) -> u64 {
         let mut grants =
             self.bucket.config.documents.get(policy::DOCUMENT).cloned().unwrap_or_default().into_bytes();
         for share in &self.shares {
             grants.extend([share.path.as_slice(), &[0, u8::from(share.writes)]].concat());
         }
-        tag([self.is_read_only().into(), self.is_owned_by_caller().into(), 0, 0], &grants)
+        grants.extend(self.bucket.config.documents.get(RESTRICTED).into_iter().flat_map(|text| text.bytes()));
+        tag([self.is_read_only().into(), self.may_share().into(), self.closed_digest().into(), 0], &grants)
     }
 
     /// The root of a single shared file's space.
@@ -108,8 +111,14 @@ impl Space {
         let file = entry.file.as_ref()?;
         let mtime_ns = file.properties.mtime_ns.unwrap_or_default().cast_unsigned();
         let tag = tag([self.bucket.bucket.id.0, entry.node.0, file.version.0, mtime_ns], &entry.name);
-        let folder =
-            FolderInfo { bytes: file.bytes, files: 1, folders: 0, changed_ms: file.modified_ms, tag };
+        let folder = FolderInfo {
+            bytes: file.bytes,
+            files: 1,
+            folders: 0,
+            changed_ms: file.modified_ms,
+            tag,
+            restricted: None,
+        };
         Some(Entry { folder: Some(folder), ..Node::Folder(NodeId::ROOT).entry(b"") })
     }
 
@@ -134,16 +143,46 @@ impl Space {
         if self.gateway().is_before(NODE_INDEX).await? {
             return Ok(None);
         }
-        let bucket = &self.bucket.bucket;
-        let found = self.meta().ask(FolderStatsOf { bucket: bucket.id, nodes: nodes.clone() }).await?;
-        let convert = |(node, stats): (NodeId, Option<FolderStats>)| {
-            let FolderStats { totals: Totals { bytes, files, folders }, changed_ms, changed_index, mtime_ns } =
-                stats?;
-            // Log indexes can repeat after a recovery from the archive, so the tag includes the time.
-            let tag = tag([bucket.id.0, node.0, changed_index, changed_ms], b"");
-            let changed_ms = if changed_ms == 0 { bucket.created_ms } else { changed_ms };
-            Some((node, (mtime_ns, Some(FolderInfo { bytes, files, folders, changed_ms, tag }))))
+        let (bucket, clearance) = (&self.bucket.bucket, self.auth.clearance());
+        let access = |node: NodeId| {
+            let record = self.bucket.restricted.as_ref()?.get(node)?;
+            Some(clearance.map_or(FolderAccess::Editor, |clearance| clearance.role_in(record)))
         };
-        Ok(found.map(|found| nodes.into_iter().zip(found).filter_map(convert).collect()))
+        let (closed, open): (Vec<_>, Vec<_>) =
+            nodes.into_iter().partition(|node| access(*node) == Some(FolderAccess::Closed));
+        let inside = Vec::from_iter(
+            open.iter()
+                .map(|node| clearance.map(|clearance| clearance.closed_below(*node)).unwrap_or_default()),
+        );
+        let nodes = open.iter().chain(inside.iter().flatten()).copied().collect();
+        let Some(mut found) = self.meta().ask(FolderStatsOf { bucket: bucket.id, nodes }).await? else {
+            return Ok(None);
+        };
+        let mut of_closed = found.split_off(open.len().min(found.len())).into_iter();
+        let mut folders = Folders::new();
+        for ((node, stats), inside) in open.into_iter().zip(found).zip(inside) {
+            let hidden = Vec::from_iter(of_closed.by_ref().take(inside.len()).flatten());
+            let Some(FolderStats { totals, changed_ms, changed_index, mtime_ns }) = stats else { continue };
+            let visible = |of: fn(&Totals) -> u64| {
+                of(&totals).saturating_sub(hidden.iter().map(|stats| of(&stats.totals)).sum())
+            };
+            let info = FolderInfo {
+                bytes: visible(|totals| totals.bytes),
+                files: visible(|totals| totals.files),
+                folders: visible(|totals| totals.folders),
+                changed_ms: if changed_ms == 0 { bucket.created_ms } else { changed_ms },
+                // Log indexes can repeat after a recovery from the archive, so the tag includes the time.
+                tag: tag([bucket.id.0, node.0, changed_index, changed_ms], b""),
+                restricted: access(node),
+            };
+            folders.insert(node, (mtime_ns, Some(info)));
+        }
+        for node in closed {
+            let (tag, restricted) = (tag([bucket.id.0, node.0, 0, 0], b"closed"), Some(FolderAccess::Closed));
+            let info =
+                FolderInfo { bytes: 0, files: 0, folders: 0, changed_ms: bucket.created_ms, tag, restricted };
+            folders.insert(node, (None, Some(info)));
+        }
+        Ok(Some(folders))
     }
 }

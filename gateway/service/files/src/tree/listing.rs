@@ -140,7 +140,7 @@ impl Space {
             base.push(b'/');
         }
         let query = NamesIn { bucket: self.bucket.bucket.id, base, after, limit: limit.clamp(1, PAGE_MAX) };
-        self.listing(self.meta().ask(query).await?, Totals::Read, "the folder does not exist").await
+        self.listing(self.ask(query).await?, Totals::Read, "the folder does not exist").await
     }
 
     /// All entries of the space at any depth, in the order of their paths. Folders have no totals.
@@ -150,7 +150,7 @@ impl Space {
     pub async fn list_tree(&self, after: Vec<u8>, limit: u32) -> Result<Listing> {
         let (bucket, base) = (self.bucket.bucket.id, self.base.clone());
         let query = NamesAfter { bucket, base, after, limit: limit.clamp(1, PAGE_MAX) };
-        self.listing(self.meta().ask(query).await?, Totals::Skip, DIRECTORY_GONE).await
+        self.listing(self.ask(query).await?, Totals::Skip, DIRECTORY_GONE).await
     }
 
     /// Waits until the journal no longer ends at `cursor`, for 30 seconds at most. Reopen the space afterwards.
@@ -183,7 +183,7 @@ impl Space {
         }
         let (bucket, base) = (self.bucket.bucket.id, self.base.clone());
         let query = NamesChanged { bucket, base, from: cursor, limit: limit.clamp(1, PAGE_MAX) };
-        let page = self.meta().ask(query).await?;
+        let page = self.ask(query).await?;
         if page.base.is_none() && !self.base.is_empty() {
             return fail(ErrorKind::NotFound, DIRECTORY_GONE);
         }
@@ -235,6 +235,12 @@ impl Space {
             return Ok(Folders::new());
         }
         let times = self.meta().ask(DirectoryTimes { bucket: self.bucket.bucket.id, wanted }).await?;
-        Ok(nodes.into_iter().zip(times).map(|(node, time)| (node, (time, None))).collect())
+        let is_open =
+            |node: NodeId| self.auth.clearance().is_none_or(|clearance| !clearance.closes_any([node]));
+        Ok(nodes
+            .into_iter()
+            .zip(times)
+            .map(|(node, time)| (node, (time.filter(|_| is_open(node)), None)))
+            .collect())
     }
 }

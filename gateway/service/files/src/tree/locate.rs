@@ -152,6 +152,7 @@ impl Files {
         };
         let contains =
             space.file.as_ref().map_or_else(|| key.starts_with(&space.base), |share| share.path == key);
-        Ok(contains.then_some(space))
+        let is_hidden = space.auth.clearance().is_some_and(|clearance| clearance.hides(key));
+        Ok((contains && !is_hidden).then_some(space))
     }
 }

@@ -262,12 +262,7 @@ impl Space {
             return Ok(self.directory_at(&self.base).await?.map(Node::Folder));
         }
         let key = self.entry_key(path)?;
-        let (bucket, found) =
-            self.gateway().lookup(&self.bucket.bucket.name, Some((key.clone(), None))).await?;
-        if bucket.is_none_or(|bucket| bucket.bucket.id != self.bucket.bucket.id) {
-            return fail(ErrorKind::NotFound, "the space no longer exists");
-        }
-        if let LookedUp::Found(object) = found
+        if let LookedUp::Found(object) = self.look_up(&key).await?
             && !object.extra.marker
         {
             return Ok(Some(Node::File(object)));
@@ -292,8 +287,7 @@ impl Space {
         if self.link.is_none() {
             return Ok(false);
         }
-        let (_, found) = self.gateway().lookup(&self.bucket.bucket.name, Some((key.to_vec(), None))).await?;
-        Ok(matches!(found, LookedUp::Found(_)))
+        Ok(matches!(self.look_up(key).await?, LookedUp::Found(_)))
     }
 
     /// Chooses and authorizes the path for a new file or folder. The commit must still check that it is unchanged.

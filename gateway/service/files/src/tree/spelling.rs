@@ -13,6 +13,7 @@ use holdfast_gateway_bucket::{BucketView, ErrorKind, Result};
 use holdfast_meta_raft_machine::{
     ask::LookedUp,
     command::{Guarded, TreeChange},
+    restrictions::folders_of,
 };
 use icu_normalizer::{ComposingNormalizerBorrowed, DecomposingNormalizerBorrowed};
 
@@ -194,7 +195,15 @@ impl Space {
             return Ok(if is_same { name.to_vec() } else { path.to_vec() });
         }
         let resolver = Resolver { files: &self.files, bucket: &self.bucket, base: &self.base };
-        resolver.resolve(path, prefer).await
+        let resolved = resolver.resolve(path, prefer).await?;
+        // The spelling of a name in a closed folder would show that it exists.
+        let Some(closed) = folders_of(&resolved)
+            .find(|folder| resolved != path && self.auth.is_closed(&self.to_key(folder)))
+        else {
+            return Ok(resolved);
+        };
+        let given = folders_of(path).nth(folders_of(closed).count() - 1).unwrap_or(path);
+        Ok([closed, &path[given.len()..]].concat())
     }
 
     /// Refuses a key if a policy denies writing to another spelling of it, which would lead to the same file.

@@ -134,6 +134,9 @@ impl Transfer<'_> {
             self.check(&key, &node)?;
             let is_folder = matches!(node, Node::Folder(_));
             let renames = self.is_move && self.is_same_bucket();
+            if is_folder && !renames {
+                self.source.require_no_restricted_copy(&key)?;
+            }
             let mut across = match self.is_move && !renames {
                 true => Some(SpaceMove::new(self.source, &key, self.target, self.placement).await?),
                 false => None,

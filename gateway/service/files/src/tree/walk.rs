@@ -53,7 +53,7 @@ impl Walk {
     pub(crate) async fn next(&mut self, space: &Space) -> Result<Option<Vec<Step>>> {
         let Some(after) = self.after.take() else { return Ok(self.file.take().map(|step| vec![step])) };
         let (bucket, base) = (space.bucket.bucket.id, self.root.0.clone());
-        let page = space.meta().ask(NamesAfter { bucket, base, after, limit: PAGE }).await?;
+        let page = space.ask(NamesAfter { bucket, base, after, limit: PAGE }).await?;
         if page.base != Some(self.root.1) {
             return Err(kept_changing());
         }

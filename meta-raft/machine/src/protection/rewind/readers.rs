@@ -1,13 +1,13 @@
 //! Keeps a rewind from showing a content to the readers of a folder that never had it: in the end, or between two steps.
 
-use super::{Planner, Problem};
+use super::{Access, Difference, Planner, Problem};
 use crate::{
     command::RewindAction,
     nodes::DEPTH_MAX,
     people,
     protection::{Log, goal::Goal},
-    records::{FileImage, Location, NodeImage},
-    trash,
+    records::{FileImage, Location, NodeImage, UndoRecord},
+    restrictions, trash,
 };
 use holdfast_core::{ids::NodeId, kv::KvError};
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,6 +23,9 @@ const AWAY_MAX: usize = 10_000;
 pub(super) struct Readers {
     /// False until every host knows these rules.
     pub apply: bool,
+    has_restrictions: bool,
+    /// Whether each node is or was in a folder that is closed to the caller.
+    closed: BTreeMap<NodeId, bool>,
     /// Whether each folder, or one above it, has yet to move to another.
     moving: BTreeMap<NodeId, bool>,
     reveals: BTreeMap<NodeId, bool>,
@@ -31,15 +34,14 @@ pub(super) struct Readers {
 }
 
 impl Readers {
-    pub fn new(apply: bool) -> Self {
-        Self { apply, ..Self::default() }
+    pub fn new(apply: bool, has_restrictions: bool) -> Self {
+        Self { apply, has_restrictions, ..Self::default() }
     }
 }
 
 /// Whether a file needs other content, and whether it needs another folder.
 pub(super) fn differences(current: &NodeImage, wanted: &NodeImage) -> (bool, bool) {
-    let [now, then] = [current, wanted].map(|image| image.file.as_ref().map(|file| file.digest));
-    (now != then, current.location.parent != wanted.location.parent)
+    (digest_of(Some(current)) != digest_of(Some(wanted)), current.location.parent != wanted.location.parent)
 }
 
 fn digest_of(image: Option<&NodeImage>) -> Option<[u8; 16]> {
@@ -48,7 +50,11 @@ fn digest_of(image: Option<&NodeImage>) -> Option<[u8; 16]> {
 
 impl Log<'_> {
     /// The folders around a node before the record at `position`.
-    fn folders_at(self, node: NodeId, position: u64) -> Result<Vec<NodeId>, KvError> {
+    pub(in crate::protection) fn folders_at(
+        self,
+        node: NodeId,
+        position: u64,
+    ) -> Result<Vec<NodeId>, KvError> {
         let (mut folders, mut next) = (Vec::new(), self.image_at(node, position)?);
         while let Some(NodeImage { location: Location { parent, .. }, .. }) = next
             && parent != NodeId::ROOT
@@ -77,7 +83,58 @@ impl Log<'_> {
 
 impl Planner<'_> {
     pub(super) fn goal(&mut self, node: NodeId) -> Result<Option<Goal>, KvError> {
+        if self.is_closed(node)? {
+            return Ok(None);
+        }
         self.log.goal(self.cursor, node)?.map(|goal| self.guarded(node, goal)).transpose()
+    }
+
+    /// Whether a node is a closed folder, or has been in one since the chosen time.
+    pub(super) fn is_closed(&mut self, node: NodeId) -> Result<bool, KvError> {
+        let Some(mask) = self.mask else { return Ok(false) };
+        if let Some(known) = self.readers.closed.get(&node) {
+            return Ok(*known);
+        }
+        let (log, from) = (self.log, self.cursor.from);
+        let mut is_closed = mask.closes_any([node])?;
+        for position in
+            [from, self.planned_at].into_iter().chain(log.positions_of(node, from, CHANGES_MAX)?)
+        {
+            is_closed = is_closed || mask.closes_any(log.folders_at(node, position)?)?;
+        }
+        self.readers.closed.insert(node, is_closed);
+        Ok(is_closed)
+    }
+
+    /// Reports a closed node under a key that the caller may see. Without one, it is reported only to a caller who undoes
+    /// changes of the caller's own, because that tells nothing new.
+    pub(super) fn compare_closed(&mut self, position: u64, record: &UndoRecord) -> Result<(), KvError> {
+        let (log, cursor, node) = (self.log, self.cursor, record.node);
+        let Some(mask) = self.mask else { return Ok(()) };
+        if log.positions_of(node, cursor.from, 1)? != [position] {
+            return Ok(());
+        }
+        let image = self.image(node)?;
+        if log.goal_from(cursor, record)?.is_none_or(|goal| goal.image == image) {
+            return Ok(());
+        }
+        let mut key = None;
+        for position in [self.planned_at, cursor.from] {
+            if key.is_none() && !mask.closes_any(log.folders_at(node, position)?)? {
+                key = log.path_at(node, position)?;
+            }
+        }
+        let Some(key) = key.or(cursor.authors.as_ref().map(|_| Vec::new())) else { return Ok(()) };
+        self.page.has_match = true;
+        self.page.differences.push(Difference {
+            key: Some(key.clone()),
+            wanted_key: Some(key),
+            needs_move: false,
+            needs_restore: false,
+            problem: Some(Problem::Restricted),
+            access: Access::default(),
+        });
+        Ok(())
     }
 
     /// Leaves a node alone if its goal would reveal something. A rewind of everything cannot, because it only repeats a state.
@@ -102,44 +159,56 @@ impl Planner<'_> {
         if wanted.file.is_none() && log.image_at(node, end)?.is_none_or(|now| !differences(&now, wanted).1) {
             return Ok(false);
         }
-        let mut gained = self.shared_around(wanted.location.parent)?;
-        if gained.is_empty() {
+        let above = self.folders_around(wanted.location.parent)?;
+        let mut gained = self.shared_among(&above)?;
+        if gained.is_empty() && !self.readers.has_restrictions {
             return Ok(false);
         }
         let positions = match &wanted.file {
             Some(file) => self.positions_with(node, file)?,
             None => vec![end],
         };
+        // One place suffices in which no other restriction applied.
+        let mut escapes = self.readers.has_restrictions;
         for position in positions {
             let had = log.folders_at(node, position)?;
             gained.retain(|folder| !had.contains(folder));
-            if gained.is_empty() {
+            let mut was_restricted = false;
+            for left in had.iter().filter(|folder| escapes && !above.contains(folder)) {
+                was_restricted |= restrictions::of_node(log.view, log.bucket, *left)?.is_some();
+            }
+            escapes &= was_restricted;
+            if gained.is_empty() && !escapes {
                 return Ok(false);
             }
         }
         Ok(wanted.file.is_some() || self.has_changed_inside(node)?)
     }
 
-    /// The shared ones among a folder and those that will be above it.
-    fn shared_around(&mut self, mut folder: NodeId) -> Result<Vec<NodeId>, KvError> {
+    /// A folder and those that will be above it.
+    fn folders_around(&mut self, mut folder: NodeId) -> Result<Vec<NodeId>, KvError> {
         if self.readers.shared.is_none() {
             self.readers.shared = Some(self.log.shared_folders()?);
         }
-        let (mut found, mut depth) = (Vec::new(), 0);
-        while folder != NodeId::ROOT
-            && depth < DEPTH_MAX
-            && self.readers.shared.as_ref().is_some_and(|all| !all.is_empty())
-        {
+        let matters = self.readers.has_restrictions || self.readers.shared.iter().flatten().next().is_some();
+        let mut found = Vec::new();
+        while matters && folder != NodeId::ROOT && found.len() < DEPTH_MAX {
+            found.push(folder);
+            let Some(image) = self.needed_folder(folder)? else { break };
+            folder = image.location.parent;
+        }
+        Ok(found)
+    }
+
+    fn shared_among(&self, folders: &[NodeId]) -> Result<Vec<NodeId>, KvError> {
+        let (Some(shared), mut found) = (&self.readers.shared, Vec::new()) else { return Ok(Vec::new()) };
+        for folder in folders.iter().filter(|_| !shared.is_empty()) {
             // Shares have the keys from before this page's steps.
-            let key = match self.log.path_at(folder, self.planned_at)? {
-                None => self.log.trash_key(folder)?,
+            let key = match self.log.path_at(*folder, self.planned_at)? {
+                None => self.log.trash_key(*folder)?,
                 key => key,
             };
-            let is_shared =
-                key.zip(self.readers.shared.as_ref()).is_some_and(|(key, all)| all.contains(&key));
-            found.extend(is_shared.then_some(folder));
-            let Some(image) = self.needed_folder(folder)? else { break };
-            (folder, depth) = (image.location.parent, depth + 1);
+            found.extend(key.filter(|key| shared.contains(key)).map(|_| *folder));
         }
         Ok(found)
     }
@@ -232,7 +301,7 @@ impl Planner<'_> {
     /// Returns a file that was taken away and could not be restored, unless its folder has moved meanwhile.
     pub(super) fn bring_back(&mut self, node: NodeId) -> Result<(), KvError> {
         let (log, end) = (self.log, self.cursor.end);
-        let Some(was) = log.image_at(node, end)?.filter(|_| self.readers.apply) else { return Ok(()) };
+        let Some(was) = log.image_at(node, end)? else { return Ok(()) };
         let folder = was.location.parent;
         if self.image(node)?.is_some()
             || self.occupant(&was.location)?.is_some()

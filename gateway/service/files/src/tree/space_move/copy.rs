@@ -3,6 +3,7 @@
 use super::{SpaceMove, undo::UNDO_MS, version_of};
 use crate::{
     Operation, StoredComment, VersionRef, fail,
+    history::Past,
     share::collaboration::CARRIED_AT_ONCE,
     trash::delete::BATCH,
     tree::{
@@ -65,13 +66,11 @@ impl SpaceMove {
         }
         let mut depths = 1..;
         for some in ids.chunks(VERSIONS_AT_ONCE) {
-            let (wanted, shared) = (some.iter().map(|id| (of.0, *id)).collect(), source.shared_in().await?);
+            let (wanted, reader) =
+                (some.iter().map(|id| (of.0, *id)).collect(), source.history_reader().await?);
             let is_readable = |(version, extra): &(Version, Extra)| {
                 source.is_allowed_on_object(Operation::ReadVersion, Some(key), Some(extra))
-                    && !source.predates_file_share(version.id)
-                    && !shared
-                        .as_ref()
-                        .is_some_and(|own| own.hides(source, key, extra, extra.documents.get(ENDED_IN)))
+                    && reader.may_read(key, Past::Version(version.id, extra))
                     && !extra.marker
                     && !Encryption::is_by_client(extra)
             };

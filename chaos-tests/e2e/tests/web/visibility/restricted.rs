@@ -1,0 +1,216 @@
+//! Others see only the name of a restricted folder, wherever it moves. Shares and links can belong to a team.
+
+use super::{delete, files, history, link, move_to, reader::Reader, share};
+use crate::{
+    client::{Web, each, ok, refused, url},
+    protection::{reasons, to},
+    teams::{set_member, team},
+};
+use holdfast_e2e::{backup, client::Response, devices::World, eventually};
+use serde_json::json;
+
+pub fn try_restrict(manager: &Web, space: &str, path: &str, members: &[(&str, &str)]) -> Response {
+    let members = Vec::from_iter(members.iter().map(|(user, role)| json!({ "user": user, "role": role })));
+    manager.json("PUT", "/restrictions", json!({ "space": space, "path": path, "members": members }))
+}
+
+/// The space `plans` with the folder `office/HR`, which is restricted to the group `hr`. Hana is in it, and a viewer of the space.
+/// Bob is an editor of the space.
+struct Company {
+    world: World,
+    admin: Web,
+    alice: Web,
+    hana: Reader,
+    bob: Reader,
+}
+
+impl Company {
+    fn new() -> Self {
+        let world = World::new();
+        let ((admin, alice), [hana, bob]) = (team(&world), ["hana", "bob"].map(|name| Reader::new(&world, name)));
+        ok(admin.admin("POST", "/user-groups", json!({ "name": "hr" })));
+        ok(admin.admin("POST", "/user-groups/hr/add-member", json!({ "user": "hana" })));
+        ok(set_member(&alice, "hana", "viewer"));
+        ok(set_member(&alice, "bob", "editor"));
+        for path in ["office/HR/secret-pay", "office/HR/secret-cases/secret-bob", "office/HR/secret-draft", "office/menu"] {
+            alice.put("plans", path, if path.contains("HR") { b"secret!" } else { b"pasta.." });
+        }
+        delete(&alice, "plans", "office/HR/secret-draft");
+        ok(try_restrict(&alice, "plans", "office/HR", &[("group:hr", "editor")]));
+        Self { world, admin, alice, hana, bob }
+    }
+
+    /// Everything in the folder has "secret" in its name and its text.
+    #[track_caller]
+    fn assert_closed(&self) {
+        let (bob, present) = (&self.bob, files(&self.alice, "plans", ""));
+        for (way, seen) in bob.read("plans", None, &Vec::from_iter(present.keys())) {
+            assert!(!format!("{seen:?}").contains("secret"), "{way}: {seen:?}");
+        }
+        let replies = [
+            bob.web.get("/activity", &[("space", "plans")]),
+            bob.web.get("/trash/items", &[("space", "plans")]),
+            bob.web.get("/search", &[("space", "plans"), ("q", "e")]),
+            bob.web.get("/search/files", &[("q", "cret")]),
+            bob.web.get("/zip", &[("space", "plans"), ("path", "")]),
+            bob.s3.request("GET", "/plans", &[("uploads", "")], b""),
+        ];
+        for reply in replies {
+            assert!(reply.status == 200 && !reply.text().contains("secret"), "{}", reply.text());
+        }
+    }
+}
+
+#[test]
+fn others_see_only_the_name_and_members_have_the_listed_role() {
+    let company = Company::new();
+    let Company { alice, hana, bob, .. } = &company;
+    hana.web.put("plans", "office/HR/secret-new", b"secret!");
+    hana.s3.put("/plans/office/HR/secret-s3", b"secret!");
+    assert_eq!(hana.s3.request("POST", "/plans/office/HR/secret-part", &[("uploads", "")], b"").status, 200);
+    assert_eq!(hana.s3.request("PUT", "/plans/office/other", &[], b"x").status, 403);
+    company.assert_closed();
+
+    let entry = |web: &Web, path: &str| ok(web.get("/files/entry", &[("space", "plans"), ("path", path)]));
+    let closed = entry(&bob.web, "office/HR");
+    assert_eq!((&closed["restricted"], &closed["files"], &closed["modified_ms"]), (&json!("closed"), &json!(0), &json!(null)));
+    assert_eq!([&bob.web, &hana.web].map(|web| entry(web, "office")["files"].clone()), [1, 5]);
+    for key in ["secret-pay", "secret-draft", "missing"] {
+        assert_eq!(bob.s3.request("HEAD", &format!("/plans/office/HR/{key}"), &[], b"").status, 403);
+    }
+    assert_eq!(bob.s3.request("PUT", "/plans/office/HR/mine", &[], b"x").status, 403);
+    assert_eq!(move_to(&bob.web, ("plans", "office"), ("plans", "moved")), 403);
+    let deletion = bob.web.json("POST", "/files/delete", json!({ "space": "plans", "paths": ["office"] }));
+    assert!(refused(deletion, 403).contains("contains a restricted folder"));
+    assert_eq!(bob.web.names("plans", "office"), ["HR", "menu"]);
+    refused(hana.web.json("POST", "/files/delete", json!({ "space": "plans", "paths": ["office/HR"] })), 403);
+    refused(try_restrict(&bob.web, "plans", "office/HR", &[("bob", "editor")]), 403);
+
+    ok(try_restrict(alice, "plans", "office/HR", &[("bob", "viewer")]));
+    assert_eq!(history(&bob.web, "plans", "office/HR/secret-draft"), ["secret!"]);
+    assert_eq!(bob.s3.request("DELETE", "/plans/office/HR/secret-pay", &[], b"").status, 403);
+    assert!(refused(try_restrict(alice, "plans", "office/HR", &[("nobody", "viewer")]), 404).contains("nobody"));
+}
+
+#[test]
+fn a_restriction_stays_through_moves_the_trash_rewinds_and_restores() {
+    let company = Company::new();
+    let Company { world, alice, bob, .. } = &company;
+    let (server, start) = (world.server.as_ref().unwrap(), world.moment());
+    backup::enable(server, &world.dir.path().join("target"), &[]);
+    let backed_up = backup::now(server);
+    assert_eq!(move_to(alice, ("plans", "office/HR"), ("plans", "office/People")), 200);
+    assert_eq!(move_to(alice, ("plans", "office"), ("plans", "open/office")), 200);
+    company.assert_closed();
+    assert_eq!(reasons(&bob.web, "/rewind/preview", &to("plans", start)).last().map(String::as_str), Some("restricted"));
+    assert!(!bob.web.json("POST", "/rewind", to("plans", start)).text().contains("secret"));
+
+    delete(alice, "plans", "open/office/People");
+    company.assert_closed();
+    ok(alice.json("POST", "/files/folder", json!({ "space": "plans", "path": "open/office/People" })));
+    alice.put("plans", "open/office/People/secret-again", b"secret!");
+    company.assert_closed();
+    delete(alice, "plans", "open/office");
+    ok(bob.web.json("POST", "/files/folder", json!({ "space": "plans", "path": "open/office" })));
+    company.assert_closed();
+    ok(alice.json("POST", "/trash/empty", json!({ "space": "plans" })));
+    assert_eq!(ok(alice.get("/restrictions", &[("space", "plans")])), json!([]));
+
+    assert!(reasons(alice, "/rewind", &to("plans", start)).is_empty());
+    assert_eq!(history(&company.hana.web, "plans", "office/HR/secret-pay")[0], "secret!");
+    company.assert_closed();
+    backup::order(server, &["restore", "plans/office", "--at", &backed_up]);
+    assert_eq!(files(alice, "plans", "").keys().filter(|path| path.ends_with("secret-pay")).count(), 2);
+    company.assert_closed();
+    let copy = json!({ "space": "plans", "from": "office", "to": "copy" });
+    assert!(refused(alice.json("POST", "/files/copy", copy), 400).contains("restricted folder"));
+}
+
+#[test]
+fn a_file_leaves_a_restricted_folder_without_its_past() {
+    let company = Company::new();
+    let Company { alice, bob, .. } = &company;
+    ok(alice.json("POST", "/comments", json!({ "space": "plans", "path": "office/HR/secret-pay", "text": "secret" })));
+    alice.put("plans", "office/HR/secret-pay", b"public.");
+    let planned = json!({ "space": "plans", "paths": ["office/HR/secret-pay"], "to": "open" });
+    link(alice, "plans", "open");
+    let preview = ok(alice.json("POST", "/files/access/preview", planned));
+    assert_eq!((&preview["gains"]["count"], &preview["gains"]["link"], &preview["loses"]["count"]), (&json!(1), &json!(true), &json!(0)));
+    assert_eq!(move_to(alice, ("plans", "office/HR/secret-pay"), ("plans", "open/pay")), 200);
+    company.assert_closed();
+    assert_eq!(history(&bob.web, "plans", "open/pay"), ["public."]);
+    assert_eq!(ok(bob.web.get("/comments", &[("space", "plans"), ("path", "open/pay")])), json!([]));
+    let all = company.world.client().request("GET", "/plans", &[("versions", ""), ("prefix", "open/pay")], b"");
+    assert_eq!(bob.s3.request("GET", "/plans/open/pay", &[("versionId", &all.elements("VersionId")[1])], b"").status, 403);
+}
+
+#[test]
+fn shares_and_links_stop_at_a_restricted_folder() {
+    let Company { world, alice, .. } = &Company::new();
+    let (kim, stranger) = (Web::new_user(world, "kim"), Web::stranger(world.web()));
+    let (public, new_link) = (link(alice, "plans", "office"), |kind| json!({ "space": "plans", "path": "office/HR", "kind": kind }));
+    assert_eq!(["menu", "HR/secret-pay"].map(|path| stranger.raw("GET", &format!("{public}/{path}"), b"").status), [200, 404]);
+    refused(alice.json("POST", "/links", new_link("download")), 400);
+    let inbox = ok(alice.json("POST", "/links", new_link("upload")))["url_path"].clone();
+    assert!(stranger.raw("PUT", &format!("{}/application", inbox.as_str().expect("a path")), b"text").status < 300);
+
+    share(alice, "plans", "office", "kim", "editor");
+    assert_eq!(Vec::from_iter(files(&kim, "plans/office", "").into_keys()), ["menu"]);
+    let inner = json!({ "space": "plans", "path": "office/HR/secret-cases", "user": "kim", "role": "viewer" });
+    assert!(refused(alice.json("PUT", "/shares", inner.clone()), 400).contains("first add kim"));
+    ok(try_restrict(alice, "plans", "office/HR", &[("kim", "viewer")]));
+    ok(alice.send("DELETE", "/shares?space=plans&path=office&user=kim", b""));
+    ok(alice.json("PUT", "/shares", inner));
+    assert_eq!(kim.names("plans/office/HR/secret-cases", ""), ["secret-bob"]);
+    ok(try_restrict(alice, "plans", "office/HR", &[]));
+    refused(kim.get("/files", &[("space", "plans/office/HR/secret-cases"), ("path", "")]), 404);
+    assert!(!kim.get("/spaces", &[]).text().contains("secret"));
+    assert_eq!(ok(alice.get("/shares", &[("space", "plans")]))[0]["restricted"], true);
+}
+
+#[test]
+fn a_device_follows_its_access_and_keeps_unsent_work() {
+    let Company { world, admin, alice, .. } = &Company::new();
+    let mut device = world.device_of("bob", "laptop");
+    device.run(&["sync", "add", "plans", &device.root.display().to_string()]);
+    device.start();
+    device.wait();
+    assert!(device.has("office/HR") && !device.has("office/HR/secret-pay"));
+    ok(admin.admin("POST", "/user-groups/hr/add-member", json!({ "user": "bob" })));
+    eventually("the files arrive", || device.has("office/HR/secret-cases/secret-bob"));
+    device.wait();
+
+    device.kill();
+    device.write("office/HR/secret-pay", "unsent");
+    ok(admin.admin("POST", "/user-groups/hr/remove-member", json!({ "user": "bob" })));
+    device.start();
+    eventually("the files leave", || !device.has("office/HR/secret-cases"));
+    assert_eq!(device.read("office/HR/secret-pay"), "unsent");
+    assert_eq!(move_to(alice, ("plans", "office/HR/secret-cases"), ("plans", "open/cases")), 200);
+    eventually("a folder that was moved out arrives whole", || device.has("open/cases/secret-bob"));
+    assert_eq!(history(alice, "plans", "office/HR/secret-pay"), ["secret!"]);
+}
+
+#[test]
+fn the_shares_and_links_of_a_team_outlast_who_made_them() {
+    let Company { world, alice, bob, .. } = &Company::new();
+    let (kim, stranger, bob) = (Web::new_user(world, "kim"), Web::stranger(world.web()), &bob.web);
+    let give = |path: &str| bob.json("PUT", "/shares", json!({ "space": "plans", "path": path, "user": "kim", "role": "viewer" }));
+    share(alice, "plans", "office/menu", "kim", "editor");
+    refused(give("open"), 403);
+    ok(alice.json("PUT", "/sharing-rule", json!({ "space": "plans", "sharing": "editors" })));
+    ok(give("open"));
+    for path in ["", "office/HR", "office/menu"] {
+        refused(give(path), 403);
+    }
+    refused(bob.send("DELETE", &url("/shares", &[("space", "plans"), ("path", "office/menu"), ("user", "kim")]), b""), 403);
+    assert_eq!(each(&ok(bob.get("/shares", &[("space", "plans")])), "issuer"), ["group:design"]);
+    let public = link(bob, "plans", "open");
+    let inbox = ok(bob.json("POST", "/links", json!({ "space": "plans", "path": "open", "kind": "upload" })))["url_path"].clone();
+
+    world.operate(&["user", "disable", "bob"]);
+    assert_eq!(kim.names("plans/open", ""), ["harbour.txt"]);
+    assert_eq!(stranger.raw("GET", &format!("{public}/harbour.txt"), b"").text(), "a lighthouse");
+    assert!(stranger.raw("PUT", &format!("{}/offer", inbox.as_str().expect("a path")), b"text").status < 300);
+    assert_eq!(alice.names("plans", "open"), ["harbour.txt", "offer"]);
+}

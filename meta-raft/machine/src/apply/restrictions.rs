@@ -1,0 +1,225 @@
+//! Keeps each [restriction](crate::restrictions) with its folder, through moves, the trash and restores.
+
+use super::{Step, Tx, names::BELOW_MAX};
+use crate::{
+    cluster_version::RESTRICTED_FOLDERS,
+    command::{ConfigChange, Outcome, Rejection, TreeChange},
+    keys::{self, Tree},
+    nodes, query,
+    records::{BucketConfig, Change, Members, Restriction},
+    restrictions::{
+        FOLDERS_MAX, MEMBERS_MAX, RESTRICTED, at_path, folders_of, node_key, nodes_of, number, of_node,
+        opened_key, path_key, records_of,
+    },
+};
+use holdfast_core::{
+    ids::{BucketId, NodeId, VersionId},
+    kv::{View, scan_prefix},
+};
+
+/// Earlier keys that a record lists. Beyond them, the oldest two become their common prefix, which hides more.
+const FORMER_PATHS_MAX: usize = 8;
+
+impl<V: View + ?Sized> Tx<'_, V> {
+    /// See [`ShareChange::Restrict`](crate::command::ShareChange::Restrict).
+    pub(super) fn restrict(
+        &mut self,
+        bucket: BucketId,
+        path: Vec<u8>,
+        expected: Option<NodeId>,
+        members: Option<Members>,
+    ) -> Step<Outcome> {
+        if !path.ends_with(b"/") || members.as_ref().is_some_and(|members| members.len() > MEMBERS_MAX) {
+            return Err(Rejection::Malformed.into());
+        }
+        // Readers are judged by the places in the node index.
+        if !nodes::is_complete(&self.kv)? {
+            return Err(Rejection::BucketState.into());
+        }
+        let (known, live) = (at_path(&self.kv, bucket, &path)?, self.live_folder(bucket, &path)?);
+        if known.as_ref().map(|known| known.node).or(live) != expected {
+            return Err(Rejection::PreconditionFailed.into());
+        }
+        let node = match (known, members) {
+            (None, None) => return Err(Rejection::NoSuchKey.into()),
+            (Some(known), None) => {
+                self.kv.delete(node_key(bucket, known.node));
+                self.kv.delete(path_key(bucket, &path));
+                known.node
+            }
+            (Some(known), Some(members)) => {
+                self.write(node_key(bucket, known.node), &Restriction { members, ..known });
+                known.node
+            }
+            (None, Some(members)) => self.add_restriction(bucket, &path, live, members)?,
+        };
+        // Wakes those who follow the bucket.
+        if live.is_some() {
+            let parent = self.walk(Tree::Live, bucket, super::split(&path).0)?.last();
+            self.journal(bucket, Change::TouchDirectory, (node, VersionId(0)), parent, &path)?;
+        }
+        let has_any = !scan_prefix(&self.kv, &nodes_of(bucket), 1)?.is_empty();
+        let text = has_any.then(|| format!("change {}", self.index));
+        self.configure_bucket(bucket, ConfigChange::Document(RESTRICTED.to_owned(), text))
+    }
+
+    fn add_restriction(
+        &mut self,
+        bucket: BucketId,
+        path: &[u8],
+        live: Option<NodeId>,
+        members: Members,
+    ) -> Step<NodeId> {
+        if scan_prefix(&self.kv, &path_key(bucket, b""), FOLDERS_MAX)?.len() == FOLDERS_MAX {
+            return Err(Rejection::TooLarge.into());
+        }
+        let create = TreeChange::MakeDirectory { path: path.to_vec() };
+        let node = match live {
+            Some(node) => node,
+            None => self.change_name(bucket, "", create, 0, &mut { BELOW_MAX })?.node,
+        };
+        self.keep_directory(bucket, path)?;
+        let record = Restriction { node, path: None, is_deleted: false, members, former_paths: Vec::new() };
+        self.place_restriction(bucket, record, Some(path.to_vec()), false).map(|()| node)
+    }
+
+    fn has_restrictions(&self) -> bool {
+        self.header.cluster_version >= RESTRICTED_FOLDERS
+    }
+
+    fn live_folder(&self, bucket: BucketId, path: &[u8]) -> Step<Option<NodeId>> {
+        Ok(query::directory(&self.kv, Tree::Live, bucket, path)?)
+    }
+
+    fn restriction_at(&self, bucket: BucketId, path: &[u8]) -> Step<Option<Restriction>> {
+        Ok(if self.has_restrictions() { at_path(&self.kv, bucket, path)? } else { None })
+    }
+
+    pub(super) fn is_restricted(&self, bucket: BucketId, path: &[u8]) -> Step<bool> {
+        Ok(self.restriction_at(bucket, path)?.is_some())
+    }
+
+    /// The restrictions at and below `path`, with their keys.
+    fn restrictions_below(&self, bucket: BucketId, path: &[u8]) -> Step<Vec<(Vec<u8>, Restriction)>> {
+        let mut found = Vec::new();
+        if self.has_restrictions() {
+            for (_, node) in scan_prefix(&self.kv, &path_key(bucket, path), usize::MAX)? {
+                let record = of_node(&self.kv, bucket, NodeId(number(&node)?))?;
+                found.extend(record.and_then(|record| Some((record.path.clone()?, record))));
+            }
+        }
+        Ok(found)
+    }
+
+    /// Stores a record with a new key or state. A deleted folder that had that key loses it.
+    fn place_restriction(
+        &mut self,
+        bucket: BucketId,
+        mut record: Restriction,
+        path: Option<Vec<u8>>,
+        is_deleted: bool,
+    ) -> Step<()> {
+        if let Some(old) = record.path.take().filter(|old| Some(old) != path.as_ref()) {
+            self.kv.delete(path_key(bucket, &old));
+            // The journal records of the change itself follow.
+            let next = query::usage(&self.kv, bucket)?.unwrap_or_default().journal_next;
+            record.former_paths.push((next, old));
+        }
+        if record.former_paths.len() > FORMER_PATHS_MAX {
+            let (_, oldest) = record.former_paths.remove(0);
+            let next = &mut record.former_paths[0].1;
+            next.truncate(next.iter().zip(oldest).take_while(|(one, other)| **one == *other).count());
+        }
+        if let Some(path) = &path {
+            if let Some(other) = at_path(&self.kv, bucket, path)?.filter(|other| other.node != record.node) {
+                self.place_restriction(bucket, other, None, true)?;
+            }
+            self.kv.put(path_key(bucket, path), record.node.0.to_be_bytes().to_vec());
+        }
+        self.write(node_key(bucket, record.node), &Restriction { path, is_deleted, ..record });
+        // Gateways read the records again when this number changes.
+        if let Some(config) = self.read::<BucketConfig>(&keys::bucket_config(bucket))? {
+            self.write(keys::bucket_config(bucket), &BucketConfig { number: self.config_number(), ..config });
+        }
+        Ok(())
+    }
+
+    /// Follows the move of a folder in one of the trees.
+    pub(super) fn move_restrictions(
+        &mut self,
+        bucket: BucketId,
+        tree: Tree,
+        from: &[u8],
+        to: &[u8],
+    ) -> Step<()> {
+        let is_deleted = tree == Tree::Hidden;
+        for (path, record) in self.restrictions_below(bucket, from)? {
+            if record.is_deleted == is_deleted {
+                self.place_restriction(bucket, record, Some([to, &path[from.len()..]].concat()), is_deleted)?;
+            }
+        }
+        self.check_restrictions_later(bucket, to);
+        for above in folders_of(super::split(from).0).filter(|above| !is_deleted && !to.starts_with(above)) {
+            if self.is_restricted(bucket, above)? {
+                self.kv.put(opened_key(bucket), self.usage(bucket)?.journal_next.to_be_bytes().to_vec());
+            }
+        }
+        Ok(())
+    }
+
+    /// Follows a folder into the trash.
+    pub(super) fn trash_restriction(&mut self, bucket: BucketId, path: &[u8]) -> Step<()> {
+        let Some(record) = self.restriction_at(bucket, path)? else { return Ok(()) };
+        self.check_restrictions_later(bucket, path);
+        self.place_restriction(bucket, record, Some(path.to_vec()), true)
+    }
+
+    /// Follows a folder that returns from the trash or the protection period.
+    pub(super) fn revive_restriction(&mut self, bucket: BucketId, path: &[u8], node: NodeId) -> Step<()> {
+        self.check_restrictions_later(bucket, path);
+        let Some(record) = of_node(&self.kv, bucket, node)? else { return Ok(()) };
+        self.place_restriction(bucket, record, Some(path.to_vec()), false)
+    }
+
+    /// The node for a new folder at `path`, if a restricted one is in the trash there. Programs replace a folder by deleting
+    /// it and creating it again, which must not open it. The old folder's shares and links end.
+    pub(super) fn continue_restricted(&mut self, bucket: BucketId, path: &[u8]) -> Step<Option<NodeId>> {
+        let Some(record) = self.restriction_at(bucket, path)?.filter(|record| record.is_deleted) else {
+            return Ok(None);
+        };
+        if let Some((hidden, _)) = self.deleted_folder(bucket, path)? {
+            self.forget_folder(bucket, hidden)?;
+        }
+        let node = record.node;
+        self.place_restriction(bucket, record, Some(path.to_vec()), false).map(|()| Some(node))
+    }
+
+    /// A command can empty a directory of the trash and fill it again, so only its end shows what is gone.
+    pub(super) fn check_restrictions_later(&mut self, bucket: BucketId, path: &[u8]) {
+        if self.has_restrictions() {
+            self.cause.vacated.insert((bucket, path.to_vec()));
+        }
+    }
+
+    /// Frees the keys of deleted folders that have nothing left in the trash, or whose key another folder has taken.
+    pub(super) fn release_restricted_paths(&mut self) -> Step<()> {
+        for (bucket, prefix) in std::mem::take(&mut self.cause.vacated) {
+            for (path, record) in self.restrictions_below(bucket, &prefix)? {
+                let live = self.live_folder(bucket, &path)?;
+                let has_trash = query::directory(&self.kv, Tree::Hidden, bucket, &path)?.is_some();
+                if live != Some(record.node) && (live.is_some() || !has_trash) {
+                    self.place_restriction(bucket, record, None, true)?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Removes the records of a deleted bucket that cannot return.
+    pub(super) fn forget_restrictions(&mut self, bucket: BucketId) -> Step<()> {
+        for (key, _) in scan_prefix(&self.kv, &records_of(bucket), usize::MAX)? {
+            self.kv.delete(key);
+        }
+        Ok(())
+    }
+}
