@@ -25,6 +25,14 @@ export function zipUrl(space: Pick<Space, 'id'>, path: string, names?: string[])
   return `${BASE}/api/v1/zip${queryString({ space: space.id, path, name: names })}`;
 }
 
+/** A file, or a folder as a ZIP, of a space on a legal hold at an earlier time. */
+export function heldUrl(
+  route: 'content' | 'zip',
+  item: { space: string; at_ms: number; id?: string },
+): string {
+  return `${BASE}/api/v1/holds/${route}${queryString(item)}`;
+}
+
 /** Hands a URL to the browser's download manager. */
 export function startDownload(url: string, name = ''): void {
   const link = document.createElement('a');

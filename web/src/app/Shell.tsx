@@ -3,6 +3,7 @@ import { Menu as MenuIcon } from 'lucide-react';
 import { Suspense, useMemo, useState } from 'react';
 import { Dialog, Modal, ModalOverlay } from 'react-aria-components';
 import { spacesQuery, type Profile } from '../api';
+import { useAccessQuestion } from '../features/files/access-change';
 import { NotificationBell } from '../features/notifications/NotificationBell';
 import { SearchBox } from '../features/search/SearchBox';
 import { UploadPanel } from '../features/uploads';
@@ -13,13 +14,14 @@ import { IconButton } from '../ui';
 import { AccountMenu } from './AccountMenu';
 import { ConsoleSidebar } from './ConsoleSidebar';
 import { ErrorBoundary } from './ErrorBoundary';
-import { Console, HealthLink } from './lazy';
+import { AccessChangeDialog, Console, HealthLink } from './lazy';
 import { LoadingPage, Routes } from './Routes';
 import { Sidebar } from './Sidebar';
 
 export function Shell({ user }: { user: Profile }) {
   const url = useLocation();
   const isPhone = useIsPhone();
+  const question = useAccessQuestion();
   const inConsole = Boolean(user.role) && isConsolePath(url.pathname);
   const space = useQuery({ ...spacesQuery, enabled: !inConsole }).data?.find(
     ({ id }) => id === url.searchParams.get('space'),
@@ -85,6 +87,7 @@ export function Shell({ user }: { user: Profile }) {
         </main>
       </div>
       <UploadPanel />
+      <Suspense>{question && <AccessChangeDialog {...question} />}</Suspense>
     </div>
   );
 }

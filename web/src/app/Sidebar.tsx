@@ -24,6 +24,7 @@ import {
   type Profile,
   type Space,
 } from '../api';
+import { useMayShare } from '../features/sharing/rule';
 import { NewSpaceDialog } from '../features/spaces/SpaceDialogs';
 import { formatBytes } from '../lib/format';
 import { t } from '../lib/i18n';
@@ -37,6 +38,16 @@ const ICONS = { own: HardDrive, team: UsersRound, shared: FolderInput };
 
 function sectionOf(space: Space): Section {
   return isTeamSpace(space) ? 'team' : space.shared ? 'shared' : 'own';
+}
+
+function SharingLink({ space }: { space: Space }) {
+  return (
+    useMayShare(space) && (
+      <NavLink href={routes.sharedByMe(space)} icon={Link2}>
+        {t('Shared by me')}
+      </NavLink>
+    )
+  );
 }
 
 function SpaceLinks({ space, isOpen }: { space: Space; isOpen: boolean }) {
@@ -53,11 +64,7 @@ function SpaceLinks({ space, isOpen }: { space: Space; isOpen: boolean }) {
           <NavLink href={routes.activity(space)} icon={Activity}>
             {t('Activity')}
           </NavLink>
-          {space.role === 'owner' && (
-            <NavLink href={routes.sharedByMe(space)} icon={Link2}>
-              {t('Shared by me')}
-            </NavLink>
-          )}
+          <SharingLink space={space} />
           {space.role === 'owner' && (
             <NavLink href={routes.storage(space)} icon={ChartPie}>
               {t('Storage')}

@@ -41,6 +41,9 @@ export const ShareDialog = lazy(async () => ({ default: (await import('../featur
 export const MembersDialog = lazy(async () => ({
   default: (await import('../features/sharing')).MembersDialog,
 }));
+export const RestrictDialog = lazy(async () => ({
+  default: (await import('../features/sharing')).RestrictDialog,
+}));
 export const SharedByMePage = lazy(async () => ({
   default: (await import('../features/sharing')).SharedByMePage,
 }));
@@ -61,6 +64,9 @@ export const EntryMenu = lazy(async () => ({
 }));
 export const TransferDialog = lazy(async () => ({
   default: (await import('../features/files/TransferDialog')).TransferDialog,
+}));
+export const AccessChangeDialog = lazy(async () => ({
+  default: (await import('../features/files/AccessChangeDialog')).AccessChangeDialog,
 }));
 export const ConflictDialog = lazy(async () => ({
   default: (await import('../features/files/ConflictDialog')).ConflictDialog,

@@ -20,6 +20,9 @@ export function formatBytes(bytes: number): string {
   return `${size.format(value >= 100 ? Math.round(value) : value)} ${UNITS[unit] ?? ''}`;
 }
 
+/** "Ada, Ben and Cleo". */
+export const formatList = (items: string[]) => new Intl.ListFormat(language).format(items);
+
 export const formatNumber = (value: number) => number.format(value);
 
 const DURATIONS = [

@@ -6,15 +6,19 @@ import { formatBytes, formatDateTime } from '../../lib/format';
 import { t } from '../../lib/i18n';
 import { joinPath, parentPath } from '../../lib/paths';
 import { Button, displayName, ErrorState, FileIcon, Skeleton } from '../../ui';
+import { isReadOnly } from '../files/restricted';
 import { Thumbnail } from '../files/Thumbnail';
 import { AccessNotes, GrantRow, LinkedRow } from '../sharing/access';
 import { copyAddress } from '../sharing/copy';
 import { accessQuery } from '../sharing/queries';
+import { useMayShare } from '../sharing/rule';
 import { ShareDialog } from '../sharing/ShareDialog';
 
 export function Overview({ space, path, entry }: { space: Space; path: string; entry: Entry }) {
   const [isSharing, setSharing] = useState(false);
-  const { kind, bytes, files, folders, modified_ms, lock } = entry;
+  const { kind, bytes, folders, modified_ms, lock } = entry;
+  const files = entry.restricted === 'closed' ? undefined : entry.files;
+  const mayShare = useMayShare(space) && !isReadOnly(entry) && (space.role === 'owner' || path !== '');
   const sender = useQuery(accessQuery(space, path)).data?.sender;
   const facts: [string, string | false][] = [
     [t('Location'), path !== '' && displayName(joinPath(spaceName(space), parentPath(path)))],
@@ -55,7 +59,7 @@ export function Overview({ space, path, entry }: { space: Space; path: string; e
         </div>
       )}
       <div className="row wrap">
-        {space.role === 'owner' && (
+        {mayShare && (
           <Button icon={Share2} onPress={() => setSharing(true)}>
             {t('Manage access')}
           </Button>

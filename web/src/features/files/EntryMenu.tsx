@@ -6,6 +6,7 @@ import { t } from '../../lib/i18n';
 import { joinPath } from '../../lib/paths';
 import { MenuItem, MenuSeparator } from '../../ui';
 import { useOfflineFile } from '../offline';
+import { useMayShare } from '../sharing/rule';
 import { commandsFor, type CommandId } from './commands';
 import type { MenuRequest } from './EntryGrid';
 import type { Marks } from './marks';
@@ -37,7 +38,7 @@ export function EntryMenu({ place, request, marks, onOpen, onSelect, onCommand, 
   const anchor = useRef<HTMLDivElement>(null);
   const { entries, x, y, alignEnd } = request;
   const one = entries.length === 1 ? entries[0] : undefined;
-  const commands = commandsFor(place.space, entries, marks);
+  const commands = commandsFor(place.space, entries, marks, useMayShare(place.space));
   const items = (danger: boolean) =>
     commands
       .filter(({ id }) => (id === 'delete') === danger)

@@ -11,6 +11,7 @@ import { dropTarget } from './drag';
 import { EntryItem } from './EntryItem';
 import type { Marks } from './marks';
 import { hasSize } from './order';
+import { isReadOnly } from './restricted';
 
 function Mark({ label, part, children }: { label: string; part?: string; children: ReactNode }) {
   return (
@@ -22,13 +23,19 @@ function Mark({ label, part, children }: { label: string; part?: string; childre
 
 function EntryMarks({ id, entry, marks }: { id: string; entry: Entry; marks: Marks }) {
   const isFavourite = marks.favourites.has(entry.id);
-  const isShared = marks.shared.has(entry.name) || marks.allShared;
+  // Shares and links of the folders above do not open a restricted folder.
+  const isShared = marks.shared.has(entry.name) || (marks.allShared && !entry.restricted);
   const hasLink = marks.linked.has(entry.name);
-  const isLinked = hasLink || marks.allLinked;
+  const isLinked = hasLink || (marks.allLinked && !entry.restricted);
   const count = marks.comments.get(entry.name) ?? 0;
-  if (!isFavourite && !isShared && !isLinked && count === 0) return null;
+  if (!entry.restricted && !isFavourite && !isShared && !isLinked && count === 0) return null;
   return (
     <span id={id} className="entry-marks">
+      {entry.restricted && (
+        <Mark label={entry.restricted === 'closed' ? t('Restricted: you have no access') : t('Restricted')}>
+          <Lock size={14} aria-hidden />
+        </Mark>
+      )}
       {isFavourite && (
         <Mark label={t('Favourite')}>
           <Star size={14} fill="currentColor" aria-hidden />
@@ -91,8 +98,8 @@ export const EntryRow = memo(function EntryRow(props: EntryRowProps) {
       aria-describedby={isFocused ? marksId : undefined}
       data-index={index}
       data-focused={isFocused || undefined}
-      draggable={isDraggable}
-      {...(isFolder && dropTarget({ space, path }))}
+      draggable={isDraggable && !isReadOnly(entry)}
+      {...(isFolder && !isReadOnly(entry) && dropTarget({ space, path }))}
       check={<CheckboxBox checked={isSelected} />}
       badges={
         <>

@@ -3,6 +3,7 @@ import {
   ConflictDialog,
   ContentSearchDialog,
   MembersDialog,
+  RestrictDialog,
   ShareDialog,
   TransferDialog,
   VersionsDialog,
@@ -20,7 +21,7 @@ export type OpenDialog =
   | { type: 'rename' | 'resolve' | 'lock'; entry: Entry }
   | { type: 'move' | 'copy'; entries: Entry[] }
   | { type: 'delete' | 'delete-shared'; entries: Entry[]; sharing: string }
-  | { type: 'versions'; path: string }
+  | { type: 'versions' | 'restrict'; path: string }
   | { type: 'share'; path: string; kind: EntryKind };
 
 export function FileDialogs({
@@ -115,6 +116,8 @@ export function FileDialogs({
       return <ConflictDialog place={place} copy={dialog.entry} onClose={onClose} />;
     case 'share':
       return <ShareDialog space={space} path={dialog.path} kind={dialog.kind} onClose={onClose} />;
+    case 'restrict':
+      return <RestrictDialog space={space} path={dialog.path} onClose={onClose} />;
     case 'members':
       return <MembersDialog space={space} onClose={onClose} />;
     case 'versions':

@@ -1,4 +1,4 @@
-import { FolderOpen, FolderX } from 'lucide-react';
+import { FolderLock, FolderOpen, FolderX } from 'lucide-react';
 import { Suspense, useEffect, useMemo, useState } from 'react';
 import {
   canWrite,
@@ -30,6 +30,7 @@ import {
 } from '../../ui';
 import { setFavourite } from '../home/queries';
 import { copyAddress } from '../sharing/copy';
+import { useMayShare } from '../sharing/rule';
 import { UploadDropZone } from '../uploads';
 import { shownId, useAddress } from './address';
 import { Breadcrumbs } from './Breadcrumbs';
@@ -45,6 +46,7 @@ import { useLiveListing } from './live';
 import { useMarks } from './marks';
 import { describeSharing, download, placeName, remove, undo } from './operations';
 import { sortDirection, sortEntries, sortKey, systemFiles, view } from './order';
+import { withAccess } from './restricted';
 import { useSelection } from './selection';
 import { ColumnHeaders, FolderToolbar, SelectionToolbar } from './Toolbar';
 import './files.css';
@@ -69,11 +71,14 @@ function useFolderShortcuts(space: Space, path: string) {
   }, [space, path]);
 }
 
-export function FilesPage({ space, path }: { space: Space; path: string }) {
-  const place = { space, path };
-  const query = useListing(space, path);
+export function FilesPage({ space: whole, path }: { space: Space; path: string }) {
+  const query = useListing(whole, path);
   const isGone = isApiError(query.error, 'not_found');
   const listing = isGone ? undefined : query.data;
+  const restricted = listing?.restricted;
+  const space = useMemo(() => withAccess(whole, restricted), [whole, restricted]);
+  const place = { space, path };
+  const mayShare = useMayShare(space);
   useLiveListing(space, path, listing);
   useFolderShortcuts(space, path);
 
@@ -119,7 +124,7 @@ export function FilesPage({ space, path }: { space: Space; path: string }) {
 
   function run(id: CommandId, targets: Entry[]) {
     const [entry] = targets;
-    if (!entry || !commandsFor(space, targets, marks).some((command) => command.id === id)) return;
+    if (!entry || !commandsFor(space, targets, marks, mayShare).some((command) => command.id === id)) return;
     if (id === 'download') download(place, targets, targets.length === byName?.length && !listing?.next);
     else if (id === 'edit') setEditing({ path: joinPath(path, entry.name), entry });
     else if (id === 'favourite') void setFavourite(entry, !marks.favourites.has(entry.id));
@@ -170,6 +175,13 @@ export function FilesPage({ space, path }: { space: Space; path: string }) {
       return <ErrorState error={query.error} onRetry={query.refetch} actions={offline} />;
     }
     if (!listing || (entries.length === 0 && hasPagesToLoad(listing))) return loading;
+    if (restricted === 'closed') {
+      return (
+        <EmptyState icon={FolderLock} title={t('No access')}>
+          {t('This folder is restricted. Ask a manager for access.')}
+        </EmptyState>
+      );
+    }
     if (entries.length === 0) {
       const hint = isPhone
         ? t('Use Upload to add files and photos.')
@@ -212,7 +224,8 @@ export function FilesPage({ space, path }: { space: Space; path: string }) {
       <div className="files-header">
         <Breadcrumbs place={place} />
         {isTeamSpace(space) && <Badge tone="accent">{t('Team space')}</Badge>}
-        {!canWrite(space) && <Badge>{t('View only')}</Badge>}
+        {restricted && <Badge>{t('Restricted')}</Badge>}
+        {!canWrite(space) && restricted !== 'closed' && <Badge>{t('View only')}</Badge>}
         {!path && space.quota_bytes != null && (
           <Badge tone={space.bytes >= space.quota_bytes * 0.9 ? 'warning' : 'neutral'}>
             {t('{used} of {quota}', {
@@ -237,7 +250,10 @@ export function FilesPage({ space, path }: { space: Space; path: string }) {
           onCommand={(id) => run(id, selection.selected)}
         />
       ) : (
-        !isGone && <FolderToolbar place={place} id={listing?.folder} onDialog={setDialog} {...toggle} />
+        !isGone &&
+        restricted !== 'closed' && (
+          <FolderToolbar place={place} id={listing?.folder} onDialog={setDialog} {...toggle} />
+        )
       )}
       {!!problem && (
         <div className="files-inset row">

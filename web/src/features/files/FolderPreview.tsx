@@ -8,6 +8,7 @@ import { joinPath } from '../../lib/paths';
 import { navigate, routes, useLocation } from '../../lib/router';
 import { Dialog, displayName, ErrorNotice, IconButton } from '../../ui';
 import { reportOpened } from '../home/queries';
+import { useMayShare } from '../sharing/rule';
 import type { CommandId } from './commands';
 import { entryQuery } from './listing';
 import type { Place } from './operations';
@@ -79,6 +80,7 @@ interface FilePreviewProps {
 export function FilePreview({ space, path: filePath, entry, onCommand, ...frame }: FilePreviewProps) {
   const commentId = useLocation().searchParams.get('comment') ?? undefined;
   const [showsComments, setShowsComments] = useState(commentId !== undefined);
+  const mayShare = useMayShare(space);
   useEffect(() => reportOpened({ id: entry.id, kind: 'file' }), [entry.id]);
   return (
     <PreviewDialog
@@ -109,7 +111,7 @@ export function FilePreview({ space, path: filePath, entry, onCommand, ...frame 
             aria-pressed={showsComments}
             onPress={() => setShowsComments(!showsComments)}
           />
-          {space.role === 'owner' && (
+          {mayShare && (
             <IconButton label={t('Share')} icon={Share2} onPress={() => onCommand('share', [entry])} />
           )}
           <IconButton

@@ -9,6 +9,7 @@ import {
   FileCode,
   FilePlus,
   FileText,
+  FolderLock,
   FolderPlus,
   Info,
   LayoutGrid,
@@ -30,6 +31,7 @@ import { navigate, routes } from '../../lib/router';
 import { usePreference } from '../../lib/preference';
 import { Button, Checkbox, IconButton, Menu, MenuChoice, MenuItem, MenuSeparator } from '../../ui';
 import { copyAddress } from '../sharing/copy';
+import { useMayShare } from '../sharing/rule';
 import { UploadMenu } from '../uploads';
 import { commandsFor, type CommandId } from './commands';
 import type { OpenDialog } from './FileDialogs';
@@ -94,6 +96,7 @@ export function FolderToolbar({ place, id, onDialog, ...details }: FolderToolbar
   const isTiles = usePreference(view) === 'grid';
   const isFolder = space.kind === 'folder';
   const isOwner = space.role === 'owner';
+  const mayShare = useMayShare(space) && (isOwner || path !== '');
   const isPhone = useIsPhone();
   const showsSystemFiles = usePreference(systemFiles) === 'shown';
   const newFileItems = canWrite(space) && isFolder && (
@@ -147,9 +150,14 @@ export function FolderToolbar({ place, id, onDialog, ...details }: FolderToolbar
                 {t('Details')}
               </MenuItem>
             )}
-            {isOwner && (
+            {mayShare && (
               <MenuItem icon={Share2} onAction={() => onDialog({ type: 'share', path, kind: 'folder' })}>
                 {t('Share')}
+              </MenuItem>
+            )}
+            {isOwner && path !== '' && (
+              <MenuItem icon={FolderLock} onAction={() => onDialog({ type: 'restrict', path })}>
+                {t('Restrict access…')}
               </MenuItem>
             )}
             {isTeamSpace(space) && !path && (
@@ -217,7 +225,7 @@ interface SelectionToolbarProps extends DetailsProps {
 
 export function SelectionToolbar({ place, selection, marks, onCommand, ...details }: SelectionToolbarProps) {
   const isPhone = useIsPhone();
-  const commands = commandsFor(place.space, selection.selected, marks);
+  const commands = commandsFor(place.space, selection.selected, marks, useMayShare(place.space));
   const direct: CommandId[] = isPhone
     ? ['download', 'delete']
     : ['share', 'download', 'move', 'copy', 'delete'];

@@ -1,7 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
-import { ArrowUp, ChevronRight, FolderPlus } from 'lucide-react';
+import { ArrowUp, ChevronRight, FolderPlus, Lock } from 'lucide-react';
 import { useRef, useState } from 'react';
-import { canWrite, spaceLabel, spaceName, spacesQuery, useUser, type Entry } from '../../api';
+import { canWrite, isTeamSpace, spaceLabel, spaceName, spacesQuery, useUser, type Entry } from '../../api';
 import { t } from '../../lib/i18n';
 import { joinPath, parentPath } from '../../lib/paths';
 import {
@@ -19,6 +19,7 @@ import {
 import { useListing } from './listing';
 import { NameDialog } from './NameDialog';
 import { createFolder, describe, describeSharing, transfer, transferProblem, type Place } from './operations';
+import { withAccess } from './restricted';
 
 const FOLDERS_STEP = 200;
 
@@ -35,13 +36,16 @@ export function Folders({
   const [limit, setLimit] = useState(FOLDERS_STEP);
   if (!listing.data) return listing.error ? <ErrorNotice error={listing.error} /> : <Skeleton rows={3} />;
   const ids = new Set(excluded.map(({ id }) => id));
-  const folders = listing.data.entries.filter(({ id, kind }) => kind === 'folder' && !ids.has(id));
+  const folders = listing.data.entries.filter(
+    ({ id, kind, restricted }) => kind === 'folder' && restricted !== 'closed' && !ids.has(id),
+  );
   return (
     <>
-      {folders.slice(0, limit).map(({ id, name }) => (
+      {folders.slice(0, limit).map(({ id, name, restricted }) => (
         <button key={id} className="picker-folder" onClick={() => onEnter(name)}>
           <FileIcon name={name} kind="folder" size={20} />
           <Name className="grow">{name}</Name>
+          {restricted && <Lock className="muted" size={14} role="img" aria-label={t('Restricted')} />}
           <ChevronRight size={16} aria-hidden />
         </button>
       ))}
@@ -88,11 +92,14 @@ interface TransferDialogProps {
 }
 
 export function TransferDialog({ verb, from, entries, onClose }: TransferDialogProps) {
+  // A viewer of a space can be an editor in one of its restricted folders.
   const spaces = (useQuery(spacesQuery).data ?? []).filter(
-    (space) => canWrite(space) && space.kind === 'folder',
+    (space) =>
+      space.kind === 'folder' &&
+      (canWrite(space) || isTeamSpace(space) || (space.id === from.space.id && canWrite(from.space))),
   );
   const isGuest = useUser()?.guest !== undefined;
-  const [chosen, setChosen] = useState(from);
+  const [chosen, setChosen] = useState(canWrite(from.space) ? from : undefined);
   const [creating, setCreating] = useState(false);
   const list = useRef<HTMLDivElement>(null);
   const items = describe(entries);
@@ -103,7 +110,10 @@ export function TransferDialog({ verb, from, entries, onClose }: TransferDialogP
     enabled: verb === 'move' && spaces.length > 1,
     gcTime: 0,
   });
-  const [first] = spaces;
+  const first = spaces.find(canWrite) ?? spaces[0];
+  const chosenSpace = spaces.find(({ id }) => id === chosen?.space.id);
+  const to = { space: chosenSpace ?? first ?? from.space, path: (chosenSpace && chosen?.path) ?? '' };
+  const mayWrite = canWrite(withAccess(to.space, useListing(to.space, to.path).data?.restricted));
   if (!first) {
     return (
       <Dialog title={title} onClose={onClose}>
@@ -116,7 +126,6 @@ export function TransferDialog({ verb, from, entries, onClose }: TransferDialogP
     );
   }
 
-  const to = spaces.some(({ id }) => id === chosen.space.id) ? chosen : { space: first, path: '' };
   const go = (path: string) => {
     // The button that has the focus is about to go away.
     list.current?.focus();
@@ -127,7 +136,7 @@ export function TransferDialog({ verb, from, entries, onClose }: TransferDialogP
       <Button onPress={onClose}>{t('Cancel')}</Button>
       <Button
         variant="primary"
-        isDisabled={transferProblem(verb, from, entries, to) !== undefined}
+        isDisabled={!mayWrite || transferProblem(verb, from, entries, to) !== undefined}
         onPress={() => {
           onClose();
           void transfer(verb, from, entries, to);
@@ -159,7 +168,12 @@ export function TransferDialog({ verb, from, entries, onClose }: TransferDialogP
             onPress={() => go(parentPath(to.path))}
           />
           <Name className="grow">{joinPath(spaceName(to.space), to.path)}</Name>
-          <IconButton label={t('New folder')} icon={FolderPlus} onPress={() => setCreating(true)} />
+          <IconButton
+            label={t('New folder')}
+            icon={FolderPlus}
+            isDisabled={!mayWrite}
+            onPress={() => setCreating(true)}
+          />
         </div>
         <div className="picker-list" role="group" aria-label={t('Folders')} tabIndex={-1} ref={list}>
           <Folders
@@ -170,6 +184,7 @@ export function TransferDialog({ verb, from, entries, onClose }: TransferDialogP
           />
         </div>
       </div>
+      {!mayWrite && <p className="muted small">{t('You cannot add files to this folder.')}</p>}
       {creating && (
         <NameDialog
           title={t('New folder')}

@@ -3,6 +3,7 @@ import {
   Download,
   FilePen,
   FolderInput,
+  FolderLock,
   GitMerge,
   History,
   Info,
@@ -22,6 +23,7 @@ import { t } from '../../lib/i18n';
 import { isEditable } from '../preview/kind';
 import { isConflictedCopy } from './conflicts';
 import type { Marks } from './marks';
+import { isReadOnly } from './restricted';
 
 export type CommandId =
   | 'resolve'
@@ -31,6 +33,7 @@ export type CommandId =
   | 'comments'
   | 'favourite'
   | 'share'
+  | 'restrict'
   | 'address'
   | 'download'
   | 'rename'
@@ -48,11 +51,12 @@ export interface Command {
 }
 
 /** What the user may do with some entries. Menus, the toolbar and the keyboard all use this list. */
-export function commandsFor(space: Space, entries: Entry[], marks: Marks): Command[] {
+export function commandsFor(space: Space, entries: Entry[], marks: Marks, mayShare: boolean): Command[] {
   if (entries.length === 0) return [];
   const one = entries.length === 1 ? entries[0] : undefined;
   // A single shared file has no folder that the user could change.
-  const writable = canWrite(space) && space.kind === 'folder';
+  const writable = canWrite(space) && space.kind === 'folder' && !entries.some(isReadOnly);
+  const isClosed = entries.every(({ restricted }) => restricted === 'closed');
   const isFavourite = !!one && marks.favourites.has(one.id);
   const commands: [boolean, Command][] = [
     [
@@ -64,16 +68,21 @@ export function commandsFor(space: Space, entries: Entry[], marks: Marks): Comma
       canWrite(space) && one?.kind === 'file' && isEditable(one),
       { id: 'edit', label: t('Edit'), icon: FilePen },
     ],
-    [space.role === 'owner' && !!one, { id: 'share', label: t('Share'), icon: Share2 }],
+    [mayShare && !!one && !isReadOnly(one), { id: 'share', label: t('Share'), icon: Share2 }],
+    [
+      space.role === 'owner' && one?.kind === 'folder',
+      { id: 'restrict', label: t('Restrict access…'), icon: FolderLock },
+    ],
     [!!one, { id: 'address', label: t('Copy link'), icon: Link2 }],
-    [true, { id: 'download', label: t('Download'), icon: Download }],
+    [!isClosed, { id: 'download', label: t('Download'), icon: Download }],
     [!!one, { id: 'details', label: t('Details'), icon: Info }],
     [one?.kind === 'file', { id: 'comments', label: t('Comments'), icon: MessageSquare }],
-    [!!one && !isFavourite, { id: 'favourite', label: t('Add to favourites'), icon: Star }],
+    [!!one && !isFavourite && !isClosed, { id: 'favourite', label: t('Add to favourites'), icon: Star }],
     [isFavourite, { id: 'favourite', label: t('Remove from favourites'), icon: StarOff }],
     [writable && !!one, { id: 'rename', label: t('Rename'), icon: Pencil, shortcut: 'F2' }],
     [writable, { id: 'move', label: t('Move'), icon: FolderInput }],
-    [true, { id: 'copy', label: t('Copy'), icon: Copy }],
+    // The server refuses to copy a restricted folder, because the copy would be open.
+    [!entries.some(({ restricted }) => restricted), { id: 'copy', label: t('Copy'), icon: Copy }],
     [one?.kind === 'file', { id: 'versions', label: t('Version history'), icon: History }],
     [
       writable && one?.kind === 'folder',

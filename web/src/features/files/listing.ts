@@ -20,6 +20,8 @@ export interface Listing {
   /** The position in the journal up to which changes have been applied. */
   cursor: number;
   keeps_versions: boolean;
+  /** Set if the folder, or one above it, is restricted. */
+  restricted?: Schemas['FolderAccess'];
   /** Differs for each fetch of the first page. */
   generation: number;
   /** Why the remaining pages did not load. */

@@ -15,6 +15,7 @@ import {
 import { t } from '../../lib/i18n';
 import { baseName, isWithin, joinPath } from '../../lib/paths';
 import { displayName, toast, toastError } from '../../ui';
+import { confirmAccessChange, isAnybody, mergeAffected, NOBODY } from './access-change';
 
 const DELETE_BATCH = 500;
 /** Common proxies refuse a request line above 8 kB. */
@@ -172,13 +173,39 @@ export function transferProblem(
   return isInside ? t('A folder cannot go inside itself.') : undefined;
 }
 
-/** Moves or copies entries, and reports the result in toasts. It never replaces anything. */
-export async function transfer(
+function transferFailure(verb: 'move' | 'copy', entries: Entry[], error: unknown): string {
+  const failure = { item: describe(entries), reason: errorMessage(error) };
+  return verb === 'move'
+    ? t('Could not move {item}. {reason}', failure)
+    : t('Could not copy {item}. {reason}', failure);
+}
+
+/** Moves or copies entries, and reports the result in toasts. It asks first if anybody gains or loses access. */
+export async function transfer(verb: 'move' | 'copy', from: Place, entries: Entry[], to: Place) {
+  let [gains, loses] = [NOBODY, NOBODY];
+  try {
+    for (let start = 0; start < entries.length; start += DELETE_BATCH) {
+      const paths = entries.slice(start, start + DELETE_BATCH).map(({ name }) => joinPath(from.path, name));
+      const body = { space: from.space.id, paths, to_space: to.space.id, to: to.path, copy: verb === 'copy' };
+      const preview = await unwrap(api.POST('/api/v1/files/access/preview', { body }));
+      [gains, loses] = [mergeAffected(gains, preview.gains), mergeAffected(loses, preview.loses)];
+    }
+  } catch (error) {
+    toast(transferFailure(verb, entries, error), { isError: true });
+    return;
+  }
+  const change = { verb, items: describe(entries), folder: placeName(to), gains, loses };
+  if ((isAnybody(gains) || isAnybody(loses)) && !(await confirmAccessChange(change))) return;
+  await runTransfer(verb, from, entries, to, verb === 'copy');
+}
+
+/** It never replaces anything. */
+async function runTransfer(
   verb: 'move' | 'copy',
   from: Place,
   entries: Entry[],
   to: Place,
-  keepBoth = verb === 'copy',
+  keepBoth: boolean,
 ) {
   const done: { entry: Entry; result: Schemas['Found'] }[] = [];
   const taken: Entry[] = [];
@@ -208,13 +235,12 @@ export async function transfer(
         taken.push(entry);
         continue;
       }
-      const failure = { item: describe([entry]), reason: errorMessage(error) };
-      const message =
-        verb === 'move'
-          ? t('Could not move {item}. {reason}', failure)
-          : t('Could not copy {item}. {reason}', failure);
+      const message = transferFailure(verb, [entry], error);
       const rest = entries.slice(entries.indexOf(entry));
-      const resume = { label: t('Try again'), onAction: () => void transfer(verb, from, rest, to, keepBoth) };
+      const resume = {
+        label: t('Try again'),
+        onAction: () => void runTransfer(verb, from, rest, to, keepBoth),
+      };
       toast(message, { isError: true, action: verb === 'move' && isAcross ? resume : undefined });
       break;
     }
@@ -239,7 +265,7 @@ export async function transfer(
         : t('“{folder}” already has {item}.', { folder, item: describe(taken) }),
       {
         isError: true,
-        action: { label: t('Keep both'), onAction: () => void transfer(verb, from, taken, to, true) },
+        action: { label: t('Keep both'), onAction: () => void runTransfer(verb, from, taken, to, true) },
       },
     );
   }

@@ -35,9 +35,9 @@ export function mergeByName(sorted: Entry[], additions: Entry[]): Entry[] {
   return merged.concat(sorted.slice(copied));
 }
 
-/** A folder's size is unknown while its space is being indexed. */
+/** A folder's size is unknown while its space is being indexed, and if it is closed to the user. */
 export function hasSize(entry: Entry): boolean {
-  return entry.kind === 'file' || entry.tag !== undefined;
+  return entry.kind === 'file' || (entry.tag !== undefined && entry.restricted !== 'closed');
 }
 
 /** The files and folders below a folder, at any depth. */

@@ -23,8 +23,9 @@ const REASONS = {
   unencrypted: t('It is restored, but is not encrypted until it is saved again.'),
   out_of_reach: t('Files of that time were purged or moved out of your share. The owner can restore them.'),
   would_reveal: t(
-    'It stays as it is, because a share or a link would otherwise show what was written elsewhere.',
+    'It stays as it is, because people would otherwise read what was written outside their share or in a restricted folder.',
   ),
+  restricted: t('It is or was in a restricted folder that you cannot open. A manager can restore it.'),
   pruned: t('The version of that time is no longer kept.'),
 };
 

@@ -11,6 +11,7 @@ import { FileDialogs, type OpenDialog } from '../files/FileDialogs';
 import { fetchPage } from '../files/listing';
 import type { Marks } from '../files/marks';
 import { describeSharing, download, remove, type Place } from '../files/operations';
+import { folderAccessQuery, withAccess } from '../files/restricted';
 import { favouritesQuery, setFavourite } from '../home/queries';
 import { copyAddress } from '../sharing/copy';
 import { changeParams } from './params';
@@ -38,6 +39,11 @@ export function useActions() {
   const [dialog, setDialog] = useState<{ place: Place; dialog: OpenDialog }>();
   const [editing, setEditing] = useState<Target>();
   const [details, setDetails] = useState<Target & { tab?: 'comments' }>();
+  const access = useQuery({
+    ...folderAccessQuery(menu?.target.space.id ?? '', parentPath(menu?.target.path ?? '')),
+    enabled: menu !== undefined && menu.target.space.role !== 'owner',
+  }).data;
+  const menuTarget = menu && { ...menu.target, space: withAccess(menu.target.space, access) };
   const favourites = useQuery(favouritesQuery).data;
   const marks: Marks = {
     favourites: new Set(favourites?.items.map(({ entry }) => entry.id)),
@@ -72,7 +78,7 @@ export function useActions() {
     else if (id === 'comments') setDetails({ ...target, tab: id });
     else if (id === 'address') void copyAddress(entry);
     else if (id === 'rewind') navigate(routes.rewind(place.space, path));
-    else if (id === 'versions') ask({ type: id, path });
+    else if (id === 'versions' || id === 'restrict') ask({ type: id, path });
     else if (id === 'share') ask({ type: id, path, kind: entry.kind });
     else if (id === 'copy') ask({ type: id, entries: [entry] });
     else {
@@ -92,13 +98,13 @@ export function useActions() {
   const overlays = (
     <>
       <Suspense>
-        {menu && (
+        {menu && menuTarget && (
           <EntryMenu
-            place={placeOf(menu.target)}
+            place={placeOf(menuTarget)}
             request={menu.request}
             marks={marks}
             onOpen={() => openTarget(menu.target)}
-            onCommand={(id) => run(id, menu.target)}
+            onCommand={(id) => run(id, menuTarget)}
             onClose={() => setMenu(undefined)}
           />
         )}

@@ -1,9 +1,10 @@
 import { useQuery } from '@tanstack/react-query';
 import { Copy, Inbox, Link2, Pencil, Trash2 } from 'lucide-react';
 import { useState, type ReactNode } from 'react';
-import { useUser, type Schemas, type Space } from '../../api';
+import { ownerLabel, useUser, type Schemas, type Space } from '../../api';
 import { formatBytes, formatDate, formatDateTime, formatWhen } from '../../lib/format';
 import { t } from '../../lib/i18n';
+import { isWithin } from '../../lib/paths';
 import {
   Badge,
   Button,
@@ -20,7 +21,8 @@ import { copyUrl } from './copy';
 import { changedSettings, draftOf } from './link-draft';
 import { LinkFields } from './LinkFields';
 import { describeRules, isRestricted } from './LinkRules';
-import { adoptLink, editLink, linkPolicyQuery, removeLink } from './queries';
+import { adoptLink, editLink, linkPolicyQuery, removeLink, restrictionsQuery } from './queries';
+import { useSharesAsTeam } from './rule';
 import './sharing.css';
 
 type Link = Schemas['Link'];
@@ -61,13 +63,19 @@ function Facts({ facts }: { facts: (string | false)[] }) {
 
 /** `children` say what is shared, where the list covers several items. */
 export function LinkRow({ space, link, children }: { space: Space; link: Link; children?: ReactNode }) {
-  const [dialog, setDialog] = useState<'edit' | 'remove' | 'adopt'>();
+  const [dialog, setDialog] = useState<'edit' | 'remove' | 'adopt' | 'give'>();
   const close = () => setDialog(undefined);
   const [now] = useState(Date.now);
-  const { kind, label, creator, url_path, hidden } = link;
+  const { kind, label, url_path, hidden } = link;
+  const creator = ownerLabel(link.creator);
+  const asTeam = useSharesAsTeam(space);
+  const isManager = space.role === 'owner';
+  const isStopped = kind === 'download' && !link.active;
+  const restrictions = useQuery({ ...restrictionsQuery(space), enabled: isManager && isStopped }).data;
+  const isInRestricted = isStopped && restrictions?.some(({ path }) => isWithin(link.path, path));
   const Icon = kind === 'upload' ? Inbox : Link2;
   const kindName = kind === 'upload' ? t('Upload link') : t('Download link');
-  const isMine = useUser()?.name === creator;
+  const isMine = useUser()?.name === link.creator;
   const expired = link.expires_ms !== undefined && link.expires_ms <= now;
   const inactive = link.in_trash ? t('In trash') : !link.active && t('Inactive');
   const ended = expired ? t('Expired') : link.downloads_left === 0 ? t('Used up') : inactive;
@@ -90,17 +98,28 @@ export function LinkRow({ space, link, children }: { space: Space; link: Link; c
           <p className="muted small">
             {link.in_trash
               ? t('It works again if the folder is restored.')
-              : link.adoptable
-                ? t('Its creator can no longer share here. Adopt it to make it work again.')
-                : isMine
-                  ? t('The link rules have ended it.')
-                  : t('The link rules have ended it, or its creator can no longer share here.')}
+              : isInRestricted
+                ? t('It works again if the restriction of its folder is lifted.')
+                : !isManager
+                  ? t('The link rules have ended it, or it is in a restricted folder.')
+                  : link.adoptable
+                    ? t('Its creator can no longer share here. Adopt it to make it work again.')
+                    : isMine
+                      ? t('The link rules have ended it.')
+                      : t('The link rules have ended it, or its creator can no longer share here.')}
           </p>
         )}
         {hidden && !ended && <p className="muted small">{HIDDEN[hidden]}</p>}
+        {isManager && asTeam && isMine && !ended && (
+          <Button className="sharing-raise" onPress={() => setDialog('give')}>
+            {t('Give to the team')}
+          </Button>
+        )}
       </div>
       <div className="sharing-link-actions">
-        {link.adoptable && <Button onPress={() => setDialog('adopt')}>{t('Adopt')}</Button>}
+        {isManager && link.adoptable && !isInRestricted && (
+          <Button onPress={() => setDialog('adopt')}>{t('Adopt')}</Button>
+        )}
         {url_path && !ended && (
           <IconButton
             label={t('Copy link')}
@@ -121,9 +140,26 @@ export function LinkRow({ space, link, children }: { space: Space; link: Link; c
           onClose={close}
           onConfirm={() => adoptLink(space, link.id)}
         >
+          {asTeam
+            ? t(
+                'It works again, in the team’s name. It keeps its address, which {creator} knows. To keep {creator} out, create a new link instead.',
+                { creator },
+              )
+            : t(
+                'It works again, in your name. It keeps its address, which {creator} knows. To keep {creator} out, create a new link instead.',
+                { creator },
+              )}
+        </ConfirmDialog>
+      )}
+      {dialog === 'give' && (
+        <ConfirmDialog
+          title={t('Give this link to the team?')}
+          confirmLabel={t('Give to the team')}
+          onClose={close}
+          onConfirm={() => adoptLink(space, link.id)}
+        >
           {t(
-            'It works again, in your name. It keeps its address, which {creator} knows. To keep {creator} out, create a new link instead.',
-            { creator },
+            'It keeps its address, and keeps working if you leave. Everyone who may share here can copy and edit it.',
           )}
         </ConfirmDialog>
       )}

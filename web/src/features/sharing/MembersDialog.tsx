@@ -20,6 +20,7 @@ import {
 } from '../../ui';
 import { AddPeopleForm } from './AddPeopleForm';
 import { membersQuery, putMember, removeMember, TEAM_ROLES } from './queries';
+import { SharingRule } from './SharingRule';
 import { loginOf, PersonIcon, personLabel } from './Suggestions';
 
 export function MembersDialog({ space, onClose }: { space: Space; onClose: () => void }) {
@@ -51,6 +52,7 @@ export function MembersDialog({ space, onClose }: { space: Space; onClose: () =>
             'A viewer can read. An editor can also change and delete. A manager can also share, and change the members. A person with several roles has the highest.',
           )}
         </p>
+        <SharingRule space={space} />
       </div>
     </Dialog>
   );

@@ -20,11 +20,14 @@ interface Props {
   path: string;
   kind: EntryKind;
   rules: Schemas['LinkRules'];
+  /** The folder is restricted, so download links do not work. */
+  isUploadOnly: boolean;
   onCreated: (link: Schemas['CreatedLink']) => void;
 }
 
-export function NewLinkForm({ space, path, kind: entryKind, rules, onCreated }: Props) {
-  const [kind, setKind] = useState<Schemas['LinkKind']>('download');
+export function NewLinkForm({ space, path, kind: entryKind, rules, isUploadOnly, onCreated }: Props) {
+  const [chosenKind, setKind] = useState<Schemas['LinkKind']>('download');
+  const kind = isUploadOnly ? 'upload' : chosenKind;
   const [draft, setDraft] = useState(() => draftOf());
   const create = useMutation({
     mutationFn: () =>
@@ -54,7 +57,7 @@ export function NewLinkForm({ space, path, kind: entryKind, rules, onCreated }: 
       </p>
       {isRestricted(rules) && <Notice>{describeRules(rules)}</Notice>}
       <div className="sharing-options">
-        {entryKind === 'folder' && (
+        {entryKind === 'folder' && !isUploadOnly && (
           <Select label={t('Access')} value={kind} options={KINDS} onChange={setKind} />
         )}
         <LinkFields kind={kind} rules={rules} draft={draft} onChange={setDraft} />

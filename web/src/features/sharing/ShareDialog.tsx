@@ -1,9 +1,9 @@
 import { useMutation, useQuery } from '@tanstack/react-query';
-import { Plus, UsersRound } from 'lucide-react';
+import { FolderLock, Plus, UsersRound } from 'lucide-react';
 import { useState } from 'react';
 import { isTeamSpace, ownerLabel, spaceName, type EntryKind, type Schemas, type Space } from '../../api';
 import { t } from '../../lib/i18n';
-import { baseName } from '../../lib/paths';
+import { baseName, parentPath } from '../../lib/paths';
 import {
   Button,
   CopyField,
@@ -15,6 +15,7 @@ import {
   Tabs,
   toastError,
 } from '../../ui';
+import { folderAccessQuery } from '../files/restricted';
 import { AccessNotes, GrantRow, LinkedRow } from './access';
 import { AddPeopleForm } from './AddPeopleForm';
 import { CopyAddress } from './CopyAddress';
@@ -22,6 +23,8 @@ import { LinkRow } from './LinkRow';
 import { MembersDialog } from './MembersDialog';
 import { NewLinkForm } from './NewLinkForm';
 import { accessQuery, linkPolicyQuery, linksQuery, putShare, ROLES, sharesQuery } from './queries';
+import { RestrictDialog } from './RestrictDialog';
+import { useMayShare } from './rule';
 import { ShareRow } from './ShareRow';
 import { personLabel } from './Suggestions';
 import './sharing.css';
@@ -32,31 +35,42 @@ interface Target {
   kind: EntryKind;
 }
 
+/** Whether the item is a restricted folder, or is in one. */
+function useIsRestricted({ space, path, kind }: Target): boolean {
+  return !!useQuery(folderAccessQuery(space.id, kind === 'folder' ? path : parentPath(path))).data;
+}
+
 export function ShareDialog({ onClose, ...target }: Target & { onClose: () => void }) {
   const { space, path } = target;
   // Kept here, so that a look at the other tab does not lose a URL that the server could not store.
   const [created, setCreated] = useState<Schemas['CreatedLink']>();
-  const [showsMembers, setShowsMembers] = useState(false);
-  if (showsMembers) return <MembersDialog space={space} onClose={() => setShowsMembers(false)} />;
+  const [other, setOther] = useState<'members' | 'restrict'>();
+  const mayShare = useMayShare(space) && (space.role === 'owner' || path !== '');
+  const isRestricted = useIsRestricted(target);
+  const back = () => setOther(undefined);
+  if (other === 'members') return <MembersDialog space={space} onClose={back} />;
+  if (other === 'restrict') return <RestrictDialog space={space} path={path} onClose={back} />;
   return (
     <Dialog
       title={t('Share “{name}”', { name: displayName(baseName(path) || spaceName(space)) })}
       onClose={onClose}
       wide
     >
-      {space.role === 'owner' ? (
+      {mayShare ? (
         <Tabs
           label={t('Ways to share')}
           tabs={[
             {
               id: 'people',
               label: t('People'),
-              content: <People {...target} onMembers={() => setShowsMembers(true)} />,
+              content: <People {...target} isRestricted={isRestricted} onOpen={setOther} />,
             },
             {
               id: 'links',
               label: t('Links'),
-              content: <Links {...target} created={created} onCreated={setCreated} />,
+              content: (
+                <Links {...target} isRestricted={isRestricted} created={created} onCreated={setCreated} />
+              ),
             },
           ]}
         />
@@ -74,12 +88,20 @@ export function ShareDialog({ onClose, ...target }: Target & { onClose: () => vo
   );
 }
 
-function People({ space, path, kind, onMembers }: Target & { onMembers: () => void }) {
+interface PeopleProps extends Target {
+  isRestricted: boolean;
+  onOpen: (dialog: 'members' | 'restrict') => void;
+}
+
+function People({ space, path, kind, isRestricted, onOpen }: PeopleProps) {
   const access = useQuery(accessQuery(space, path));
   const shares = useQuery(sharesQuery(space));
   const error = access.error ?? shares.error;
   return (
     <div className="stack sharing-access">
+      {isRestricted && (
+        <Notice>{t('In a restricted folder, you can share only with people on its list.')}</Notice>
+      )}
       <AddPeopleForm
         roles={ROLES}
         submitLabel={t('Share')}
@@ -101,8 +123,15 @@ function People({ space, path, kind, onMembers }: Target & { onMembers: () => vo
       )}
       {isTeamSpace(space) && path === '' && (
         <div>
-          <Button icon={UsersRound} onPress={onMembers}>
+          <Button icon={UsersRound} onPress={() => onOpen('members')}>
             {t('Members')}
+          </Button>
+        </div>
+      )}
+      {space.role === 'owner' && kind === 'folder' && path !== '' && (
+        <div>
+          <Button icon={FolderLock} onPress={() => onOpen('restrict')}>
+            {t('Restrict access…')}
           </Button>
         </div>
       )}
@@ -119,15 +148,20 @@ interface PeopleListProps extends Target {
 
 function PeopleList({ space, path, kind, access, shares }: PeopleListProps) {
   const { grants, links = 0, links_above = 0 } = access;
-  const inherited = grants.filter(({ reason }) => reason === 'team' || reason === 'folder_share');
+  // An editor cannot change the shares that managers gave in their own name.
+  const inherited = grants.filter(({ reason, who }) =>
+    reason === 'share' ? !shares.some(({ user }) => user === who.user) : reason !== 'owner',
+  );
   const raise = useMutation({
     mutationFn: (user: string) => putShare(space, path, user, 'editor'),
     onError: toastError,
   });
-  const mayRaise = ({ who, suspended }: Schemas['AccessGrant']) =>
+  const mayRaise = ({ who, reason, suspended }: Schemas['AccessGrant']) =>
+    (reason === 'team' || reason === 'folder_share') &&
     path !== '' &&
     !suspended &&
     !shares.some(({ user }) => user === who.user) &&
+    !grants.some((other) => other.who.user === who.user && other.reason === 'share') &&
     !grants.some((other) => other.who.user === who.user && other.role !== 'viewer' && !other.suspended);
   if (shares.length + inherited.length + links + links_above === 0 && !access.has_other_rules) {
     return (
@@ -173,11 +207,12 @@ function PeopleList({ space, path, kind, access, shares }: PeopleListProps) {
 }
 
 interface LinksProps extends Target {
+  isRestricted: boolean;
   created: Schemas['CreatedLink'] | undefined;
   onCreated: (link: Schemas['CreatedLink']) => void;
 }
 
-function Links({ created, onCreated, ...target }: LinksProps) {
+function Links({ isRestricted, created, onCreated, ...target }: LinksProps) {
   const { space, path } = target;
   const { data, error, refetch } = useQuery(linksQuery(space));
   const policy = useQuery(linkPolicyQuery(space));
@@ -205,7 +240,10 @@ function Links({ created, onCreated, ...target }: LinksProps) {
           {access && <LinkedRow space={space} access={{ ...access, links: 0 }} />}
         </ul>
       )}
-      {!policy.data ? (
+      {isRestricted && (
+        <Notice>{t('Public download links do not work in a restricted folder. Upload links do.')}</Notice>
+      )}
+      {isRestricted && target.kind === 'file' ? null : !policy.data ? (
         policy.error ? (
           <ErrorState error={policy.error} onRetry={policy.refetch} />
         ) : (
@@ -221,6 +259,7 @@ function Links({ created, onCreated, ...target }: LinksProps) {
       ) : adding || links.length === 0 ? (
         <NewLinkForm
           rules={policy.data.effective}
+          isUploadOnly={isRestricted}
           {...target}
           onCreated={(link) => {
             setAdding(false);

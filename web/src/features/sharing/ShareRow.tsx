@@ -6,6 +6,7 @@ import { t } from '../../lib/i18n';
 import { Badge, Button, IconButton, Name, Select, toast, toastError } from '../../ui';
 import { GuestEnd } from './access';
 import { adoptShare, putShare, removeShare, ROLES } from './queries';
+import { useSharesAsTeam } from './rule';
 import { loginOf, PersonIcon, personLabel } from './Suggestions';
 
 interface RowProps {
@@ -16,9 +17,23 @@ interface RowProps {
   children?: ReactNode;
 }
 
+/** Why a share gives nothing, unless its issuer has left. Adopting it would not help. */
+function describeObstacle({
+  in_trash,
+  recipient_disabled,
+  restricted,
+}: Schemas['Share']): string | undefined {
+  if (in_trash) return t('It works again if the folder is restored.');
+  if (recipient_disabled) return t('The recipient’s account is disabled, or its access has ended.');
+  return restricted ? t('The folder is restricted, and the recipient is not on its list.') : undefined;
+}
+
 export function ShareRow({ space, share, guest, children }: RowProps) {
   const { path, user, role, issuer, suspended, in_trash } = share;
   const me = useUser()?.name;
+  const asTeam = useSharesAsTeam(space);
+  const isManager = space.role === 'owner';
+  const obstacle = describeObstacle(share);
   const name = personLabel(share);
   const login = loginOf(share);
   const by = personLabel({ user: issuer, display_name: share.issuer_display_name });
@@ -35,7 +50,12 @@ export function ShareRow({ space, share, guest, children }: RowProps) {
   });
   const adopt = useMutation({
     mutationFn: () => adoptShare(space, path, user),
-    onSuccess: () => toast(t('The share with {name} works again, in your name.', { name })),
+    onSuccess: () =>
+      toast(
+        asTeam
+          ? t('The share with {name} now belongs to the team.', { name })
+          : t('The share with {name} works again, in your name.', { name }),
+      ),
     onError: toastError,
   });
   return (
@@ -46,13 +66,16 @@ export function ShareRow({ space, share, guest, children }: RowProps) {
           <Name>{name}</Name>
           {login && <Name className="muted small">{login}</Name>}
           {guest && <Badge tone="accent">{t('Guest')}</Badge>}
-          {suspended && <Badge tone="warning">{in_trash ? t('In trash') : t('Suspended')}</Badge>}
-          {share.recipient_disabled && <Badge tone="warning">{t('Has no access')}</Badge>}
+          {suspended && (
+            <Badge tone="warning">
+              {in_trash ? t('In trash') : obstacle ? t('Has no access') : t('Suspended')}
+            </Badge>
+          )}
         </div>
         {children}
         {guest && <GuestEnd guest={guest} />}
-        {in_trash ? (
-          <p className="muted small">{t('It works again if the folder is restored.')}</p>
+        {obstacle ? (
+          <p className="muted small">{obstacle}</p>
         ) : suspended ? (
           <p className="muted small">
             {role === 'editor'
@@ -62,15 +85,23 @@ export function ShareRow({ space, share, guest, children }: RowProps) {
         ) : (
           issuer !== me && <p className="muted small">{t('Shared by {name}', { name: by })}</p>
         )}
+        {isManager && asTeam && issuer === me && !suspended && (
+          <Button className="sharing-raise" isPending={adopt.isPending} onPress={() => adopt.mutate()}>
+            {t('Give to the team')}
+            <span className="visually-hidden">{name}</span>
+          </Button>
+        )}
       </div>
-      {in_trash ? null : suspended ? (
-        <Button
-          aria-label={t('Adopt the share with {name}', { name })}
-          isPending={adopt.isPending}
-          onPress={() => adopt.mutate()}
-        >
-          {t('Adopt')}
-        </Button>
+      {obstacle ? null : suspended ? (
+        isManager && (
+          <Button
+            aria-label={t('Adopt the share with {name}', { name })}
+            isPending={adopt.isPending}
+            onPress={() => adopt.mutate()}
+          >
+            {t('Adopt')}
+          </Button>
+        )
       ) : (
         <Select<Role>
           label={t('Role of {name}', { name })}

@@ -15,7 +15,7 @@ export function SharedByMePage({ space }: { space: Space }) {
       title={t('Shared by me')}
       description={t('People, groups and links with access to {name}.', { name: spaceName(space) })}
     >
-      <SpaceLinkRules space={space} />
+      {space.role === 'owner' && <SpaceLinkRules space={space} />}
       <Lists space={space} />
     </Page>
   );

@@ -25,6 +25,8 @@ function describeReason({ reason, folder }: Grant, space: Space): string {
       return t('Owns the space');
     case 'team':
       return t('Member of the team space');
+    case 'restriction':
+      return t('On the list of the restricted folder');
     case 'share':
       return t('Shared directly');
     case 'folder_share':
@@ -55,7 +57,11 @@ export function GrantRow({ space, grant, children }: { space: Space; grant: Gran
           <Name>{personLabel(who)}</Name>
           {grant.includes_you && <Badge>{t('You')}</Badge>}
           {guest && <Badge tone="accent">{t('Guest')}</Badge>}
-          {grant.suspended && <Badge tone="warning">{t('Suspended')}</Badge>}
+          {grant.suspended && (
+            <Badge tone="warning">
+              {grant.reason === 'restriction' ? t('Has no access') : t('Suspended')}
+            </Badge>
+          )}
         </div>
         <p className="muted small">
           {[loginOf(who), describeReason(grant, space)].filter(Boolean).join(' · ')}

@@ -1,6 +1,16 @@
 import { queryOptions } from '@tanstack/react-query';
-import { api, queryClient, spacesQuery, unwrap, type Role, type Schemas, type Space } from '../../api';
+import {
+  api,
+  queryClient,
+  spaceChanged,
+  spacesQuery,
+  unwrap,
+  type Role,
+  type Schemas,
+  type Space,
+} from '../../api';
 import { t } from '../../lib/i18n';
+import { sharingRuleQuery } from './rule';
 
 export const sharesQuery = (space: Space) =>
   queryOptions({
@@ -110,6 +120,37 @@ export async function putMember(space: Space, user: string, role: Schemas['TeamR
 export async function removeMember(space: Space, user: string) {
   await unwrap(api.DELETE('/api/v1/members', { params: { query: { space: space.id, user } } }));
   await reloadMembers(space);
+}
+
+export async function changeSharingRule(space: Space, sharing: Schemas['Sharing']) {
+  await unwrap(api.PUT('/api/v1/sharing-rule', { body: { space: space.id, sharing } }));
+  await queryClient.invalidateQueries(sharingRuleQuery(space));
+}
+
+export const restrictionsQuery = (space: Space) =>
+  queryOptions({
+    queryKey: ['restrictions', space.id],
+    queryFn: () => unwrap(api.GET('/api/v1/restrictions', { params: { query: { space: space.id } } })),
+    // A change sends the whole list, so it must not start from an old one.
+    gcTime: 0,
+  });
+
+/** A restriction also suspends shares and links. */
+function reloadRestrictions(space: Space) {
+  spaceChanged(space);
+  const lists = ['restrictions', 'folder-access', 'access', 'shares', 'links'];
+  return Promise.all(lists.map((name) => queryClient.invalidateQueries({ queryKey: [name, space.id] })));
+}
+
+export async function putRestriction(space: Space, path: string, listed: Schemas['NewRestrictionMember'][]) {
+  const members = listed.map(({ user, role }) => ({ user, role }));
+  await unwrap(api.PUT('/api/v1/restrictions', { body: { space: space.id, path, members } }));
+  await reloadRestrictions(space);
+}
+
+export async function liftRestriction(space: Space, path: string) {
+  await unwrap(api.DELETE('/api/v1/restrictions', { params: { query: { space: space.id, path } } }));
+  await reloadRestrictions(space);
 }
 
 export const ROLES = [

@@ -16,7 +16,7 @@ interface FolderProps {
   onOpen: (bucket: string, folder: string) => void;
 }
 
-function FolderLink({ name, onPress }: { name: string; onPress: () => void }) {
+export function FolderLink({ name, onPress }: { name: string; onPress: () => void }) {
   return (
     <Link className="backup-link" onPress={onPress}>
       <Name>{name || t('(no name)')}</Name>

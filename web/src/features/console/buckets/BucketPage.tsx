@@ -5,6 +5,7 @@ import { displayName, LinkButton, Page, Tabs } from '../../../ui';
 import { Loaded, useAdminQuery } from '../shared';
 import { Access } from './Access';
 import { Events } from './Events';
+import { HoldMark } from './LegalHold';
 import { Lifecycle } from './Lifecycle';
 import { ObjectBrowser } from './ObjectBrowser';
 import { Alias, Features, PublicMark } from './parts';
@@ -34,6 +35,7 @@ export function BucketPage({ name }: { name: string }) {
     <span className="row wrap">
       <Alias bucket={query.data} />
       <PublicMark bucket={query.data} />
+      <HoldMark bucket={query.data} />
       <Features bucket={query.data} />
     </span>
   );

@@ -3,6 +3,7 @@ import { t } from '../../../lib/i18n';
 import { ChangeButton, ConfirmChange, Section, Status } from '../shared';
 import type { Bucket } from './bucket';
 import { Encryption } from './Encryption';
+import { LegalHold } from './LegalHold';
 import { ObjectLock } from './ObjectLock';
 import { ProtectionPeriod } from './ProtectionPeriod';
 import { PurgePolicy } from './PurgePolicy';
@@ -68,6 +69,7 @@ export function Protection({ bucket }: { bucket: Bucket }) {
       <Encryption bucket={bucket} />
       <PurgePolicy bucket={bucket} />
       <ProtectionPeriod bucket={bucket} />
+      <LegalHold bucket={bucket} />
     </div>
   );
 }
