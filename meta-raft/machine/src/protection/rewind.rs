@@ -47,6 +47,8 @@ enum Pass {
     Compare,
     /// Comes before `RemoveFolders`.
     BringBack,
+    /// Comes before `RestoreFolders`.
+    TakeOutFolders,
 }
 
 /// The file or folder that a rewind is limited to.
@@ -124,7 +126,7 @@ pub struct Access {
 pub struct Planned {
     pub step: RewindStep,
     pub access: Access,
-    /// The step only frees a name, or takes a file away that a later step brings back.
+    /// The step only frees a name, or takes something away that a later step puts in its place.
     pub is_aside: bool,
 }
 
@@ -240,7 +242,8 @@ pub(crate) fn page_for(
     if next.position == cursor.end {
         next.position = cursor.from;
         next.pass = match cursor.pass {
-            Pass::RemoveFiles => Pass::RestoreFolders,
+            Pass::RemoveFiles if planner.readers.apply => Pass::TakeOutFolders,
+            Pass::RemoveFiles | Pass::TakeOutFolders => Pass::RestoreFolders,
             Pass::RestoreFolders => Pass::RestoreFiles,
             Pass::RestoreFiles if planner.readers.apply => Pass::BringBack,
             Pass::RestoreFiles | Pass::BringBack => Pass::RemoveFolders,
@@ -299,6 +302,7 @@ impl Planner<'_> {
         let goal = self.guarded(node, goal)?;
         match goal.image {
             _ if pass == Pass::Compare => self.compare(node, goal),
+            wanted if pass == Pass::TakeOutFolders => self.take_out(node, wanted),
             Some(image) if pass == Pass::RemoveFiles => self.take_away(node, &image),
             Some(_) if pass == Pass::BringBack => self.bring_back(node),
             Some(image) => self.settle(node, image),
@@ -365,9 +369,10 @@ impl Planner<'_> {
             Some(DirEntry::File { .. }) | None => return Ok(true),
         };
         let marker = Location { parent: node, name: Vec::new() };
-        let removed =
-            self.occupants.range(&marker..).take_while(|(location, _)| location.parent == node).count();
-        Ok(children == removed as u64 + u64::from(self.log.entry(&marker)?.is_some()))
+        let mut changed = self.occupants.range(&marker..).take_while(|(location, _)| location.parent == node);
+        let removed = changed.try_fold(0, |count, (_, occupant)| occupant.is_none().then_some(count + 1));
+        let marker = u64::from(self.log.entry(&marker)?.is_some());
+        Ok(removed.is_some_and(|removed| children == removed + marker))
     }
 
     /// Removes a node that should not exist. Removing a folder can empty the ones above it.

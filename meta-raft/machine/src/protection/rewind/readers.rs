@@ -298,6 +298,31 @@ impl Planner<'_> {
         Ok(())
     }
 
+    /// Takes a folder out of one that is about to move, if it does not belong there, so that the readers of the new place
+    /// never see it. It waits in a folder above its own, whose readers could already read it.
+    pub(super) fn take_out(&mut self, node: NodeId, wanted: Option<NodeImage>) -> Result<(), KvError> {
+        let Some(NodeImage { location, .. }) = self.image(node)? else { return Ok(()) };
+        if !self.is_moving(location.parent)? {
+            return Ok(());
+        }
+        let Some(wanted) = wanted else { return self.remove(node) };
+        let mut parent = location.parent;
+        while wanted.location.parent != location.parent
+            && self.is_moving(parent)?
+            && restrictions::of_node(self.log.view, self.log.bucket, parent)?.is_none()
+            && let Some(image) = self.image(parent)?
+        {
+            parent = image.location.parent;
+        }
+        if parent == location.parent {
+            return Ok(());
+        }
+        self.relocate(node, Location { parent, ..location.labelled("moving", node) }, true)?;
+        // A newer folder around it may be empty now.
+        self.settled.remove(&location.parent);
+        self.remove(location.parent)
+    }
+
     /// Returns a file that was taken away and could not be restored, unless its folder has moved meanwhile.
     pub(super) fn bring_back(&mut self, node: NodeId) -> Result<(), KvError> {
         let (log, end) = (self.log, self.cursor.end);

@@ -4,11 +4,13 @@ use super::*;
 
 const TOPS: [&str; 3] = ["one/", "two/", "private/"];
 
-/// Each content with the outermost folder that it is in.
+/// Each content, and each folder's node, with the outermost folder that it is in.
 fn exposed(space: &Space) -> BTreeSet<(String, String)> {
-    let split =
-        |file: &String| Some((file.split_once('/')?.0.to_owned(), file.split_once('=')?.1.to_owned()));
-    space.files().iter().filter_map(split).collect()
+    let top = |key: &str| key.split_once('/').map(|(top, _)| top.to_owned());
+    let split = |file: &String| Some((top(file)?, file.split_once('=')?.1.to_owned()));
+    let folders = space.entries(Tree::Live).into_iter().filter(|(key, _)| key.ends_with('/'));
+    let folders = folders.filter_map(|(key, entry)| Some((top(&key)?, format!("folder {}", entry.node().0))));
+    space.files().iter().filter_map(split).chain(folders).collect()
 }
 
 proptest! {
@@ -19,8 +21,8 @@ proptest! {
         let (mut known, mut moments) = (BTreeSet::new(), vec![(space.now_ms, space.snapshot())]);
         for (content, (kind, one, other)) in history.into_iter().enumerate() {
             let live = Vec::from_iter(space.entries(Tree::Live).into_keys().filter(|key| !TOPS.contains(&key.as_str())));
-            let folder = format!("{}{}", TOPS[other % 3], ["x/", "y/", ""][other / 3 % 3]);
-            let place = format!("{folder}{}", ["a", "b"][other / 9 % 2]);
+            let folder = format!("{}{}", TOPS[other % 3], ["x/", "y/", "", "x/y/", "y/x/"][other / 3 % 5]);
+            let place = format!("{folder}{}", ["a", "b"][other / 15 % 2]);
             match (kind % 4, live.get(one % live.len().max(1))) {
                 (0 | 1, Some(from)) if from.ends_with('/') && !TOPS.contains(&folder.as_str()) => space.rename(from, &folder),
                 (1, Some(from)) if !from.ends_with('/') => space.rename(from, &place),
