@@ -7,7 +7,9 @@ mod client;
 use client::{Web, ok};
 use holdfast_client_link::Connection;
 use holdfast_e2e::{Client, devices::World, door};
-use holdfast_proto::sync::{Commit, ListNames, NameChange, Put, ReadChanges, call::Call, name_change::Change, reply::Reply};
+use holdfast_proto::sync::{
+    Commit, ListNames, NameChange, Put, ReadChanges, call::Call, name_change::Change, reply::Reply,
+};
 use serde_json::json;
 use std::time::Instant;
 use tokio::runtime::Runtime;
@@ -22,7 +24,8 @@ const SPACES: [&str; 3] = ["plain", "listed", "half"];
 async fn add_files(connection: &Connection, space: &str, name: &str) {
     for folders in Vec::from_iter(0..FOLDERS).chunks(500) {
         let put = |folder| Put { path: format!("clients/{folder:04}/{name}").into_bytes(), ..Put::default() };
-        let changes = folders.iter().map(|folder| NameChange { change: Some(Change::Put(put(folder))), within: None });
+        let changes =
+            folders.iter().map(|folder| NameChange { change: Some(Change::Put(put(folder))), within: None });
         let commit = Commit { space: space.into(), changes: changes.collect(), more: false };
         door::call(connection, Call::Commit(commit)).await.expect("it is committed");
     }
@@ -31,7 +34,9 @@ async fn add_files(connection: &Connection, space: &str, name: &str) {
 async fn list_names(connection: &Connection, space: &str) {
     let mut next = Some(Vec::new());
     while let Some(after) = next {
-        let reply = door::call(connection, Call::ListNames(ListNames { space: space.into(), after, limit: 1000 })).await;
+        let reply =
+            door::call(connection, Call::ListNames(ListNames { space: space.into(), after, limit: 1000 }))
+                .await;
         let Ok(Some(Reply::Names(page))) = reply else { panic!("{reply:?}") };
         next = page.after;
     }
@@ -67,7 +72,8 @@ fn compare(what: &str, spaces: &[&str], mut work: impl FnMut(&str, usize)) {
 
 fn main() {
     let (world, runtime) = (World::with(&["--search-engine", "off"]), Runtime::new().expect("a runtime"));
-    let (admin, alice, bob) = (Web::administrator(&world), Web::sign_in(world.web(), "alice"), Web::new_user(&world, "bob"));
+    let (admin, alice, bob) =
+        (Web::administrator(&world), Web::sign_in(world.web(), "alice"), Web::new_user(&world, "bob"));
     for (group, user) in [("board", "alice"), ("staff", "bob")] {
         ok(admin.admin("POST", "/user-groups", json!({ "name": group })));
         ok(admin.admin("POST", &format!("/user-groups/{group}/add-member"), json!({ "user": user })));
@@ -81,25 +87,41 @@ fn main() {
         ok(alice.json("POST", "/spaces", json!({ "name": space })));
         ok(admin.admin("POST", &format!("/buckets/{space}/hand-over"), json!({ "to": "group:board" })));
         ok(alice.json("PUT", "/members", json!({ "space": space, "user": "group:staff", "role": "editor" })));
-        (0..FILES_PER_FOLDER).for_each(|file| runtime.block_on(add_files(&connection, space, &format!("file-{file}"))));
+        (0..FILES_PER_FOLDER)
+            .for_each(|file| runtime.block_on(add_files(&connection, space, &format!("file-{file}"))));
         for folder in (0..FOLDERS).filter(|_| space != "plain") {
             let group = if space == "half" && folder % 2 == 1 { "group:board" } else { "group:staff" };
             let members = json!([{ "user": group, "role": "editor" }, { "user": "admin", "role": "viewer" }]);
-            ok(alice.json("PUT", "/restrictions", json!({ "space": space, "path": format!("clients/{folder:04}"), "members": members })));
+            ok(alice.json(
+                "PUT",
+                "/restrictions",
+                json!({ "space": space, "path": format!("clients/{folder:04}"), "members": members }),
+            ));
         }
     }
     let key = ok(bob.send("POST", "/account/keys", b""));
     let [access, secret] = ["access_key", "secret_key"].map(|field| key[field].as_str().expect("a key"));
     let s3 = Client::with_keys(&world.server.as_ref().expect("it runs").s3, access, secret);
-    let list = |space: &str, path: &str| assert_eq!(bob.get("/files", &[("space", space), ("path", path)]).status, 200);
+    let list = |space: &str, path: &str| {
+        assert_eq!(bob.get("/files", &[("space", space), ("path", path)]).status, 200)
+    };
 
-    println!("{:<48} {:>9}{:>8}{:>8}", "time as a multiple of that without; budget 1.10", "plain, ms", "listed", "half");
+    println!(
+        "{:<48} {:>9}{:>8}{:>8}",
+        "time as a multiple of that without; budget 1.10", "plain, ms", "listed", "half"
+    );
     compare("sync: list all names", &SPACES, |space, _| runtime.block_on(list_names(&connection, space)));
-    compare("sync: read 10,000 changes", &SPACES, |space, _| runtime.block_on(read_changes(&connection, space)));
+    compare("sync: read 10,000 changes", &SPACES, |space, _| {
+        runtime.block_on(read_changes(&connection, space))
+    });
     compare("S3: list all keys", &SPACES, |space, _| drop(s3.list(space, "")));
     compare("web: list the 1,000 folders", &SPACES, |space, _| list(space, "clients"));
-    compare("web: list 100 of them", &SPACES, |space, _| (0..100).for_each(|at| list(space, &format!("clients/{:04}", at * 2))));
-    compare("web: list the folder above them, 100 times", &SPACES, |space, _| (0..100).for_each(|_| list(space, "")));
+    compare("web: list 100 of them", &SPACES, |space, _| {
+        (0..100).for_each(|at| list(space, &format!("clients/{:04}", at * 2)))
+    });
+    compare("web: list the folder above them, 100 times", &SPACES, |space, _| {
+        (0..100).for_each(|_| list(space, ""))
+    });
     compare("sync: add a file to each folder", &SPACES[..2], |space, round| {
         runtime.block_on(add_files(&connection, space, &format!("new-{round}")));
     });

@@ -232,7 +232,7 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
     }
 
     fn finish_command(&mut self) -> Step<()> {
-        self.release_restricted_paths()?;
+        self.settle_restrictions()?;
         self.log_changes()
     }
 

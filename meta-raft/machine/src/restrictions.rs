@@ -34,6 +34,10 @@ pub const FOLDERS_MAX: usize = 5000;
 /// Users and groups that one folder lists.
 pub const MEMBERS_MAX: usize = 100;
 
+/// How long the key that a restricted folder has left stays restricted. Running uploads, programs and devices that were
+/// offline still write there, and people replace a folder by creating another.
+pub const RESERVED_MS: u64 = 30 * 24 * 3_600_000;
+
 /// Records in one answer.
 const PAGE: usize = 250;
 

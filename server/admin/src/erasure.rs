@@ -13,7 +13,7 @@ use holdfast_meta_raft_machine::{
     command::{Command, Demand, Precondition, ProtectionChange, Rejection, Request},
     list::{ListRequest, VersionItem, VersionShown},
     protection::Held,
-    records::{Etag, LEGAL_HOLD},
+    records::Etag,
 };
 use holdfast_meta_raft_server::Meta;
 use serde::{Deserialize, Serialize};
@@ -203,7 +203,7 @@ impl Admin {
             let view = find(meta, &name).await?;
             (view.bucket.id, view.config)
         };
-        if config.documents.contains_key(LEGAL_HOLD) {
+        if config.is_on_hold() {
             let text =
                 "the space is on a legal hold: nothing can be erased before `holdfast protection release`";
             return Err(AdminError::new(Code::Conflict, text));

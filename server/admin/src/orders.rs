@@ -217,7 +217,7 @@ impl Cluster {
         ))
     }
 
-    /// Takes a host out of the cluster for good.
+    /// Removes a host from the cluster permanently.
     pub async fn remove_node(&self, node: &str, force: bool, skip_checks: bool) -> Said {
         let (host, _) = self.host_named(node)?;
         let devices = self.devices_of(host);

@@ -18,7 +18,7 @@ use holdfast_meta_raft_machine::{
     cluster_version::PROTECTION_PERIOD,
     command::{Command, ConfigChange, Rejection},
     protection::Status,
-    records::{BucketConfig, DeletedBucket, LEGAL_HOLD, PROTECTION, Partition, Period, UNDELETES},
+    records::{BucketConfig, DeletedBucket, PROTECTION, Partition, Period, UNDELETES},
 };
 use holdfast_meta_raft_server::Meta;
 use holdfast_server_health::{self as health, Reason, some_of};
@@ -61,7 +61,7 @@ impl ProtectionShown {
             held_bytes: status.map_or(0, |status| status.state.bytes),
             limit_bytes: active.and_then(|status| status.limit_bytes),
             deleted: status.is_some_and(|status| status.state.deleted.is_some()),
-            legal_hold: config.documents.contains_key(LEGAL_HOLD),
+            legal_hold: config.is_on_hold(),
             is_chosen: Period::of(config).is_some(),
         }
     }
@@ -83,7 +83,7 @@ pub struct PeriodChange {
 pub struct HoldChange {
     pub bucket: Option<String>,
     pub user: Option<String>,
-    /// False releases the hold, which erases what is older than the protection period.
+    /// False releases the hold. What is older than the protection period is erased one period later, or at once without one.
     pub on: bool,
 }
 
@@ -229,10 +229,10 @@ impl Admin {
                 return Err(AdminError::invalid("name either a bucket or a user"));
             }
         };
-        if change.on && change.user.is_some() {
+        if change.user.is_some() {
             let all = list(&self.metadata()).await?.into_iter();
             let deleted = all.filter(|space| {
-                space.deleted && !space.legal_hold && change.user.as_ref() == Some(&space.owner)
+                space.deleted && space.legal_hold != change.on && change.user.as_ref() == Some(&space.owner)
             });
             names.extend(deleted.map(|space| space.bucket));
         }

@@ -232,22 +232,46 @@ fn walk_all_routes(is_team: bool) {
 
     // An editor to whom the folder is closed can use only the routes about the whole space, and the folder's own name.
     let excluded = Web::new_user(&world, "excluded");
-    ok(alice.json("PUT", giving, json!({ "space": "docs", "path": "", "user": "excluded", "role": "editor" })));
+    ok(alice.json(
+        "PUT",
+        giving,
+        json!({ "space": "docs", "path": "", "user": "excluded", "role": "editor" }),
+    ));
     ok(alice.json("PUT", "/restrictions", json!({ "space": "docs", "path": "plans", "members": [] })));
+    // The list of members shows this name, which the walk sets again.
+    samples.call(&excluded, &document, "PUT", "/account/display-name");
     let (before, mut open) = (state(), BTreeSet::new());
     let skipped = ["/events", "/shares/decline", "/session", "/account/sign-out-everywhere"];
-    for (method, route) in routes(&document).into_iter().filter(|(_, route)| !skipped.contains(&route.as_str())) {
+    for (method, route) in
+        routes(&document).into_iter().filter(|(_, route)| !skipped.contains(&route.as_str()))
+    {
         let response = samples.call(&excluded, &document, &method, &route);
         let text = response.text();
         assert!(response.status < 500, "{method} {route}: {text}");
-        let tells = text.contains(SECRET) || text.contains("gone.txt") || (response.status < 300 && text.contains("a.png"));
+        let tells = text.contains(SECRET)
+            || text.contains("gone.txt")
+            || (response.status < 300 && text.contains("a.png"));
         assert!(!tells, "{method} {route}: {text}");
         open.extend((response.status < 300).then(|| format!("{method} {route}")));
     }
     let of_space: &[&str] = &[
-        "GET /files", "GET /zip", "GET /search", "GET /content-search", "GET /trash", "GET /trash/items", "GET /activity",
-        "GET /changes", "GET /members", "GET /sharing-rule", "GET /files/follow", "PUT /files/follow", "POST /files/marks",
+        "GET /files",
+        "GET /zip",
+        "GET /search",
+        "GET /content-search",
+        "GET /trash",
+        "GET /trash/items",
+        "GET /activity",
+        "GET /changes",
+        "GET /members",
+        "GET /sharing-rule",
+        "GET /files/follow",
+        "PUT /files/follow",
+        "POST /files/marks",
         "POST /files/sharing-counts",
+        // These find nothing to do.
+        "DELETE /locks",
+        "POST /files/undelete",
     ];
     assert_eq!(&open - &set(&[own_account]), set(&[of_space]));
     assert_eq!(state(), before);

@@ -39,13 +39,17 @@ fn a_legal_hold_keeps_everything_while_work_goes_on() {
 #[test]
 fn an_administrator_browses_and_exports_an_earlier_time_of_a_held_space() {
     let world = World::new();
-    let (alice, admin, server) = (Web::alice(&world), Web::administrator(&world), world.server.as_ref().unwrap());
+    let (alice, admin, server) =
+        (Web::alice(&world), Web::administrator(&world), world.server.as_ref().unwrap());
     let large = "large evidence ".repeat(20_000);
-    for (path, text) in [("case/mail", "evidence"), ("case/deep/report", &large), ("case/same", "unchanged")] {
+    for (path, text) in [("case/mail", "evidence"), ("case/deep/report", &large), ("case/same", "unchanged")]
+    {
         alice.put("docs", path, text.as_bytes());
     }
     let at_ms = world.moment().to_string();
-    let get = |web: &Web, route: &str, id: &str| web.get(route, &[("space", "docs"), ("at_ms", &at_ms), ("id", id)]);
+    let get = |web: &Web, route: &str, id: &str| {
+        web.get(route, &[("space", "docs"), ("at_ms", &at_ms), ("id", id)])
+    };
     assert!(refused(get(&admin, "/holds/files", "0"), 403).contains("legal hold"));
     server.order(&["protection", "hold", "docs"]);
     refused(get(&alice, "/holds/files", "0"), 403);
@@ -107,4 +111,10 @@ fn a_space_that_returns_under_another_name_keeps_its_policy() {
     assert!(reasons(&alice, "/rewind", &to("docs-old", at_ms)).is_empty());
     assert_eq!(alice.names("docs-old", ""), ["plan"]);
     refused(alice.send("PUT", "/content?space=docs-old&path=closed/new", b"text"), 403);
+
+    // A release does not pass over a held space that is deleted, either.
+    ok(admin.admin("PUT", "/legal-holds", json!({ "user": "alice", "on": true })));
+    world.device("desktop").run(&["spaces", "delete", "docs-old", "--with-files"]);
+    let release = admin.admin("PUT", "/legal-holds", json!({ "user": "alice", "on": false }));
+    assert!(release.status == 400 && release.text().contains("protection undelete"), "{}", release.text());
 }

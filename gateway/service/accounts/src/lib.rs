@@ -94,7 +94,7 @@ impl Accounts {
         let is_paired = |device: &String| identities.device_name(&caller.user, device, unix_ms()).is_some();
         let principal = match caller.via {
             Via::Link => identities.link_principal(&caller.user),
-            _ => identities.principal(&caller.user),
+            Via::Web | Via::WebDav | Via::Sync => identities.principal(&caller.user),
         };
         match principal.filter(|_| caller.device.as_ref().is_none_or(is_paired)) {
             Some(principal) => Ok(Who::User(principal)),

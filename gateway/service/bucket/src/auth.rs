@@ -88,6 +88,8 @@ impl AuthContext {
         let is_excluded = match clearance.access(name.as_bytes()) {
             Some(FolderAccess::Closed) => true,
             Some(FolderAccess::Viewer) if !action.only_reads() => true,
+            // A file of the folder's name would stop its members' devices.
+            _ if action == Action::PutObject => clearance.closes(format!("{name}/").as_bytes()),
             _ => action.names_version() && object.is_some_and(|version| clearance.hides_version(version)),
         };
         if is_excluded {

@@ -271,7 +271,9 @@ pub fn may_save(auth: &AuthContext, bucket: &BucketView, rule: &Rule) -> bool {
     // Owners can change any bucket policy that denies them.
     let is_owner = matches!(auth.who, Who::Owner) || !(auth.is_cross_account() || auth.is_restricted());
     // A replica has no restricted folders.
-    if auth.clearance().is_some_and(|clearance| clearance.digest() != 0) {
+    if auth.clearance().is_some_and(|clearance| {
+        clearance.closes(rule.prefix.as_bytes()) || clearance.closes_below(rule.prefix.as_bytes())
+    }) {
         return false;
     }
     if is_owner || !(rule.existing || joins_copy) {

@@ -2,6 +2,7 @@
 
 use crate::BucketView;
 use holdfast_core::ids::{BucketId, NodeId};
+use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_identity::{Principal, Who, teams::TeamRole};
 use holdfast_meta_raft_machine::{
     ask::{AsReader, RestrictionsOf},
@@ -79,11 +80,13 @@ impl RestrictedFolders {
         self.all.get(&folder).map(|(record, _)| record)
     }
 
-    /// The restrictions of the folders on the way to `key`, from the outermost on.
+    /// The restrictions of the folders on the way to `key`, from the outermost on. Reserved keys are among them.
     pub fn around(&self, key: &[u8]) -> Vec<&Restriction> {
         let text = as_text(key);
         let nodes = folders_of(text.as_bytes()).filter_map(|folder| self.by_path.get(folder)).flatten();
-        nodes.filter_map(|node| self.get(*node)).collect()
+        let is_in_force =
+            |record: &&Restriction| record.reserved_until_ms.is_none_or(|until_ms| unix_ms() < until_ms);
+        nodes.filter_map(|node| self.get(*node)).filter(is_in_force).collect()
     }
 
     /// The restrictions whose keys begin with `prefix`, with their keys. Those in the trash are among them.
@@ -92,7 +95,10 @@ impl RestrictedFolders {
         let following = self.by_path.range::<[u8], _>((Bound::Included(prefix.as_slice()), Bound::Unbounded));
         let nodes =
             following.take_while(move |(path, _)| path.starts_with(&prefix)).flat_map(|(_, nodes)| nodes);
-        nodes.filter_map(|node| self.get(*node)).filter_map(|record| Some((record.path.as_deref()?, record)))
+        nodes
+            .filter_map(|node| self.get(*node))
+            .filter(|record| record.reserved_until_ms.is_none())
+            .filter_map(|record| Some((record.path.as_deref()?, record)))
     }
 }
 
@@ -189,6 +195,11 @@ impl Clearance<'_> {
             || moved.filter(was_around).any(|restriction| self.role_in(restriction) == FolderAccess::Closed)
     }
 
+    /// Whether a closed folder, or its trash, has a key that begins with `prefix`.
+    pub fn closes_below(self, prefix: &[u8]) -> bool {
+        self.folders.below(prefix).any(|(_, record)| self.role_in(record) == FolderAccess::Closed)
+    }
+
     /// The outermost closed folders below a live one.
     pub fn closed_below(self, folder: NodeId) -> Vec<NodeId> {
         let is_outermost = |node: &NodeId| {
@@ -210,8 +221,10 @@ impl Clearance<'_> {
             known.clear();
         }
         *known.entry(subjects).or_insert_with(|| {
-            let closed = self.folders.all.keys().filter(|node| self.closes_any([**node]));
-            let bytes: Vec<u8> = closed.flat_map(|node| node.0.to_be_bytes()).collect();
+            let closed = self.folders.all.values().filter(|(record, _)| {
+                record.reserved_until_ms.is_none() && self.role_in(record) == FolderAccess::Closed
+            });
+            let bytes: Vec<u8> = closed.flat_map(|(record, _)| record.node.0.to_be_bytes()).collect();
             let hash = blake3::hash(&bytes).as_bytes().first_chunk().copied().map_or(1, u32::from_be_bytes);
             if bytes.is_empty() { 0 } else { hash.max(1) }
         })

@@ -112,6 +112,18 @@ impl Space {
         Ok(())
     }
 
+    /// A deep lock on the folder at `path` would bind the members of the restricted folders in it.
+    pub(crate) fn require_lockable(&self, path: &[u8]) -> Result<()> {
+        let key = if path.is_empty() { self.base.clone() } else { with_slash(&self.to_key(path)) };
+        if self.restricted_below(&key).into_iter().all(|path| self.may_write_key(path)) {
+            return Ok(());
+        }
+        fail(
+            ErrorKind::Denied,
+            "this folder contains a restricted folder that you may not change: lock single files",
+        )
+    }
+
     /// Refuses to make new folders from restricted ones, which would be open. A closed one is copied empty.
     pub(crate) fn require_no_restricted_copy(&self, key: &[u8]) -> Result<()> {
         if self.restricted_below(&with_slash(key)).into_iter().all(|path| self.auth.is_closed(path)) {
@@ -196,7 +208,10 @@ impl Space {
             return fail(ErrorKind::Invalid, text);
         }
         let key = with_slash(&self.entry_key(path)?);
-        let known = self.restrictions_around(&key).pop().filter(|record| record.path.as_ref() == Some(&key));
+        let known = self
+            .restrictions_around(&key)
+            .pop()
+            .filter(|record| record.path.as_ref() == Some(&key) && record.reserved_until_ms.is_none());
         let node = match known.map(|record| record.node).or(self.directory_at(&key).await?) {
             Some(node) => node,
             None if matches!(self.node_at(path).await?, Some(Node::File(_))) => {

@@ -146,6 +146,7 @@ impl Space {
         details.push(("role", role.name().to_owned()));
         let work = async {
             self.check_grant(user, role)?;
+            self.require_grantable(&self.share_key(path, user)?)?;
             let recipient = self.recipient(path, user, invitation).await?;
             let token = recipient.guest.as_ref().and_then(GuestMail::token);
             let given = self.give_to(path, may_be_file, recipient, role).await;
@@ -194,6 +195,14 @@ impl Space {
             return fail(
                 ErrorKind::Invalid,
                 "you already have access to this space through your group: name another user",
+            );
+        }
+        let subjects = self.gateway().identities.directory.now().subjects_of(&self.caller.user);
+        if !self.is_owned_by_caller() && subjects.iter().any(|own| own == user) {
+            // The editor would keep that access after leaving the team.
+            return fail(
+                ErrorKind::Denied,
+                "an editor cannot share with a group that the editor is in: ask a manager",
             );
         }
         if user == self.caller.user {

@@ -24,6 +24,7 @@ async fn present(meta: &Meta, bucket: BucketId) -> Result<Restrictions, BackupEr
         all.extend(page.folders.into_iter().map(|(record, _)| (record.node, record)));
         has_more = page.has_more;
     }
+    all.retain(|_, record| record.reserved_until_ms.is_none());
     Ok(all)
 }
 
@@ -35,6 +36,7 @@ fn backed_up(opened: &Opened, bucket: BucketId) -> Result<Restrictions, BackupEr
         all.extend(page.folders.into_iter().map(|(record, _)| (record.node, record)));
         has_more = page.has_more;
     }
+    all.retain(|_, record| record.reserved_until_ms.is_none());
     Ok(all)
 }
 
@@ -57,15 +59,22 @@ pub(super) async fn restrict(
     (from, exists): (BucketId, bool),
     to: BucketId,
 ) -> Result<(), BackupError> {
-    let then = backed_up(opened, from)?;
     if !meta.has_version(RESTRICTED_FOLDERS).await? {
         return Ok(());
     }
-    let mut wanted = BTreeMap::new();
-    for (node, record) in if exists { present(meta, from).await? } else { then.clone() } {
-        let live = nodes::key_of(opened.state(), node)?.map(|(_, key)| key);
-        let path = live.or_else(|| then.get(&node)?.path.clone());
-        wanted.extend(path.and_then(|path| destination(job, &path)).map(|path| (path, record)));
+    let then = backed_up(opened, from)?;
+    let (source, mut wanted) =
+        (if exists { present(meta, from).await? } else { then.clone() }, BTreeMap::new());
+    for (node, record) in &source {
+        let live = nodes::key_of(opened.state(), *node)?.map(|(_, key)| key);
+        let Some(path) = live.or_else(|| then.get(node)?.path.clone()) else { continue };
+        match destination(job, &path) {
+            Some(path) => drop(wanted.insert(path, record.clone())),
+            None if job.path.as_bytes().starts_with(&path) => {
+                job.notes.push("The files come from a restricted folder, and the destination does not get its restriction.".to_owned());
+            }
+            None => {}
+        }
     }
     let known = present(meta, to).await?;
     let known =
@@ -83,8 +92,17 @@ pub(super) async fn restrict(
     job.notes.extend(
         (!wanted.is_empty()).then(|| "Restricted folders are restricted at the destination too.".to_owned()),
     );
-    for (path, record) in wanted {
-        let change = ShareChange::Restrict { path, node: None, members: Some(record.members) };
+    let folders = wanted.into_iter().map(|(path, record)| ShareChange::Restrict {
+        path,
+        node: None,
+        members: Some(record.members),
+    });
+    // Earlier versions name the folders of the source.
+    let histories = source
+        .into_values()
+        .filter(|_| to != from)
+        .map(|record| ShareChange::RestrictHistory { node: record.node, members: record.members });
+    for change in Vec::from_iter(folders.chain(histories)) {
         meta.request(Request::idempotent(Command::ChangeShares { bucket: to, change })).await?.accepted()?;
     }
     Ok(())

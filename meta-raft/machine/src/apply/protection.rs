@@ -8,8 +8,7 @@ use crate::{
     people,
     protection::{Section, allowed_by, credit_key, last_number, owner_key, pin_key, segment_key},
     records::{
-        BucketConfig, DeletedBucket, HeldVersion, LEGAL_HOLD, PROTECTION, Period, Pin, Protection, Stamp,
-        UNDELETES,
+        BucketConfig, DeletedBucket, HeldVersion, PROTECTION, Period, Pin, Protection, Stamp, UNDELETES,
     },
 };
 use holdfast_core::{
@@ -64,11 +63,10 @@ impl<V: View + ?Sized> Tx<'_, V> {
             true => config.documents.get(PROTECTION).and_then(|text| Period::parse(text)),
             false => Period::of(&config),
         };
-        let (period, owner) =
-            match self.header.cluster_version >= LEGAL_HOLDS && config.documents.contains_key(LEGAL_HOLD) {
-                true => (Period::HOLD, ON_HOLD.to_owned()),
-                false => (period.unwrap_or_default(), config.owner),
-            };
+        let (period, owner) = match self.header.cluster_version >= LEGAL_HOLDS && config.is_on_hold() {
+            true => (Period::HOLD, ON_HOLD.to_owned()),
+            false => (period.unwrap_or_default(), config.owner),
+        };
         if self.header.cluster_version < PROTECTION_PERIOD || (known.is_none() && period.days == 0) {
             return Ok(());
         }
@@ -82,10 +80,15 @@ impl<V: View + ?Sized> Tx<'_, V> {
         if known.period.days == 0 {
             (state.since, state.floor, state.last_wall_ms) = (self.stamp(), state.next, self.wall_ms);
         }
-        if period != known.period {
+        if known.period == Period::HOLD && period != Period::HOLD && period.days > 0 {
             // A hold that is released by mistake can be set again within one period.
-            let pause_ms = if known.period == Period::HOLD { period.millis() } else { 0 };
-            state.due_ms = Some(if pause_ms > 0 { self.expiry_ms + pause_ms } else { 0 });
+            state.due_ms = Some(self.expiry_ms + period.millis());
+        } else if period != known.period
+            && (period.days < known.period.days
+                || known.period.days == 0
+                || self.header.cluster_version < LEGAL_HOLDS)
+        {
+            state.due_ms = Some(0);
         }
         self.save_protection(bucket, &known, state)
     }

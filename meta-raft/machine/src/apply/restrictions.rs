@@ -6,10 +6,10 @@ use crate::{
     command::{ConfigChange, Outcome, Rejection, TreeChange},
     keys::{self, Tree},
     nodes, query,
-    records::{BucketConfig, Change, Members, Restriction},
+    records::{BucketConfig, Change, Members, Record, Restriction},
     restrictions::{
-        FOLDERS_MAX, MEMBERS_MAX, RESTRICTED, at_path, folders_of, node_key, nodes_of, number, of_node,
-        opened_key, path_key, records_of,
+        FOLDERS_MAX, MEMBERS_MAX, RESERVED_MS, RESTRICTED, at_path, folders_of, node_key, nodes_of, number,
+        of_node, opened_key, path_key, records_of,
     },
 };
 use holdfast_core::{
@@ -20,6 +20,20 @@ use holdfast_core::{
 /// Earlier keys that a record lists. Beyond them, the oldest two become their common prefix, which hides more.
 const FORMER_PATHS_MAX: usize = 8;
 
+/// What the trash adds to a name that has given way. Nobody writes there.
+const ASIDE: &[u8] = b" (deleted ";
+
+fn unplaced(node: NodeId, members: Members) -> Restriction {
+    Restriction {
+        node,
+        path: None,
+        is_deleted: true,
+        members,
+        former_paths: Vec::new(),
+        reserved_until_ms: None,
+    }
+}
+
 impl<V: View + ?Sized> Tx<'_, V> {
     /// See [`ShareChange::Restrict`](crate::command::ShareChange::Restrict).
     pub(super) fn restrict(
@@ -29,22 +43,23 @@ impl<V: View + ?Sized> Tx<'_, V> {
         expected: Option<NodeId>,
         members: Option<Members>,
     ) -> Step<Outcome> {
-        if !path.ends_with(b"/") || members.as_ref().is_some_and(|members| members.len() > MEMBERS_MAX) {
+        let is_too_long = members.as_ref().is_some_and(|members| members.len() > MEMBERS_MAX);
+        if !path.ends_with(b"/") || is_too_long {
             return Err(Rejection::Malformed.into());
         }
         // Readers are judged by the places in the node index.
         if !nodes::is_complete(&self.kv)? {
             return Err(Rejection::BucketState.into());
         }
-        let (known, live) = (at_path(&self.kv, bucket, &path)?, self.live_folder(bucket, &path)?);
+        let known = at_path(&self.kv, bucket, &path)?.filter(|known| known.reserved_until_ms.is_none());
+        let live = self.live_folder(bucket, &path)?;
         if known.as_ref().map(|known| known.node).or(live) != expected {
             return Err(Rejection::PreconditionFailed.into());
         }
         let node = match (known, members) {
             (None, None) => return Err(Rejection::NoSuchKey.into()),
             (Some(known), None) => {
-                self.kv.delete(node_key(bucket, known.node));
-                self.kv.delete(path_key(bucket, &path));
+                self.remove_restriction(bucket, &known);
                 known.node
             }
             (Some(known), Some(members)) => {
@@ -58,6 +73,22 @@ impl<V: View + ?Sized> Tx<'_, V> {
             let parent = self.walk(Tree::Live, bucket, super::split(&path).0)?.last();
             self.journal(bucket, Change::TouchDirectory, (node, VersionId(0)), parent, &path)?;
         }
+        self.note_new_members(bucket)
+    }
+
+    /// See [`ShareChange::RestrictHistory`](crate::command::ShareChange::RestrictHistory).
+    pub(super) fn restrict_history(
+        &mut self,
+        bucket: BucketId,
+        node: NodeId,
+        members: Members,
+    ) -> Step<Outcome> {
+        let known = of_node(&self.kv, bucket, node)?;
+        self.write(node_key(bucket, node), &known.unwrap_or_else(|| unplaced(node, members)));
+        self.note_new_members(bucket)
+    }
+
+    fn note_new_members(&mut self, bucket: BucketId) -> Step<Outcome> {
         let has_any = !scan_prefix(&self.kv, &nodes_of(bucket), 1)?.is_empty();
         let text = has_any.then(|| format!("change {}", self.index));
         self.configure_bucket(bucket, ConfigChange::Document(RESTRICTED.to_owned(), text))
@@ -70,7 +101,10 @@ impl<V: View + ?Sized> Tx<'_, V> {
         live: Option<NodeId>,
         members: Members,
     ) -> Step<NodeId> {
-        if scan_prefix(&self.kv, &path_key(bucket, b""), FOLDERS_MAX)?.len() == FOLDERS_MAX {
+        let all = self.all_restrictions(bucket)?;
+        if all.iter().filter(|other| other.path.is_some() && other.reserved_until_ms.is_none()).count()
+            >= FOLDERS_MAX
+        {
             return Err(Rejection::TooLarge.into());
         }
         let create = TreeChange::MakeDirectory { path: path.to_vec() };
@@ -79,8 +113,17 @@ impl<V: View + ?Sized> Tx<'_, V> {
             None => self.change_name(bucket, "", create, 0, &mut { BELOW_MAX })?.node,
         };
         self.keep_directory(bucket, path)?;
-        let record = Restriction { node, path: None, is_deleted: false, members, former_paths: Vec::new() };
-        self.place_restriction(bucket, record, Some(path.to_vec()), false).map(|()| node)
+        self.place_restriction(bucket, unplaced(node, members), Some(path.to_vec()), false).map(|()| node)
+    }
+
+    fn all_restrictions(&self, bucket: BucketId) -> Step<Vec<Restriction>> {
+        let all = scan_prefix(&self.kv, &nodes_of(bucket), usize::MAX)?;
+        Ok(all.iter().map(|(_, value)| Restriction::from_bytes(value)).collect::<Result<_, _>>()?)
+    }
+
+    fn remove_restriction(&mut self, bucket: BucketId, record: &Restriction) {
+        self.kv.delete(node_key(bucket, record.node));
+        record.path.iter().for_each(|path| self.kv.delete(path_key(bucket, path)));
     }
 
     fn has_restrictions(&self) -> bool {
@@ -93,10 +136,6 @@ impl<V: View + ?Sized> Tx<'_, V> {
 
     fn restriction_at(&self, bucket: BucketId, path: &[u8]) -> Step<Option<Restriction>> {
         Ok(if self.has_restrictions() { at_path(&self.kv, bucket, path)? } else { None })
-    }
-
-    pub(super) fn is_restricted(&self, bucket: BucketId, path: &[u8]) -> Step<bool> {
-        Ok(self.restriction_at(bucket, path)?.is_some())
     }
 
     /// The restrictions at and below `path`, with their keys.
@@ -121,9 +160,12 @@ impl<V: View + ?Sized> Tx<'_, V> {
     ) -> Step<()> {
         if let Some(old) = record.path.take().filter(|old| Some(old) != path.as_ref()) {
             self.kv.delete(path_key(bucket, &old));
-            // The journal records of the change itself follow.
-            let next = query::usage(&self.kv, bucket)?.unwrap_or_default().journal_next;
-            record.former_paths.push((next, old));
+            if record.reserved_until_ms.is_none() {
+                // The journal records of the change itself follow.
+                let next = query::usage(&self.kv, bucket)?.unwrap_or_default().journal_next;
+                record.former_paths.push((next, old.clone()));
+                self.reserve_path(bucket, old, record.members.clone());
+            }
         }
         if record.former_paths.len() > FORMER_PATHS_MAX {
             let (_, oldest) = record.former_paths.remove(0);
@@ -132,16 +174,35 @@ impl<V: View + ?Sized> Tx<'_, V> {
         }
         if let Some(path) = &path {
             if let Some(other) = at_path(&self.kv, bucket, path)?.filter(|other| other.node != record.node) {
-                self.place_restriction(bucket, other, None, true)?;
+                self.take_path_from(bucket, other)?;
             }
             self.kv.put(path_key(bucket, path), record.node.0.to_be_bytes().to_vec());
         }
         self.write(node_key(bucket, record.node), &Restriction { path, is_deleted, ..record });
-        // Gateways read the records again when this number changes.
+        self.renumber_config(bucket)
+    }
+
+    fn take_path_from(&mut self, bucket: BucketId, record: Restriction) -> Step<()> {
+        if record.reserved_until_ms.is_none() {
+            return self.place_restriction(bucket, record, None, true);
+        }
+        self.remove_restriction(bucket, &record);
+        self.renumber_config(bucket)
+    }
+
+    /// Makes the gateways read the records again.
+    fn renumber_config(&mut self, bucket: BucketId) -> Step<()> {
         if let Some(config) = self.read::<BucketConfig>(&keys::bucket_config(bucket))? {
             self.write(keys::bucket_config(bucket), &BucketConfig { number: self.config_number(), ..config });
         }
         Ok(())
+    }
+
+    /// Keeps a key restricted that a folder has left. See [`RESERVED_MS`].
+    fn reserve_path(&mut self, bucket: BucketId, path: Vec<u8>, members: Members) {
+        if !path.windows(ASIDE.len()).any(|part| part == ASIDE) {
+            self.cause.left_paths.push((bucket, path, members));
+        }
     }
 
     /// Follows the move of a folder in one of the trees.
@@ -154,13 +215,16 @@ impl<V: View + ?Sized> Tx<'_, V> {
     ) -> Step<()> {
         let is_deleted = tree == Tree::Hidden;
         for (path, record) in self.restrictions_below(bucket, from)? {
-            if record.is_deleted == is_deleted {
+            // A reserved key follows the folder above it, but not that folder's trash.
+            let is_in_trash = record.is_deleted && record.reserved_until_ms.is_none();
+            if is_in_trash == is_deleted {
+                let is_deleted = record.is_deleted;
                 self.place_restriction(bucket, record, Some([to, &path[from.len()..]].concat()), is_deleted)?;
             }
         }
         self.check_restrictions_later(bucket, to);
         for above in folders_of(super::split(from).0).filter(|above| !is_deleted && !to.starts_with(above)) {
-            if self.is_restricted(bucket, above)? {
+            if self.restriction_at(bucket, above)?.is_some() {
                 self.kv.put(opened_key(bucket), self.usage(bucket)?.journal_next.to_be_bytes().to_vec());
             }
         }
@@ -187,6 +251,10 @@ impl<V: View + ?Sized> Tx<'_, V> {
         let Some(record) = self.restriction_at(bucket, path)?.filter(|record| record.is_deleted) else {
             return Ok(None);
         };
+        if record.reserved_until_ms.is_some() {
+            self.check_restrictions_later(bucket, path);
+            return Ok(None);
+        }
         if let Some((hidden, _)) = self.deleted_folder(bucket, path)? {
             self.forget_folder(bucket, hidden)?;
         }
@@ -201,15 +269,52 @@ impl<V: View + ?Sized> Tx<'_, V> {
         }
     }
 
-    /// Frees the keys of deleted folders that have nothing left in the trash, or whose key another folder has taken.
-    pub(super) fn release_restricted_paths(&mut self) -> Step<()> {
+    /// Runs after each command. Deleted folders lose their keys if nothing of them is left there, and a folder that has come to
+    /// a key that a restricted one has left gets the same members.
+    pub(super) fn settle_restrictions(&mut self) -> Step<()> {
         for (bucket, prefix) in std::mem::take(&mut self.cause.vacated) {
             for (path, record) in self.restrictions_below(bucket, &prefix)? {
                 let live = self.live_folder(bucket, &path)?;
-                let has_trash = query::directory(&self.kv, Tree::Hidden, bucket, &path)?.is_some();
-                if live != Some(record.node) && (live.is_some() || !has_trash) {
-                    self.place_restriction(bucket, record, None, true)?;
+                let may_stay = record.reserved_until_ms.is_some()
+                    || query::directory(&self.kv, Tree::Hidden, bucket, &path)?.is_some();
+                if live.map_or(may_stay, |live| live == record.node) {
+                    continue;
                 }
+                if record.reserved_until_ms.is_some_and(|until_ms| self.expiry_ms < until_ms) {
+                    self.reserve_path(bucket, path, record.members.clone());
+                }
+                self.take_path_from(bucket, record)?;
+            }
+        }
+        let left = std::mem::take(&mut self.cause.left_paths);
+        let Some(bucket) = left.first().map(|(bucket, ..)| *bucket) else { return Ok(()) };
+        for (bucket, path, members) in left {
+            if self.restriction_at(bucket, &path)?.is_some() {
+                continue;
+            }
+            match self.live_folder(bucket, &path)? {
+                // A rewind repeats an earlier state, in which that folder had the name.
+                Some(_) if self.cause.rewound.is_some() => {}
+                Some(node) => {
+                    self.keep_directory(bucket, &path)?;
+                    self.place_restriction(bucket, unplaced(node, members), Some(path), false)?;
+                }
+                None => {
+                    let reserved_until_ms = Some(self.wall_ms + RESERVED_MS);
+                    let record = Restriction { reserved_until_ms, ..unplaced(self.next_node(), members) };
+                    self.place_restriction(bucket, record, Some(path), true)?;
+                }
+            }
+        }
+        // From the newest on.
+        let reserved = self
+            .all_restrictions(bucket)?
+            .into_iter()
+            .rev()
+            .filter(|record| record.reserved_until_ms.is_some());
+        for (newer, record) in reserved.enumerate() {
+            if newer >= FOLDERS_MAX || record.reserved_until_ms <= Some(self.expiry_ms) {
+                self.take_path_from(bucket, record)?;
             }
         }
         Ok(())

@@ -27,6 +27,9 @@ impl<V: View + ?Sized> Tx<'_, V> {
             ShareChange::Restrict { path, node, members } => {
                 return self.restrict(bucket, path, node, members);
             }
+            ShareChange::RestrictHistory { node, members } => {
+                return self.restrict_history(bucket, node, members);
+            }
             ShareChange::HandOver { owner, issuer } => return self.hand_shares_over(bucket, &owner, &issuer),
         };
         if path.is_empty() || path.ends_with(b"/") {

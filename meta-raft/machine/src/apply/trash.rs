@@ -147,10 +147,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         let (walk, own) =
             (self.walk(Tree::Hidden, bucket, path)?, Location { parent: hidden, name: Vec::new() });
         self.index_trash(bucket, walk.locations().chain([(node, own)]))?;
-        // Those who see the folder above must not learn the size of a restricted one.
-        if !self.is_restricted(bucket, path)? {
-            self.count_deleted(bucket, path, totals.files, totals.bytes)?;
-        }
+        self.count_deleted(bucket, path, totals.files, totals.bytes)?;
         let suspended = [trash::suspended_prefix(node).as_slice(), path].concat();
         // Links and shares of the files in it stay with the deleted files.
         self.rewrite_folder_readers(bucket, &|known| (known == path).then(|| suspended.clone()))

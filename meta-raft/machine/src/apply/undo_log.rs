@@ -53,6 +53,8 @@ pub(super) struct Cause {
     pub described: Vec<Vec<u8>>,
     /// The folders at or below which a restriction may have lost its folder.
     pub vacated: BTreeSet<(BucketId, Vec<u8>)>,
+    /// The keys that restricted folders have left, with their members.
+    pub left_paths: Vec<(BucketId, Vec<u8>, crate::records::Members)>,
 }
 
 pub(super) fn size_of_record(record: &UndoRecord) -> u64 {

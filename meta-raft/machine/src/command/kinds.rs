@@ -167,9 +167,10 @@ impl Command {
             Self::SwapExpiring { .. } => cluster_version::EXPIRING_RECORDS,
             Self::MakeUploadLink { .. } => cluster_version::UPLOAD_LINKS,
             Self::ChangeShares { change: super::ShareChange::AdoptLink { .. }, .. } => cluster_version::TEAMS,
-            Self::ChangeShares { change: super::ShareChange::Restrict { .. }, .. } => {
-                cluster_version::RESTRICTED_FOLDERS
-            }
+            Self::ChangeShares {
+                change: super::ShareChange::Restrict { .. } | super::ShareChange::RestrictHistory { .. },
+                ..
+            } => cluster_version::RESTRICTED_FOLDERS,
             Self::ChangeShares { .. } => cluster_version::SHARE_ISSUERS,
             Self::FileLog(_) => cluster_version::FILE_LOG,
             Self::Attached(_) => cluster_version::ATTACHED_RECORDS,

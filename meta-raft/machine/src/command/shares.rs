@@ -41,4 +41,9 @@ pub enum ShareChange {
         node: Option<NodeId>,
         members: Option<Members>,
     },
+    /// Keeps the versions that ended in a restricted folder of another bucket to its members, for a restore into this one.
+    RestrictHistory {
+        node: NodeId,
+        members: Members,
+    },
 }

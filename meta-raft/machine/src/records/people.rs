@@ -31,6 +31,8 @@ pub struct Restriction {
     pub members: Members,
     /// Earlier keys, oldest first, each with the number of the first journal record after it.
     pub former_paths: Vec<(u64, Vec<u8>)>,
+    /// Set if it has no folder yet, and restricts the next one at a key that a restricted folder has left.
+    pub reserved_until_ms: Option<u64>,
 }
 record!(Restriction, "a restricted folder");
 

@@ -25,6 +25,12 @@ impl BucketConfig {
     }
 }
 
+impl BucketConfig {
+    pub fn is_on_hold(&self) -> bool {
+        self.documents.contains_key(LEGAL_HOLD)
+    }
+}
+
 /// A bucket's setting.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Period {
@@ -56,7 +62,7 @@ impl Period {
     }
 
     pub fn applies_to(config: &BucketConfig) -> bool {
-        Self::of(config).is_some_and(|period| period.days > 0) || config.documents.contains_key(LEGAL_HOLD)
+        Self::of(config).is_some_and(|period| period.days > 0) || config.is_on_hold()
     }
 
     pub fn to_document(self) -> String {

@@ -5,7 +5,8 @@ use crate::{
     keys::{self, Table},
     nodes::{self, Place},
     query,
-    records::{DirEntry, ENDED_IN, Record, Restriction},
+    records::{DeletedFolder, DirEntry, ENDED_IN, Record, Restriction},
+    trash,
 };
 use holdfast_core::{
     ids::{BucketId, NodeId},
@@ -17,8 +18,8 @@ use std::{
     ops::ControlFlow,
 };
 
-/// Versions that are read before they are judged. A scan cannot read other records while it runs.
-const VERSIONS_AT_ONCE: usize = 16;
+/// Records that are read before they are judged. A scan cannot read other records while it runs.
+const RECORDS_AT_ONCE: usize = 16;
 
 /// It relies on how queries read: they reach a directory from the root, and scan one directory or one file at a time.
 pub(crate) struct Mask<'a> {
@@ -39,7 +40,11 @@ impl<'a> Mask<'a> {
     }
 
     fn excludes(&self, restriction: Option<Restriction>) -> bool {
-        restriction.is_some_and(|found| !found.members.keys().any(|member| self.subjects.contains(member)))
+        // A reserved key has no folder, so the trash there is that of another one.
+        restriction.is_some_and(|found| {
+            found.reserved_until_ms.is_none()
+                && !found.members.keys().any(|member| self.subjects.contains(member))
+        })
     }
 
     /// Whether one of these folders is restricted to others.
@@ -100,21 +105,35 @@ impl<'a> Mask<'a> {
         Ok(!matches!(entry, Some(DirEntry::File { current, .. }) if current.version == id))
     }
 
-    fn scan_versions(&self, start: &[u8], end: &[u8], visit: Visit<'_>) -> Result<(), KvError> {
+    /// Whether a hidden directory stands for a folder that was deleted in a closed one, which it may have left since.
+    fn hides_deleted_folder(&self, value: &[u8]) -> Result<bool, KvError> {
+        let entry = DirEntry::from_bytes(value)?;
+        let record = if entry.is_directory() {
+            self.view.get(&trash::folder_key(self.bucket, entry.node()))?
+        } else {
+            None
+        };
+        record
+            .map_or(Ok(false), |bytes| self.closes_any(origins(&DeletedFolder::from_bytes(&bytes)?.ended_in)))
+    }
+
+    /// Scans versions or hidden entries, each of which is judged by another record.
+    fn scan_history(&self, start: &[u8], end: &[u8], visit: Visit<'_>) -> Result<(), KvError> {
         let mut next = Some(start.to_vec());
         while let Some(start) = next {
             let mut found = Vec::new();
             self.view.scan(&start, end, &mut |key, value| {
                 found.push((key.to_vec(), value.to_vec()));
-                if found.len() < VERSIONS_AT_ONCE {
-                    ControlFlow::Continue(())
-                } else {
-                    ControlFlow::Break(())
-                }
+                if found.len() < RECORDS_AT_ONCE { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
             })?;
-            next = found.get(VERSIONS_AT_ONCE - 1).map(|(key, _)| [key.as_slice(), &[0]].concat());
+            next = found.get(RECORDS_AT_ONCE - 1).map(|(key, _)| [key.as_slice(), &[0]].concat());
             for (key, value) in found {
-                if !self.hides_version(&key)? && visit(&key, &value).is_break() {
+                let is_hidden = match keys::is_in(Table::Version, &key) {
+                    true => self.hides_version(&key)?,
+                    false => self.hides_deleted_folder(&value)?,
+                };
+                self.note_entry(&key, &value);
+                if !is_hidden && visit(&key, &value).is_break() {
                     return Ok(());
                 }
             }
@@ -132,15 +151,12 @@ impl View for Mask<'_> {
     }
 
     fn scan(&self, start: &[u8], end: &[u8], visit: Visit<'_>) -> Result<(), KvError> {
-        if keys::is_in(Table::Version, start) {
-            return self.scan_versions(start, end, visit);
-        }
         if self.hides_entry(start)? {
             return Ok(());
         }
-        self.view.scan(start, end, &mut |key, value| {
-            self.note_entry(key, value);
-            visit(key, value)
-        })
+        if keys::is_in(Table::Version, start) || keys::is_in(Table::HiddenEntry, start) {
+            return self.scan_history(start, end, visit);
+        }
+        self.view.scan(start, end, visit)
     }
 }

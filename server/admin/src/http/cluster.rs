@@ -106,7 +106,7 @@ struct Force {
     force: bool,
 }
 
-/// Takes a host out of the cluster for good.
+/// Removes a host from the cluster permanently.
 #[utoipa::path(delete, path = "/v1/nodes/{node}", params(("node" = String, Path), Force, Checks),
     responses((status = 200, body = Said), (status = 404, body = Problem), (status = 409, body = Problem)))]
 async fn remove_node(

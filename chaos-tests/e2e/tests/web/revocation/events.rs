@@ -65,7 +65,11 @@ impl Event {
             Self::FolderRestricted => {
                 let manager = Web::sign_in(&site.gateways[FIRST].web, MANAGER);
                 for path in ["files", "inbox"] {
-                    ok(manager.json("PUT", "/restrictions", json!({ "space": space, "path": path, "members": [] })));
+                    ok(manager.json(
+                        "PUT",
+                        "/restrictions",
+                        json!({ "space": space, "path": path, "members": [] }),
+                    ));
                 }
             }
         }
@@ -99,7 +103,11 @@ impl Event {
             Self::FolderRestricted => {
                 let manager = Web::sign_in(&site.gateways[FIRST].web, MANAGER);
                 for path in ["files", "inbox"] {
-                    ok(manager.send("DELETE", &url("/restrictions", &[("space", space), ("path", path)]), b""));
+                    ok(manager.send(
+                        "DELETE",
+                        &url("/restrictions", &[("space", space), ("path", path)]),
+                        b"",
+                    ));
                 }
             }
             Self::SignedOutEverywhere | Self::PasswordReset | Self::SharesRevoked | Self::RevokedOneByOne => {

@@ -9,7 +9,7 @@ use holdfast_e2e::devices::PASSWORD;
 use serde_json::json;
 
 /// Restricts folders in the space of [`Event::FolderRestricted`].
-pub const MANAGER: &str = "manager";
+pub const MANAGER: &str = "director";
 
 pub struct Person {
     pub name: String,

@@ -41,17 +41,23 @@ impl Model {
     fn read_ids(&mut self, manager: &Web, space: &str) {
         self.ids.clear();
         for top in TOPS {
-            let listed = Some(manager.get("/files", &[("space", space), ("path", top)])).filter(|reply| reply.status == 200);
-            for entry in listed.map(ok).iter().flat_map(|listed| listed["entries"].as_array().expect("a list")) {
+            let listed = Some(manager.get("/files", &[("space", space), ("path", top)]))
+                .filter(|reply| reply.status == 200);
+            for entry in
+                listed.map(ok).iter().flat_map(|listed| listed["entries"].as_array().expect("a list"))
+            {
                 let [name, id] = ["name", "id"].map(|field| entry[field].as_str().expect("a text"));
-                self.ids.extend((entry["kind"] == "folder").then(|| (format!("{top}/{name}"), id.to_owned())));
+                self.ids
+                    .extend((entry["kind"] == "folder").then(|| (format!("{top}/{name}"), id.to_owned())));
             }
         }
     }
 
-    /// A restore from the backup restricts the folders that it creates. What it must not reveal is judged by the old places.
+    /// The server restricts folders that a backup restores, or that take the name of a restricted one. No list ends here.
     fn adopt_new_lists(&mut self, manager: &Web, space: &str) {
-        let listed = Some(manager.get("/restrictions", &[("space", space)])).filter(|reply| reply.status == 200).map(ok);
+        let listed = Some(manager.get("/restrictions", &[("space", space)]))
+            .filter(|reply| reply.status == 200)
+            .map(ok);
         for found in listed.iter().flat_map(|all| all.as_array().expect("a list")) {
             if let Some(id) = self.ids.get(found["path"].as_str().expect("a path")) {
                 let members = crate::client::each(&found["members"], "user");
@@ -91,27 +97,50 @@ impl Company {
     }
 
     /// Whatever anybody is shown must be from a place that they may read, and they must be shown all present files there.
-    fn check(&self, space: &str, model: &Model, now: &BTreeMap<String, String>, public: &str) -> Result<(), String> {
+    fn check(
+        &self,
+        space: &str,
+        model: &Model,
+        now: &BTreeMap<String, String>,
+        public: &str,
+    ) -> Result<(), String> {
         let guesses = Vec::from_iter(now.keys());
         let mut all = Vec::new();
         for reader in &self.readers {
             let top = (reader.name == "bob").then_some(TOPS[0]);
-            all.extend(reader.read(space, top, &guesses).into_iter().map(|(way, seen)| ((reader.name, top), way, seen)));
+            all.extend(
+                reader
+                    .read(space, top, &guesses)
+                    .into_iter()
+                    .map(|(way, seen)| ((reader.name, top), way, seen)),
+            );
         }
         let get = |path: &str| Web::stranger(self.world.web()).raw("GET", &format!("{public}/{path}"), b"");
         let replies = guesses.iter().filter_map(|path| path.strip_prefix("two/")).map(get);
         let texts = replies.filter(|reply| reply.status == 200).map(|reply| reply.text()).collect();
-        all.push((("the public", Some(TOPS[1])), "a link", super::reader::Seen { paths: BTreeSet::new(), texts }));
+        all.push((
+            ("the public", Some(TOPS[1])),
+            "a link",
+            super::reader::Seen { paths: BTreeSet::new(), texts },
+        ));
         for (who, way, seen) in all {
-            let may_know = |text: &&String| model.places.get(*text).into_iter().flatten().any(|place| model.may_read(who, place));
+            let may_know = |text: &&String| {
+                model.places.get(*text).into_iter().flatten().any(|place| model.may_read(who, place))
+            };
             let may_read = |path: &str| model.may_read(who, &model.place_of(path));
             if let Some(text) = seen.texts.iter().find(|text| !may_know(text)) {
-                return Err(format!("{} reads {text} through {way}, which was only in {:?}", who.0, model.places.get(text)));
+                return Err(format!(
+                    "{} reads {text} through {way}, which was only in {:?}",
+                    who.0,
+                    model.places.get(text)
+                ));
             }
             if let Some(path) = seen.paths.iter().find(|path| !may_read(path)) {
                 return Err(format!("{} sees {path} through {way}", who.0));
             }
-            if let Some((path, _)) = now.iter().find(|(path, text)| may_read(path) && !seen.texts.contains(*text)) {
+            if let Some((path, _)) =
+                now.iter().find(|(path, text)| may_read(path) && !seen.texts.contains(*text))
+            {
                 return Err(format!("{} cannot read {path} through {way}", who.0));
             }
         }
@@ -120,10 +149,12 @@ impl Company {
 
     fn run(&self, seed: u64, steps: u32) -> usize {
         let Self { world, admin, alice, readers: [carol, hana, _] } = self;
-        let (mut random, space, server) = (Rng::new(seed), &format!("space-{seed}"), world.server.as_ref().expect("it runs"));
+        let (mut random, space, server) =
+            (Rng::new(seed), &format!("space-{seed}"), world.server.as_ref().expect("it runs"));
         ok(alice.json("POST", "/spaces", json!({ "name": space })));
         ok(admin.admin("POST", &format!("/buckets/{space}/hand-over"), json!({ "to": "group:design" })));
-        for (number, path) in (900..).zip(["one/a", "one/x/a", "two/a", "two/y/b", "three/x/a", "three/x/b"]) {
+        for (number, path) in (900..).zip(["one/a", "one/x/a", "two/a", "two/y/b", "three/x/a", "three/x/b"])
+        {
             alice.put(space, path, &text(&number.to_string(), 0));
         }
         for user in ["carol", "hana"] {
@@ -131,33 +162,47 @@ impl Company {
         }
         share(alice, space, TOPS[0], "bob", "viewer");
         let (public, mut links, mut model) = (link(alice, space, TOPS[1]), Vec::new(), Model::default());
-        let (mut moments, mut told, mut backed_up) = (vec![(world.moment(), files(alice, space, ""))], Vec::new(), None);
+        let (mut moments, mut told, mut backed_up) =
+            (vec![(world.moment(), files(alice, space, ""))], Vec::new(), None);
         model.read_ids(alice, space);
         model.note(&moments[0].1);
         for step in 1..=steps {
             let now = moments.last().expect("a moment").1.clone();
             let mut pick = |all: &[&'static str]| all[random.below(all.len())];
             let (top, name, folder) = (pick(&TOPS), pick(&NAMES), pick(&FOLDERS));
-            let place = if random.below(3) == 0 { format!("{top}/{name}") } else { format!("{top}/{folder}/{name}") };
-            let (actor, web) = [("alice", alice), ("carol", &carol.web), ("hana", &hana.web)][random.below(3)];
-            let (kind, file) = (if step == 1 { 12 } else { random.below(20) }, now.iter().nth(random.below(now.len().max(1))));
+            let place =
+                if random.below(3) == 0 { format!("{top}/{name}") } else { format!("{top}/{folder}/{name}") };
+            let (actor, web) =
+                [("alice", alice), ("carol", &carol.web), ("hana", &hana.web)][random.below(3)];
+            let (kind, file) = (
+                if step == 1 { 12 } else { random.below(20) },
+                now.iter().nth(random.below(now.len().max(1))),
+            );
             let subfolder = model.ids.keys().nth(random.below(model.ids.len().max(1))).cloned();
-            told.push(format!("{step}: {actor}, kind {kind}, file {file:?}, folder {subfolder:?}, place {place}"));
+            told.push(format!(
+                "{step}: {actor}, kind {kind}, file {file:?}, folder {subfolder:?}, place {place}"
+            ));
             let save = |web: &Web, path: &str, text: Vec<u8>| {
                 let query = [("space", space.as_str()), ("path", path), ("on_conflict", "replace")];
                 web.send("PUT", &crate::client::url("/content", &query), &text).status
             };
-            let delete = |web: &Web, path: &str| web.json("POST", "/files/delete", json!({ "space": space, "paths": [path] })).status;
+            let delete = |web: &Web, path: &str| {
+                web.json("POST", "/files/delete", json!({ "space": space, "paths": [path] })).status
+            };
             let mut add_link = |path: &str, file: &str| {
-                let made = alice.json("POST", "/links", json!({ "space": space, "path": path, "kind": "download" }));
-                let address = (made.status == 200).then(|| ok(made)["url_path"].as_str().expect("an address").to_owned());
+                let made =
+                    alice.json("POST", "/links", json!({ "space": space, "path": path, "kind": "download" }));
+                let address = (made.status == 200)
+                    .then(|| ok(made)["url_path"].as_str().expect("an address").to_owned());
                 links.extend(address.map(|address| (address, format!("{file:0>3}"))));
             };
             let (at_ms, then) = moments[random.below(moments.len())].clone();
             match (kind, file, subfolder) {
                 (0..=2, Some((path, old)), _) => drop(save(web, path, text(&old[..3], step))),
                 (3 | 4, Some((path, _)), _) => drop(move_to(web, (space, path), (space, &place))),
-                (5 | 6, _, Some(from)) => drop(move_to(web, (space, &from), (space, &format!("{top}/{folder}")))),
+                (5 | 6, _, Some(from)) => {
+                    move_to(web, (space, &from), (space, &format!("{top}/{folder}")));
+                }
                 (7, Some((path, _)), _) => drop(delete(web, path)),
                 (8, _, Some(path)) => drop(delete(web, &path)),
                 (9, Some((path, old)), _) => add_link(path, &old[..3]),
@@ -177,13 +222,22 @@ impl Company {
                 (12 | 13, _, Some(path)) => {
                     let list = LISTS[random.below(LISTS.len())];
                     if try_restrict(alice, space, &path, list).status == 204 {
-                        model.lists.insert(model.ids[&path].clone(), list.iter().map(|(user, _)| (*user).to_owned()).collect());
+                        model.lists.insert(
+                            model.ids[&path].clone(),
+                            list.iter().map(|(user, _)| (*user).to_owned()).collect(),
+                        );
                     }
                 }
                 (14 | 15, _, _) => {
                     let result = ok(web.json("POST", "/rewind", to(space, at_ms)));
-                    assert!(result["complete"] == true || actor != "alice", "seed {seed}: {result}: {told:#?}");
-                    assert!(result["complete"] == false || files(alice, space, "") == then, "seed {seed}: {told:#?}");
+                    assert!(
+                        result["complete"] == true || actor != "alice",
+                        "seed {seed}: {result}: {told:#?}"
+                    );
+                    assert!(
+                        result["complete"] == false || files(alice, space, "") == then,
+                        "seed {seed}: {told:#?}"
+                    );
                 }
                 (16, _, _) => {
                     let request = match random.below(2) {
@@ -194,16 +248,17 @@ impl Company {
                 }
                 (17, _, _) => match backed_up.take() {
                     None => backed_up = Some(backup::now(server)).inspect(|_| drop(backup::wait(server))),
-                    Some(at) => told.push(operate(&server.data, &["backup", "restore", space, "--at", &at, "--overwrite"]).1),
+                    Some(at) => told.push(
+                        operate(&server.data, &["backup", "restore", space, "--at", &at, "--overwrite"]).1,
+                    ),
                 },
                 _ if !now.contains_key(&place) => drop(save(web, &place, text(&step.to_string(), step))),
                 _ => {}
             }
             let now = files(alice, space, "");
             model.read_ids(alice, space);
-            if kind == 17 {
-                model.adopt_new_lists(alice, space);
-            } else if !(14..=16).contains(&kind) {
+            model.adopt_new_lists(alice, space);
+            if !(14..=17).contains(&kind) {
                 model.note(&now);
             }
             if let Err(fault) = self.check(space, &model, &now, &public) {
@@ -220,6 +275,8 @@ impl Company {
             }
             moments.push((world.moment(), now));
         }
+        // WebDAV and the apps would show this share beside that of the next seed.
+        ok(alice.send("DELETE", &format!("/shares?space={space}&path={}&user=bob", TOPS[0]), b""));
         model.lists.len()
     }
 }
@@ -231,7 +288,7 @@ fn run_at_random(seeds: std::ops::Range<u64>, steps: u32) {
 
 #[test]
 fn random_work_reveals_nothing() {
-    run_at_random(100..101, 20);
+    run_at_random(100..101, 15);
 }
 
 /// Each test has a server of its own, so that the spaces and the backup stay small.

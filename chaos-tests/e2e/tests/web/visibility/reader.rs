@@ -41,14 +41,26 @@ impl Reader {
 
     /// What each front end shows of `bucket`, or of its folder `top`. `guesses` are paths that are tried even if no listing has them.
     pub fn read(&self, bucket: &str, top: Option<&str>, guesses: &[&String]) -> Vec<(&'static str, Seen)> {
-        let (space, above) = top.map_or((bucket.to_owned(), String::new()), |top| (format!("{bucket}/{top}"), format!("{top}/")));
-        let guesses = Vec::from_iter(guesses.iter().filter_map(|path| path.strip_prefix(&above)));
+        let (space, above) = top
+            .map_or((bucket.to_owned(), String::new()), |top| (format!("{bucket}/{top}"), format!("{top}/")));
+        let (keys, guesses) =
+            (guesses, Vec::from_iter(guesses.iter().filter_map(|path| path.strip_prefix(&above))));
         let mut all = vec![("web", self.by_web(&space, &guesses)), ("sync", self.by_sync(&space, &guesses))];
-        // The names under which WebDAV and the apps show shared folders change with every further share.
+        let name = top.map_or(format!("{bucket}%20"), str::to_owned);
+        for (way, root) in [("WebDAV", "/dav/"), ("apps", "/remote.php/webdav/")] {
+            let roots = match (way, top) {
+                ("WebDAV", None) => vec![format!("{root}{bucket}/")],
+                _ => self.folders_named(root, &name),
+            };
+            all.push((way, self.by_dav(&roots, &guesses)));
+        }
         if top.is_none() {
-            all.push(("WebDAV", self.by_dav(&format!("/dav/{bucket}/"), &guesses)));
-            all.push(("apps", self.by_dav(&format!("/remote.php/webdav/{bucket}%20(team)/"), &guesses)));
             all.push(("S3", self.by_s3(bucket, &guesses)));
+        } else {
+            // A share gives no access through S3.
+            for key in keys.iter().map(|key| key.as_str()).chain([""]) {
+                assert_eq!(self.s3.request("GET", &format!("/{bucket}/{key}"), &[], b"").status, 403);
+            }
         }
         for (_, seen) in &mut all {
             seen.paths = seen.paths.iter().map(|path| format!("{above}{path}")).collect();
@@ -59,51 +71,87 @@ impl Reader {
     fn by_web(&self, space: &str, guesses: &[&str]) -> Seen {
         let (mut seen, mut folders) = (Seen::default(), vec![String::new()]);
         while let Some(folder) = folders.pop() {
-            for entry in ok(self.web.get("/files", &[("space", space), ("path", &folder)]))["entries"].as_array().expect("a list") {
-                let path = format!("{folder}/{}", entry["name"].as_str().expect("a name")).trim_start_matches('/').to_owned();
-                if entry["kind"] == "folder" { folders.push(path) } else { drop(seen.paths.insert(path)) }
+            for entry in ok(self.web.get("/files", &[("space", space), ("path", &folder)]))["entries"]
+                .as_array()
+                .expect("a list")
+            {
+                let path = format!("{folder}/{}", entry["name"].as_str().expect("a name"))
+                    .trim_start_matches('/')
+                    .to_owned();
+                if entry["kind"] == "folder" {
+                    folders.push(path);
+                } else {
+                    seen.paths.insert(path);
+                }
             }
         }
         seen.paths.extend(each(&ok(self.web.get("/trash", &[("space", space)]))["items"], "path"));
-        for path in BTreeSet::from_iter(seen.paths.iter().map(String::as_str).chain(guesses.iter().copied())) {
+        for path in BTreeSet::from_iter(seen.paths.iter().map(String::as_str).chain(guesses.iter().copied()))
+        {
             seen.texts.extend(history(&self.web, space, path));
         }
         seen
     }
 
-    fn by_dav(&self, root: &str, guesses: &[&str]) -> Seen {
+    /// The folders in `root` whose names begin with `name`. The server adds an owner or a number to it.
+    fn folders_named(&self, root: &str, name: &str) -> Vec<String> {
+        let (listed, start) =
+            (self.dav.with("depth", "1").raw("PROPFIND", root, b"").text(), format!("{root}{name}"));
+        listed.split(['<', '>']).filter(|text| text.starts_with(&start)).map(str::to_owned).collect()
+    }
+
+    fn by_dav(&self, roots: &[String], guesses: &[&str]) -> Seen {
         let mut seen = Seen::default();
-        for folder in BTreeSet::from_iter(guesses.iter().filter_map(|path| Some(path.rsplit_once('/')?.0))) {
-            let listed = self.dav.with("depth", "1").raw("PROPFIND", &format!("{root}{folder}/"), b"").text();
-            let is_listed = |path: &&&str| listed.contains(&format!("/{path}<"));
-            seen.paths.extend(guesses.iter().filter(is_listed).map(|path| (*path).to_owned()));
+        for root in roots {
+            for folder in
+                BTreeSet::from_iter(guesses.iter().filter_map(|path| Some(path.rsplit_once('/')?.0)))
+            {
+                let listed =
+                    self.dav.with("depth", "1").raw("PROPFIND", &format!("{root}{folder}/"), b"").text();
+                let is_listed = |path: &&&str| listed.contains(&format!("/{path}<"));
+                seen.paths.extend(guesses.iter().filter(is_listed).map(|path| (*path).to_owned()));
+            }
+            let replies = guesses.iter().map(|path| self.dav.raw("GET", &format!("{root}{path}"), b""));
+            seen.texts.extend(replies.filter(|reply| reply.status == 200).map(|reply| reply.text()));
         }
-        let replies = guesses.iter().map(|path| self.dav.raw("GET", &format!("{root}{path}"), b""));
-        seen.texts.extend(replies.filter(|reply| reply.status == 200).map(|reply| reply.text()));
         seen
     }
 
     fn by_s3(&self, bucket: &str, guesses: &[&str]) -> Seen {
         let listed = self.s3.request("GET", &format!("/{bucket}"), &[("versions", "")], b"");
         let versions = Vec::from_iter(listed.elements("Key").into_iter().zip(listed.elements("VersionId")));
-        let by_id = versions.iter().map(|(key, id)| self.s3.request("GET", &format!("/{bucket}/{key}"), &[("versionId", id)], b""));
-        let current = guesses.iter().map(|path| self.s3.request("GET", &format!("/{bucket}/{path}"), &[], b""));
-        let texts = by_id.chain(current).filter(|reply| reply.status == 200).map(|reply| reply.text()).collect();
-        Seen { paths: versions.into_iter().map(|(key, _)| key).chain(self.s3.list(bucket, "")).collect(), texts }
+        let by_id = versions
+            .iter()
+            .map(|(key, id)| self.s3.request("GET", &format!("/{bucket}/{key}"), &[("versionId", id)], b""));
+        let current =
+            guesses.iter().map(|path| self.s3.request("GET", &format!("/{bucket}/{path}"), &[], b""));
+        let texts =
+            by_id.chain(current).filter(|reply| reply.status == 200).map(|reply| reply.text()).collect();
+        Seen {
+            paths: versions.into_iter().map(|(key, _)| key).chain(self.s3.list(bucket, "")).collect(),
+            texts,
+        }
     }
 
     fn by_sync(&self, space: &str, guesses: &[&str]) -> Seen {
         self.runtime.block_on(async {
             let list = Call::ListNames(ListNames { space: space.into(), after: Vec::new(), limit: 1000 });
-            let Ok(Some(Reply::Names(page))) = door::call(&self.connection, list).await else { panic!("{space} is not listed") };
+            let Ok(Some(Reply::Names(page))) = door::call(&self.connection, list).await else {
+                panic!("{space} is not listed")
+            };
             let (mut seen, mut folders) = (Seen::default(), BTreeMap::from([(0, String::new())]));
             for name in page.names {
                 let path = format!("{}{}", folders[&name.parent], String::from_utf8_lossy(&name.name));
-                if name.file.is_some() { drop(seen.paths.insert(path)) } else { drop(folders.insert(name.node, path + "/")) }
+                if name.file.is_some() {
+                    seen.paths.insert(path);
+                } else {
+                    folders.insert(name.node, path + "/");
+                }
             }
             for path in guesses {
                 let ranges = vec![Range { start: 0, end: TEXT_BYTES as u64 }];
-                let fetch = Fetch { space: space.into(), path: path.as_bytes().to_vec(), ranges, ..Fetch::default() };
+                let fetch =
+                    Fetch { space: space.into(), path: path.as_bytes().to_vec(), ranges, ..Fetch::default() };
                 let mut stream = door::begin(&self.connection, Call::Fetch(fetch)).await;
                 stream.finish().await.expect("the call is sent");
                 if let Ok(Some(Reply::Chunk(chunk))) = stream.reply(SOON).await {

@@ -27,12 +27,18 @@ struct Company {
 impl Company {
     fn new() -> Self {
         let world = World::new();
-        let ((admin, alice), [hana, bob]) = (team(&world), ["hana", "bob"].map(|name| Reader::new(&world, name)));
+        let ((admin, alice), [hana, bob]) =
+            (team(&world), ["hana", "bob"].map(|name| Reader::new(&world, name)));
         ok(admin.admin("POST", "/user-groups", json!({ "name": "hr" })));
         ok(admin.admin("POST", "/user-groups/hr/add-member", json!({ "user": "hana" })));
         ok(set_member(&alice, "hana", "viewer"));
         ok(set_member(&alice, "bob", "editor"));
-        for path in ["office/HR/secret-pay", "office/HR/secret-cases/secret-bob", "office/HR/secret-draft", "office/menu"] {
+        for path in [
+            "office/HR/secret-pay",
+            "office/HR/secret-cases/secret-bob",
+            "office/HR/secret-draft",
+            "office/menu",
+        ] {
             alice.put("plans", path, if path.contains("HR") { b"secret!" } else { b"pasta.." });
         }
         delete(&alice, "plans", "office/HR/secret-draft");
@@ -73,7 +79,10 @@ fn others_see_only_the_name_and_members_have_the_listed_role() {
 
     let entry = |web: &Web, path: &str| ok(web.get("/files/entry", &[("space", "plans"), ("path", path)]));
     let closed = entry(&bob.web, "office/HR");
-    assert_eq!((&closed["restricted"], &closed["files"], &closed["modified_ms"]), (&json!("closed"), &json!(0), &json!(null)));
+    assert_eq!(
+        (&closed["restricted"], &closed["files"], &closed["modified_ms"]),
+        (&json!("closed"), &json!(0), &json!(null))
+    );
     assert_eq!([&bob.web, &hana.web].map(|web| entry(web, "office")["files"].clone()), [1, 5]);
     for key in ["secret-pay", "secret-draft", "missing"] {
         assert_eq!(bob.s3.request("HEAD", &format!("/plans/office/HR/{key}"), &[], b"").status, 403);
@@ -89,7 +98,9 @@ fn others_see_only_the_name_and_members_have_the_listed_role() {
     ok(try_restrict(alice, "plans", "office/HR", &[("bob", "viewer")]));
     assert_eq!(history(&bob.web, "plans", "office/HR/secret-draft"), ["secret!"]);
     assert_eq!(bob.s3.request("DELETE", "/plans/office/HR/secret-pay", &[], b"").status, 403);
-    assert!(refused(try_restrict(alice, "plans", "office/HR", &[("nobody", "viewer")]), 404).contains("nobody"));
+    assert!(
+        refused(try_restrict(alice, "plans", "office/HR", &[("nobody", "viewer")]), 404).contains("nobody")
+    );
 }
 
 #[test]
@@ -102,7 +113,10 @@ fn a_restriction_stays_through_moves_the_trash_rewinds_and_restores() {
     assert_eq!(move_to(alice, ("plans", "office/HR"), ("plans", "office/People")), 200);
     assert_eq!(move_to(alice, ("plans", "office"), ("plans", "open/office")), 200);
     company.assert_closed();
-    assert_eq!(reasons(&bob.web, "/rewind/preview", &to("plans", start)).last().map(String::as_str), Some("restricted"));
+    assert_eq!(
+        reasons(&bob.web, "/rewind/preview", &to("plans", start)).last().map(String::as_str),
+        Some("restricted")
+    );
     assert!(!bob.web.json("POST", "/rewind", to("plans", start)).text().contains("secret"));
 
     delete(alice, "plans", "open/office/People");
@@ -127,36 +141,122 @@ fn a_restriction_stays_through_moves_the_trash_rewinds_and_restores() {
 }
 
 #[test]
+fn a_folder_that_takes_the_name_of_a_restricted_one_is_restricted() {
+    let company = Company::new();
+    let Company { alice, hana, bob, .. } = &company;
+    let create =
+        |web: &Web, path: &str| web.json("POST", "/files/folder", json!({ "space": "plans", "path": path }));
+    let write = || {
+        hana.web.put("plans", "office/HR/secret-late", b"secret!");
+        company.assert_closed();
+    };
+    delete(alice, "plans", "office");
+    assert_eq!(
+        [alice, &bob.web]
+            .map(|web| ok(web.get("/trash/items", &[("space", "plans")]))["items"][0]["files"].clone()),
+        [3, 0]
+    );
+    ok(create(&bob.web, "office"));
+    refused(create(&bob.web, "office/HR"), 403);
+    assert_eq!(bob.s3.request("PUT", "/plans/office/HR", &[], b"x").status, 403);
+    ok(create(&hana.web, "office/HR"));
+    write();
+
+    delete(alice, "plans", "office/HR");
+    ok(create(alice, "office/New folder"));
+    assert_eq!(move_to(alice, ("plans", "office/New folder"), ("plans", "office/HR")), 200);
+    write();
+    delete(alice, "plans", "office/HR");
+    ok(alice.json("POST", "/trash/empty", json!({ "space": "plans" })));
+    write();
+    // An upload that is running keeps its key.
+    assert_eq!(hana.s3.request("POST", "/plans/office/HR/secret-part", &[("uploads", "")], b"").status, 200);
+    assert_eq!(move_to(alice, ("plans", "office"), ("plans", "moved")), 200);
+    write();
+
+    let lock =
+        b"<lockinfo xmlns='DAV:'><lockscope><exclusive/></lockscope><locktype><write/></locktype></lockinfo>";
+    assert!(bob.dav.with("depth", "infinity").raw("LOCK", "/dav/plans/office/", lock).status >= 400);
+    write();
+    ok(alice.send("DELETE", "/restrictions?space=plans&path=office/HR", b""));
+    assert_eq!(bob.web.names("plans", "office/HR"), ["secret-late"]);
+}
+
+#[test]
 fn a_file_leaves_a_restricted_folder_without_its_past() {
     let company = Company::new();
     let Company { alice, bob, .. } = &company;
-    ok(alice.json("POST", "/comments", json!({ "space": "plans", "path": "office/HR/secret-pay", "text": "secret" })));
+    ok(alice.json(
+        "POST",
+        "/comments",
+        json!({ "space": "plans", "path": "office/HR/secret-pay", "text": "secret" }),
+    ));
     alice.put("plans", "office/HR/secret-pay", b"public.");
     let planned = json!({ "space": "plans", "paths": ["office/HR/secret-pay"], "to": "open" });
     link(alice, "plans", "open");
     let preview = ok(alice.json("POST", "/files/access/preview", planned));
-    assert_eq!((&preview["gains"]["count"], &preview["gains"]["link"], &preview["loses"]["count"]), (&json!(1), &json!(true), &json!(0)));
+    assert_eq!(
+        (&preview["gains"]["count"], &preview["gains"]["link"], &preview["loses"]["count"]),
+        (&json!(1), &json!(true), &json!(0))
+    );
     assert_eq!(move_to(alice, ("plans", "office/HR/secret-pay"), ("plans", "open/pay")), 200);
     company.assert_closed();
     assert_eq!(history(&bob.web, "plans", "open/pay"), ["public."]);
     assert_eq!(ok(bob.web.get("/comments", &[("space", "plans"), ("path", "open/pay")])), json!([]));
-    let all = company.world.client().request("GET", "/plans", &[("versions", ""), ("prefix", "open/pay")], b"");
-    assert_eq!(bob.s3.request("GET", "/plans/open/pay", &[("versionId", &all.elements("VersionId")[1])], b"").status, 403);
+    let all =
+        company.world.client().request("GET", "/plans", &[("prefix", "open/pay"), ("versions", "")], b"");
+    assert_eq!(
+        bob.s3.request("GET", "/plans/open/pay", &[("versionId", &all.elements("VersionId")[1])], b"").status,
+        403
+    );
+}
+
+#[test]
+fn a_history_stays_restricted_after_its_folder_moves_out_or_is_restored_elsewhere() {
+    let Company { world, admin, alice, bob, .. } = &Company::new();
+    let server = world.server.as_ref().unwrap();
+    for (path, text) in [("file", b"secret!"), ("file", b"public."), ("secret-old/a", b"secret!")] {
+        alice.put("plans", &format!("office/HR/out/{path}"), text);
+    }
+    delete(alice, "plans", "office/HR/out/secret-old");
+    assert_eq!(move_to(alice, ("plans", "office/HR/out"), ("plans", "open/out")), 200);
+    let listed = bob
+        .s3
+        .request("GET", "/plans", &[("delimiter", "/"), ("prefix", "open/out/"), ("versions", "")], b"")
+        .text();
+    assert!(listed.contains("open/out/file") && !listed.contains("secret"), "{listed}");
+
+    backup::enable(server, &world.dir.path().join("target"), &[]);
+    ok(admin.admin("POST", "/buckets", json!({ "name": "other", "owner": "group:design" })));
+    ok(alice.json("PUT", "/members", json!({ "space": "other", "user": "bob", "role": "viewer" })));
+    backup::order(server, &["restore", "plans/open", "--at", &backup::now(server), "--to", "other/copy"]);
+    assert_eq!(history(alice, "other", "copy/out/file"), ["public.", "secret!"]);
+    assert_eq!(history(&bob.web, "other", "copy/out/file"), ["public."]);
 }
 
 #[test]
 fn shares_and_links_stop_at_a_restricted_folder() {
     let Company { world, alice, .. } = &Company::new();
     let (kim, stranger) = (Web::new_user(world, "kim"), Web::stranger(world.web()));
-    let (public, new_link) = (link(alice, "plans", "office"), |kind| json!({ "space": "plans", "path": "office/HR", "kind": kind }));
-    assert_eq!(["menu", "HR/secret-pay"].map(|path| stranger.raw("GET", &format!("{public}/{path}"), b"").status), [200, 404]);
+    let (public, new_link) = (
+        link(alice, "plans", "office"),
+        |kind| json!({ "space": "plans", "path": "office/HR", "kind": kind }),
+    );
+    assert_eq!(
+        ["menu", "HR/secret-pay"].map(|path| stranger.raw("GET", &format!("{public}/{path}"), b"").status),
+        [200, 404]
+    );
     refused(alice.json("POST", "/links", new_link("download")), 400);
     let inbox = ok(alice.json("POST", "/links", new_link("upload")))["url_path"].clone();
-    assert!(stranger.raw("PUT", &format!("{}/application", inbox.as_str().expect("a path")), b"text").status < 300);
+    assert!(
+        stranger.raw("PUT", &format!("{}/application", inbox.as_str().expect("a path")), b"text").status
+            < 300
+    );
 
     share(alice, "plans", "office", "kim", "editor");
     assert_eq!(Vec::from_iter(files(&kim, "plans/office", "").into_keys()), ["menu"]);
-    let inner = json!({ "space": "plans", "path": "office/HR/secret-cases", "user": "kim", "role": "viewer" });
+    let inner =
+        json!({ "space": "plans", "path": "office/HR/secret-cases", "user": "kim", "role": "viewer" });
     assert!(refused(alice.json("PUT", "/shares", inner.clone()), 400).contains("first add kim"));
     ok(try_restrict(alice, "plans", "office/HR", &[("kim", "viewer")]));
     ok(alice.send("DELETE", "/shares?space=plans&path=office&user=kim", b""));
@@ -193,20 +293,41 @@ fn a_device_follows_its_access_and_keeps_unsent_work() {
 
 #[test]
 fn the_shares_and_links_of_a_team_outlast_who_made_them() {
-    let Company { world, alice, bob, .. } = &Company::new();
+    let Company { world, admin, alice, bob, .. } = &Company::new();
     let (kim, stranger, bob) = (Web::new_user(world, "kim"), Web::stranger(world.web()), &bob.web);
-    let give = |path: &str| bob.json("PUT", "/shares", json!({ "space": "plans", "path": path, "user": "kim", "role": "viewer" }));
+    let give = |path: &str| {
+        bob.json("PUT", "/shares", json!({ "space": "plans", "path": path, "user": "kim", "role": "viewer" }))
+    };
     share(alice, "plans", "office/menu", "kim", "editor");
     refused(give("open"), 403);
     ok(alice.json("PUT", "/sharing-rule", json!({ "space": "plans", "sharing": "editors" })));
     ok(give("open"));
+    ok(admin.admin("POST", "/user-groups", json!({ "name": "friends" })));
+    ok(admin.admin("POST", "/user-groups/friends/add-member", json!({ "user": "bob" })));
+    refused(
+        bob.json(
+            "PUT",
+            "/shares",
+            json!({ "space": "plans", "path": "open", "user": "group:friends", "role": "editor" }),
+        ),
+        403,
+    );
     for path in ["", "office/HR", "office/menu"] {
         refused(give(path), 403);
     }
-    refused(bob.send("DELETE", &url("/shares", &[("space", "plans"), ("path", "office/menu"), ("user", "kim")]), b""), 403);
+    refused(
+        bob.send(
+            "DELETE",
+            &url("/shares", &[("space", "plans"), ("path", "office/menu"), ("user", "kim")]),
+            b"",
+        ),
+        403,
+    );
     assert_eq!(each(&ok(bob.get("/shares", &[("space", "plans")])), "issuer"), ["group:design"]);
     let public = link(bob, "plans", "open");
-    let inbox = ok(bob.json("POST", "/links", json!({ "space": "plans", "path": "open", "kind": "upload" })))["url_path"].clone();
+    let inbox = ok(bob.json("POST", "/links", json!({ "space": "plans", "path": "open", "kind": "upload" })))
+        ["url_path"]
+        .clone();
 
     world.operate(&["user", "disable", "bob"]);
     assert_eq!(kim.names("plans/open", ""), ["harbour.txt"]);

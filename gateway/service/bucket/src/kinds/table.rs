@@ -182,7 +182,7 @@ pub(super) static KINDS: &[Kind] = &[
         restore: Restore::Tighten(|later| {
             later.repeat_if(later.after.is_some() && later.config.versioning != Versioning::Off)
         }),
-        erases: |config, new| config.documents.contains_key(LEGAL_HOLD) && new.is_none(),
+        erases: |config, new| config.is_on_hold() && new.is_none(),
         ..Kind::DEFAULT
     },
     Kind {

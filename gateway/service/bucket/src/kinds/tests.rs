@@ -56,6 +56,7 @@ fn a_restore_repeats_what_was_tightened_and_never_the_reverse() {
         ("root-access", Some("[]"), None),
         ("link-policy", None, Some(no_links)),
         ("owner-link-policy", None, Some(no_links)),
+        ("sharing", Some("editors"), None),
         ("purge-reserved", None, Some("")),
         ("protection", Some("30"), Some("90")),
         ("legal-hold", None, Some("")),

@@ -23,7 +23,7 @@ use holdfast_meta_raft_machine::{
         chart::{self, Chart},
         rewind::{Access, Authors, Cursor, Difference, Planned, Problem, Request},
     },
-    records::{Extra, FileAction, FileEvent, LEGAL_HOLD, Period},
+    records::{Extra, FileAction, FileEvent, Period},
     restrictions::Limited,
 };
 use std::{
@@ -330,7 +330,7 @@ impl Rewinder {
         };
         let status = self.status().await?;
         let days = status.as_ref().and(Period::of(&view.config)).map_or(0, |period| period.days);
-        let may_browse = self.is_administrator && view.config.documents.contains_key(LEGAL_HOLD);
+        let may_browse = self.is_administrator && view.config.is_on_hold();
         let mut timeline = Timeline { name, status, days, may_browse, chart: Chart::default() };
         let range = chart::Range { start_ms: start_ms.min(now_ms), slot_ms, now_ms, authors };
         let (mut from, mut has_more) = (None, timeline.status.is_some());

@@ -16,7 +16,6 @@ pub use holdfast_meta_raft_machine::protection::snapshot::Item as SnapshotItem;
 use holdfast_meta_raft_machine::{
     ask::{KeptVersion, SnapshotOf},
     protection::snapshot::Request,
-    records::LEGAL_HOLD,
 };
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -37,7 +36,7 @@ impl Files {
             return fail(ErrorKind::Denied, "only an administrator can browse a space at an earlier time");
         }
         let space = self.open_if(caller, bucket, |space| space.base.is_empty()).await?;
-        if !space.bucket.config.documents.contains_key(LEGAL_HOLD) {
+        if !space.bucket.config.is_on_hold() {
             return fail(ErrorKind::Denied, "this space is not on a legal hold: put it on one first");
         }
         Ok(Snapshot { space, at_ms: at_ms.min(unix_ms()) })

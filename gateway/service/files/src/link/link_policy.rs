@@ -26,7 +26,7 @@ impl Space {
     /// # Errors
     /// If the caller may not make links here.
     pub fn link_policies(&self) -> Result<LinkPolicies> {
-        self.require_owner()?;
+        self.require_sharer()?;
         let identities = self.gateway().identities.directory.now();
         let cluster = LinkPolicy::of_cluster(&identities.records);
         Ok(LinkPolicies {

@@ -19,6 +19,7 @@ impl Space {
     /// If the caller is no manager of a team space.
     #[boxed]
     pub async fn set_sharing(&self, sharing: Sharing) -> Result<()> {
+        self.require_owner()?;
         if self.sharing().is_none() {
             return fail(ErrorKind::Invalid, "only a team space has this setting");
         }

@@ -99,6 +99,10 @@ impl Space {
     }
 
     fn trash_item(&self, entry: TrashEntry) -> Option<TrashItem> {
+        // The totals of a deleted folder cannot be split.
+        let is_counted = entry.marker.is_some()
+            || self.auth.clearance().is_none_or(|clearance| !clearance.closes_below(&entry.key));
+        let (files, bytes) = if is_counted { (entry.files, entry.bytes) } else { (0, 0) };
         let location = self.to_path(entry.key);
         let path = original_path(&location);
         (!entry.is_part && !is_program_litter(split(&path).1)).then(|| TrashItem {
@@ -108,8 +112,8 @@ impl Space {
             is_folder: entry.marker.is_none(),
             deleted_ms: entry.deleted_ms,
             author: entry.author.as_deref().and_then(|author| self.author(author)),
-            files: entry.files,
-            bytes: entry.bytes,
+            files,
+            bytes,
         })
     }
 

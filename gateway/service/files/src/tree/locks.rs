@@ -196,12 +196,13 @@ fn too_many() -> GatewayError {
 }
 
 impl Space {
-    /// The locks that bind: one whose holder may no longer write there is left out.
+    /// The locks that bind: one whose holder may no longer write there is left out, and so is one in a closed folder.
     ///
     /// # Errors
     /// If the metadata service does not answer.
     pub async fn locks(&self) -> Result<Locks> {
-        let stored = self.stored_locks().await?;
+        let mut stored = self.stored_locks().await?;
+        stored.all.retain(|lock| !self.auth.is_closed(lock.prefix.as_bytes()));
         Ok(self.without_lapsed(stored).await)
     }
 
@@ -314,6 +315,9 @@ impl Space {
     pub async fn lock(&self, path: &[u8], new: NewLock) -> Result<Option<Lock>> {
         let NewLock { note, shared, deep, lifetime } = new;
         self.require_writer(path).await?;
+        if deep {
+            self.require_lockable(&self.resolve(path).await?)?;
+        }
         if note.as_ref().is_some_and(|note| note.len() > NOTE_BYTES_MAX) {
             return fail(
                 ErrorKind::Invalid,

@@ -39,7 +39,7 @@ fn is_same_xml(stored: &Element, wanted: &Element) -> bool {
 
 pub(super) struct Changed {
     pub kind: &'static Kind,
-    /// What is shown of the change.
+    /// The text that a plan prints for the change.
     detail: String,
     text: String,
     erases: bool,

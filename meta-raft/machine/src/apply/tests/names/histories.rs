@@ -191,8 +191,8 @@ fn what_ends_in_the_command_that_moves_it_ends_where_it_was_both_times() {
             assert!(machine.run(1, all_of(BUCKET, some.to_vec())).accepted().is_ok());
         }
         let extra = query::extra(&machine.store, BUCKET, on.0, on.1).expect("memory reads");
-        let (all, team) = (made[0].node.0, made[1].node.0);
-        let wanted = if is_one_command { format!("{all}") } else { format!("{all} {team}") };
+        let [all, team, own] = [0, 1, 2].map(|at| made[at].node.0);
+        let wanted = if is_one_command { format!("{all} !{team} !{own}") } else { format!("{all} {team}") };
         assert_eq!(extra.documents[crate::records::ENDED_IN], wanted);
     }
 }
