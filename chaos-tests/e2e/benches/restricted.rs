@@ -18,11 +18,11 @@ const FOLDERS: usize = 1000;
 const FILES_PER_FOLDER: usize = 10;
 const ROUNDS: usize = 15;
 
-/// The second lists the member in every folder, and the third in every other one.
-const SPACES: [&str; 3] = ["plain", "listed", "half"];
+/// The second closes only its last folder to the member, and the third every other one.
+const SPACES: [&str; 3] = ["plain", "one", "half"];
 
-async fn add_files(connection: &Connection, space: &str, name: &str) {
-    for folders in Vec::from_iter(0..FOLDERS).chunks(500) {
+async fn add_files(connection: &Connection, space: &str, name: &str, folders: usize) {
+    for folders in Vec::from_iter(0..folders).chunks(500) {
         let put = |folder| Put { path: format!("clients/{folder:04}/{name}").into_bytes(), ..Put::default() };
         let changes =
             folders.iter().map(|folder| NameChange { change: Some(Change::Put(put(folder))), within: None });
@@ -54,11 +54,21 @@ async fn read_changes(connection: &Connection, space: &str) {
     }
 }
 
+fn compare(what: &str, spaces: &[&str], work: impl FnMut(&str, usize)) {
+    compare_after(what, spaces, |_, _| {}, work);
+}
+
 /// Prints the median time in each space. The spaces take turns, so that the machine's load affects them alike.
-fn compare(what: &str, spaces: &[&str], mut work: impl FnMut(&str, usize)) {
+fn compare_after(
+    what: &str,
+    spaces: &[&str],
+    prepare: impl Fn(&str, usize),
+    mut work: impl FnMut(&str, usize),
+) {
     let mut times = vec![Vec::new(); spaces.len()];
     for round in 0..ROUNDS {
         for turn in (0..spaces.len()).map(|turn| (turn + round) % spaces.len()) {
+            prepare(spaces[turn], round);
             let begun = Instant::now();
             work(spaces[turn], round);
             times[turn].push(begun.elapsed());
@@ -87,10 +97,12 @@ fn main() {
         ok(alice.json("POST", "/spaces", json!({ "name": space })));
         ok(admin.admin("POST", &format!("/buckets/{space}/hand-over"), json!({ "to": "group:board" })));
         ok(alice.json("PUT", "/members", json!({ "space": space, "user": "group:staff", "role": "editor" })));
-        (0..FILES_PER_FOLDER)
-            .for_each(|file| runtime.block_on(add_files(&connection, space, &format!("file-{file}"))));
+        (0..FILES_PER_FOLDER).for_each(|file| {
+            runtime.block_on(add_files(&connection, space, &format!("file-{file}"), FOLDERS))
+        });
         for folder in (0..FOLDERS).filter(|_| space != "plain") {
-            let group = if space == "half" && folder % 2 == 1 { "group:board" } else { "group:staff" };
+            let is_closed = folder == FOLDERS - 1 || (space == "half" && folder % 2 == 1);
+            let group = if is_closed { "group:board" } else { "group:staff" };
             let members = json!([{ "user": group, "role": "editor" }, { "user": "admin", "role": "viewer" }]);
             ok(alice.json(
                 "PUT",
@@ -108,7 +120,7 @@ fn main() {
 
     println!(
         "{:<48} {:>9}{:>8}{:>8}",
-        "time as a multiple of that without; budget 1.10", "plain, ms", "listed", "half"
+        "time as a multiple of that without; budget 1.10", "plain, ms", "one", "half"
     );
     compare("sync: list all names", &SPACES, |space, _| runtime.block_on(list_names(&connection, space)));
     compare("sync: read 10,000 changes", &SPACES, |space, _| {
@@ -122,7 +134,10 @@ fn main() {
     compare("web: list the folder above them, 100 times", &SPACES, |space, _| {
         (0..100).for_each(|_| list(space, ""))
     });
+    let save =
+        |space: &str, round| runtime.block_on(add_files(&connection, space, &format!("saved-{round}"), 1));
+    compare_after("web: list it once, after a save below it", &SPACES, save, |space, _| list(space, ""));
     compare("sync: add a file to each folder", &SPACES[..2], |space, round| {
-        runtime.block_on(add_files(&connection, space, &format!("new-{round}")));
+        runtime.block_on(add_files(&connection, space, &format!("new-{round}"), FOLDERS - 1));
     });
 }

@@ -670,8 +670,8 @@ questions! {
     false RestrictionsOf { bucket: BucketId, after: NodeId } => restrictions::RestrictionPage:
         |question, view| restrictions::page(view, question.bucket, question.after);
     /// A query without the folders that are restricted to others than these users and groups.
-    false AsReader { subjects: BTreeSet<String>, query: restrictions::LimitedAsk } => restrictions::LimitedAnswer:
-        |question, view| question.query.answer(view, &question.subjects);
+    false AsReader { subjects: BTreeSet<String>, known: Option<restrictions::Verdicts>, query: restrictions::LimitedAsk }
+        => restrictions::LimitedAnswer: |question, view| question.query.answer(view, &question.subjects, question.known.as_ref());
     /// See [`snapshot::page`].
     false SnapshotOf { bucket: BucketId, request: snapshot::Request } => Option<snapshot::Page>:
         |question, view| snapshot::page(view, question.bucket, &question.request);

@@ -108,6 +108,17 @@ fn ancestors(view: &dyn View, mut node: NodeId) -> Result<Vec<NodeId>, KvError> 
     Ok(above)
 }
 
+/// Which existing restricted folders one reader can open. It saves a query two reads for each folder that it meets.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Verdicts {
+    /// The number of the bucket's configuration that they hold for. A query ignores them under any other.
+    pub number: u64,
+    /// Sorted, with those inside a closed one.
+    pub closed: Vec<NodeId>,
+    /// Sorted. Empty if none is closed.
+    pub open: Vec<NodeId>,
+}
+
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RestrictionPage {
     /// The number of the bucket's configuration, which changes with every record.

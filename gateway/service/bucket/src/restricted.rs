@@ -6,18 +6,19 @@ use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_identity::{Principal, Who, teams::TeamRole};
 use holdfast_meta_raft_machine::{
     ask::{AsReader, RestrictionsOf},
+    nodes::Totals,
     records::{BucketConfig, ENDED_IN, Extra, Restriction},
-    restrictions::{Limited, RESTRICTED, folders_of, origins},
+    restrictions::{Limited, RESTRICTED, Verdicts, folders_of, origins},
 };
 use holdfast_meta_raft_server::{Meta, MetaError};
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
     ops::Bound,
-    sync::{Mutex, PoisonError},
+    sync::{Arc, Mutex, PoisonError},
 };
 
-/// Readers whose [`Clearance::digest`] is remembered.
-const DIGESTS_MAX: usize = 4096;
+/// Readers whose [`ReaderView`] is remembered, in a bucket with up to 1,000 restrictions. With more, they are fewer.
+const READERS_MAX: usize = 4096;
 
 /// What a caller may do in a restricted folder.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -32,14 +33,45 @@ pub enum FolderAccess {
 pub struct RestrictedFolders {
     /// False for a bucket that was not looked up by its name. Every key is closed then.
     is_known: bool,
+    number: u64,
     /// Each with the folders above it.
     all: BTreeMap<NodeId, (Restriction, Vec<NodeId>)>,
     /// Policies see keys as text, so two keys that are not UTF-8 can be one here.
     by_path: BTreeMap<Vec<u8>, Vec<NodeId>>,
-    by_ancestor: HashMap<NodeId, Vec<NodeId>>,
     /// Those with former paths.
     moved: Vec<NodeId>,
-    digests: Mutex<HashMap<BTreeSet<String>, u32>>,
+    /// By the reader's login and groups.
+    readers: Mutex<HashMap<BTreeSet<String>, Arc<ReaderView>>>,
+}
+
+/// The log index and the time of the last change in a folder.
+pub type FolderStamp = (u64, u64);
+
+/// What all restrictions of a bucket mean for one reader.
+#[derive(Default)]
+pub struct ReaderView {
+    digest: u32,
+    verdicts: Verdicts,
+    /// The outermost closed folders below each live one.
+    closed_below: HashMap<NodeId, Vec<NodeId>>,
+    /// The totals of those live ones without the closed folders. Computing them takes a read for each closed folder.
+    totals: Mutex<HashMap<NodeId, (FolderStamp, Totals)>>,
+}
+
+impl ReaderView {
+    /// The outermost closed folders below a live one.
+    pub fn closed_below(&self, folder: NodeId) -> &[NodeId] {
+        self.closed_below.get(&folder).map_or(&[], Vec::as_slice)
+    }
+
+    /// What [`keep_totals`](Self::keep_totals) was last given for a folder.
+    pub fn totals(&self, folder: NodeId) -> Option<(FolderStamp, Totals)> {
+        self.totals.lock().unwrap_or_else(PoisonError::into_inner).get(&folder).copied()
+    }
+
+    pub fn keep_totals(&self, folder: NodeId, stamp: FolderStamp, totals: Totals) {
+        self.totals.lock().unwrap_or_else(PoisonError::into_inner).insert(folder, (stamp, totals));
+    }
 }
 
 fn as_text(key: &[u8]) -> std::borrow::Cow<'_, str> {
@@ -54,7 +86,7 @@ impl RestrictedFolders {
 
     /// `None` if the bucket's configuration no longer has this number.
     pub(crate) async fn load(meta: &Meta, bucket: BucketId, number: u64) -> Result<Option<Self>, MetaError> {
-        let (mut loaded, mut has_more) = (Self { is_known: true, ..Self::default() }, true);
+        let (mut loaded, mut has_more) = (Self { is_known: true, number, ..Self::default() }, true);
         while has_more {
             let after = loaded.all.keys().next_back().copied().unwrap_or(NodeId::ROOT);
             let page = meta.ask(RestrictionsOf { bucket, after }).await?;
@@ -65,9 +97,6 @@ impl RestrictedFolders {
                 if let Some(path) = &record.path {
                     loaded.by_path.entry(as_text(path).as_bytes().to_vec()).or_default().push(record.node);
                 }
-                above
-                    .iter()
-                    .for_each(|folder| loaded.by_ancestor.entry(*folder).or_default().push(record.node));
                 loaded.moved.extend((!record.former_paths.is_empty()).then_some(record.node));
                 loaded.all.insert(record.node, (record, above));
             }
@@ -200,34 +229,43 @@ impl Clearance<'_> {
         self.folders.below(prefix).any(|(_, record)| self.role_in(record) == FolderAccess::Closed)
     }
 
-    /// The outermost closed folders below a live one.
-    pub fn closed_below(self, folder: NodeId) -> Vec<NodeId> {
-        let is_outermost = |node: &NodeId| {
-            self.closes_any([*node])
-                && self
-                    .folders
-                    .all
-                    .get(node)
-                    .is_some_and(|(_, above)| !self.closes_any(above.iter().copied()))
-        };
-        self.folders.by_ancestor.get(&folder).into_iter().flatten().copied().filter(is_outermost).collect()
-    }
-
     /// Changes when a folder is opened or closed to the reader. It is 0 if none is closed.
     pub fn digest(self) -> u32 {
+        self.view().digest
+    }
+
+    pub fn view(self) -> Arc<ReaderView> {
         let subjects = self.subjects();
-        let mut known = self.folders.digests.lock().unwrap_or_else(PoisonError::into_inner);
-        if known.len() >= DIGESTS_MAX {
+        let mut known = self.folders.readers.lock().unwrap_or_else(PoisonError::into_inner);
+        if known.len() * self.folders.all.len().div_ceil(1000).max(1) >= READERS_MAX {
             known.clear();
         }
-        *known.entry(subjects).or_insert_with(|| {
-            let closed = self.folders.all.values().filter(|(record, _)| {
-                record.reserved_until_ms.is_none() && self.role_in(record) == FolderAccess::Closed
-            });
-            let bytes: Vec<u8> = closed.flat_map(|(record, _)| record.node.0.to_be_bytes()).collect();
-            let hash = blake3::hash(&bytes).as_bytes().first_chunk().copied().map_or(1, u32::from_be_bytes);
-            if bytes.is_empty() { 0 } else { hash.max(1) }
-        })
+        known.entry(subjects).or_insert_with(|| Arc::new(self.judge_all())).clone()
+    }
+
+    fn judge_all(self) -> ReaderView {
+        let (mut view, mut closed) = (ReaderView::default(), Vec::new());
+        for (node, (record, above)) in &self.folders.all {
+            let is_closed =
+                record.reserved_until_ms.is_none() && self.role_in(record) == FolderAccess::Closed;
+            closed.extend(node.0.to_be_bytes().into_iter().filter(|_| is_closed));
+            // A deleted folder has none above it.
+            if above.is_empty() {
+                continue;
+            }
+            let is_inside = self.closes_any(above.iter().copied());
+            if is_closed || is_inside { &mut view.verdicts.closed } else { &mut view.verdicts.open }
+                .push(*node);
+            for folder in above.iter().filter(|_| is_closed && !is_inside) {
+                view.closed_below.entry(*folder).or_default().push(*node);
+            }
+        }
+        if view.verdicts.closed.is_empty() {
+            view.verdicts.open = Vec::new();
+        }
+        view.verdicts.number = self.folders.number;
+        let hash = blake3::hash(&closed).as_bytes().first_chunk().copied().map_or(1, u32::from_be_bytes);
+        ReaderView { digest: if closed.is_empty() { 0 } else { hash.max(1) }, ..view }
     }
 }
 
@@ -242,6 +280,7 @@ pub async fn ask_as<Q: Limited>(
     query: Q,
 ) -> Result<Q::Answer, MetaError> {
     let Some(clearance) = clearance else { return meta.ask(query).await };
-    let answer = meta.ask(AsReader { subjects: clearance.subjects(), query: query.wrap() }).await?;
+    let known = clearance.folders.is_known.then(|| clearance.view().verdicts.clone());
+    let answer = meta.ask(AsReader { subjects: clearance.subjects(), known, query: query.wrap() }).await?;
     Q::unwrap(answer).ok_or_else(|| MetaError::Unreachable("unexpected response to a listing".to_owned()))
 }

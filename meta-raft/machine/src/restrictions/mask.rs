@@ -1,9 +1,9 @@
 //! A bucket as one reader may see it: a closed folder is empty, in the trash too, and the versions that ended in one are absent.
 
-use super::{ancestors, at_path, of_node, origins};
+use super::{Verdicts, at_path, of_node, origins};
 use crate::{
     keys::{self, Table},
-    nodes::{self, Place},
+    nodes::{self, DEPTH_MAX, Place},
     query,
     records::{DeletedFolder, DirEntry, ENDED_IN, Record, Restriction},
     trash,
@@ -28,15 +28,31 @@ pub(crate) struct Mask<'a> {
     bucket: BucketId,
     /// The reader's login and groups.
     subjects: &'a BTreeSet<String>,
+    known: Option<&'a Verdicts>,
     closed: RefCell<BTreeMap<NodeId, bool>>,
+    /// The same for live folders, with the folders above them.
+    enclosed: RefCell<BTreeMap<NodeId, bool>>,
     /// The keys of the hidden directories that the query has met. They have nodes of their own.
     hidden: RefCell<BTreeMap<NodeId, Vec<u8>>>,
 }
 
 impl<'a> Mask<'a> {
-    pub fn new(view: &'a dyn View, bucket: BucketId, subjects: &'a BTreeSet<String>) -> Self {
-        let hidden = RefCell::new(BTreeMap::from([(NodeId::ROOT, Vec::new())]));
-        Self { view, bucket, subjects, closed: RefCell::default(), hidden }
+    pub fn new(
+        view: &'a dyn View,
+        bucket: BucketId,
+        subjects: &'a BTreeSet<String>,
+        known: Option<&'a Verdicts>,
+    ) -> Result<Self, KvError> {
+        let number = query::bucket_config(view, bucket)?.number;
+        Ok(Self {
+            view,
+            bucket,
+            subjects,
+            known: known.filter(|known| known.number == number),
+            closed: RefCell::default(),
+            enclosed: RefCell::new(BTreeMap::from([(NodeId::ROOT, false)])),
+            hidden: RefCell::new(BTreeMap::from([(NodeId::ROOT, Vec::new())])),
+        })
     }
 
     fn excludes(&self, restriction: Option<Restriction>) -> bool {
@@ -63,9 +79,35 @@ impl<'a> Mask<'a> {
         Ok(false)
     }
 
+    fn closes_live(&self, folder: NodeId) -> Result<bool, KvError> {
+        match self.known {
+            Some(known) => Ok(known.closed.binary_search(&folder).is_ok()),
+            None => self.closes_any([folder]),
+        }
+    }
+
     /// Whether a live folder, or one above it, is closed.
-    pub fn hides_content_of(&self, folder: NodeId) -> Result<bool, KvError> {
-        self.closes_any(ancestors(self.view, folder)?.into_iter().chain([folder]))
+    pub fn hides_content_of(&self, mut folder: NodeId) -> Result<bool, KvError> {
+        let is_open = |folder| {
+            self.known
+                .is_some_and(|known| known.closed.is_empty() || known.open.binary_search(&folder).is_ok())
+        };
+        let (mut judged, mut below) = (self.enclosed.borrow_mut(), Vec::new());
+        let is_hidden = loop {
+            if let Some(is_hidden) = judged.get(&folder) {
+                break *is_hidden;
+            }
+            if is_open(folder) {
+                break false;
+            }
+            if below.len() > DEPTH_MAX || self.closes_live(folder)? {
+                break true;
+            }
+            let Some(place) = nodes::place(self.view, folder)? else { break false };
+            below.push(std::mem::replace(&mut folder, place.parent));
+        };
+        judged.extend(below.into_iter().map(|folder| (folder, is_hidden)));
+        Ok(is_hidden)
     }
 
     fn hides_entry(&self, key: &[u8]) -> Result<bool, KvError> {
@@ -75,7 +117,7 @@ impl<'a> Mask<'a> {
         }
         let Some(Place { parent, .. }) = Place::of_key(key) else { return Ok(true) };
         if is_live {
-            return self.closes_any([parent]);
+            return self.closes_live(parent);
         }
         match self.hidden.borrow().get(&parent) {
             Some(path) => Ok(self.excludes(at_path(self.view, self.bucket, path)?)),

@@ -1,6 +1,6 @@
 //! The queries that can be answered for a reader whom restrictions bind.
 
-use super::{Mask, number, opened_key};
+use super::{Mask, Verdicts, number, opened_key};
 use crate::{
     ask::{self, Question},
     names::{ChangesPage, NameChange},
@@ -11,7 +11,7 @@ use holdfast_core::{
     kv::{KvError, View},
 };
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet, btree_map::Entry};
+use std::collections::BTreeSet;
 
 /// A query that [`ask::AsReader`] can carry.
 pub trait Limited: Question {
@@ -45,8 +45,13 @@ macro_rules! limited {
                 match self { $(Self::$name(query) => query.bucket,)* }
             }
 
-            pub(crate) fn answer(&self, view: &dyn View, subjects: &BTreeSet<String>) -> Result<LimitedAnswer, KvError> {
-                let mask = Mask::new(view, self.bucket(), subjects);
+            pub(crate) fn answer(
+                &self,
+                view: &dyn View,
+                subjects: &BTreeSet<String>,
+                known: Option<&Verdicts>,
+            ) -> Result<LimitedAnswer, KvError> {
+                let mask = Mask::new(view, self.bucket(), subjects, known)?;
                 match self {
                     $(Self::$name($query) => {
                         let $mask = &mask;
@@ -78,20 +83,18 @@ fn changes(query: &ask::NamesChanged, mask: &Mask<'_>) -> Result<ChangesPage, Kv
     if opened.is_some_and(|opened| opened >= query.from) {
         return Ok(ChangesPage { changes: Vec::new(), next: query.from, lost: true, ..page });
     }
-    let mut judged = BTreeMap::new();
     for change in std::mem::take(&mut page.changes) {
-        if let NameChange::Is(named) | NameChange::Moved(named) = &change {
-            let is_hidden = match judged.entry(named.parent) {
-                Entry::Occupied(known) => *known.get(),
-                Entry::Vacant(unknown) => *unknown.insert(mask.hides_content_of(named.parent)?),
-            };
-            if is_hidden {
-                page.changes
-                    .extend(matches!(change, NameChange::Moved(_)).then_some(NameChange::Left(named.node)));
-                continue;
+        match &change {
+            NameChange::Is(named) if mask.hides_content_of(named.parent)? => {}
+            NameChange::Moved(named) if mask.hides_content_of(named.parent)? => {
+                page.changes.push(NameChange::Left(named.node));
             }
+            NameChange::Is(_)
+            | NameChange::Gone(_)
+            | NameChange::Moved(_)
+            | NameChange::Passed(_)
+            | NameChange::Left(_) => page.changes.push(change),
         }
-        page.changes.push(change);
     }
     Ok(page)
 }

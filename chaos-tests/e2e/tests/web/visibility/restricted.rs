@@ -84,6 +84,13 @@ fn others_see_only_the_name_and_members_have_the_listed_role() {
         (&json!("closed"), &json!(0), &json!(null))
     );
     assert_eq!([&bob.web, &hana.web].map(|web| entry(web, "office")["files"].clone()), [1, 5]);
+    for (path, files) in [("office/HR/more", 1), ("office/more", 2)] {
+        alice.put("plans", path, b"text");
+        for _ in ["computed", "remembered"] {
+            assert_eq!(entry(&bob.web, "office")["files"], files);
+        }
+        ok(alice.json("POST", "/files/delete", json!({ "space": "plans", "paths": [path] })));
+    }
     for key in ["secret-pay", "secret-draft", "missing"] {
         assert_eq!(bob.s3.request("HEAD", &format!("/plans/office/HR/{key}"), &[], b"").status, 403);
     }

@@ -135,6 +135,49 @@ impl Space {
         Ok(())
     }
 
+    /// The statistics of folders, with totals that leave out the closed folders in them.
+    async fn visible_stats(&self, nodes: &[NodeId]) -> Result<Option<Vec<Option<FolderStats>>>> {
+        let (meta, bucket) = (self.meta(), self.bucket.bucket.id);
+        let Some(mut found) = meta.ask(FolderStatsOf { bucket, nodes: nodes.to_vec() }).await? else {
+            return Ok(None);
+        };
+        let Some(view) = self.auth.clearance().map(|clearance| clearance.view()) else {
+            return Ok(Some(found));
+        };
+        let stamp_of = |stats: &FolderStats| (stats.changed_index, stats.changed_ms);
+        let mut changed = Vec::new();
+        for (node, slot) in
+            nodes.iter().zip(&mut found).filter(|(node, _)| !view.closed_below(**node).is_empty())
+        {
+            match (slot.as_mut(), view.totals(*node)) {
+                (Some(stats), Some((stamp, totals))) if stamp == stamp_of(stats) => stats.totals = totals,
+                _ => changed.push((*node, slot)),
+            }
+        }
+        if changed.is_empty() {
+            return Ok(Some(found));
+        }
+        // Each folder is read again beside its closed ones, so that all totals are of one moment.
+        let with_closed = |node: NodeId| [node].into_iter().chain(view.closed_below(node).iter().copied());
+        let nodes = changed.iter().flat_map(|(node, _)| with_closed(*node)).collect();
+        let mut again = meta.ask(FolderStatsOf { bucket, nodes }).await?.into_iter().flatten();
+        for (node, slot) in changed {
+            *slot = again.next().flatten();
+            let hidden = Vec::from_iter(again.by_ref().take(view.closed_below(node).len()).flatten());
+            let Some(stats) = slot else { continue };
+            let visible = |of: fn(&Totals) -> u64| {
+                of(&stats.totals).saturating_sub(hidden.iter().map(|hidden| of(&hidden.totals)).sum())
+            };
+            stats.totals = Totals {
+                bytes: visible(|totals| totals.bytes),
+                files: visible(|totals| totals.files),
+                folders: visible(|totals| totals.folders),
+            };
+            view.keep_totals(node, stamp_of(stats), stats.totals);
+        }
+        Ok(Some(found))
+    }
+
     /// `None` until the bucket is indexed.
     pub(crate) async fn indexed_folders(&self, nodes: Vec<NodeId>) -> Result<Option<Folders>> {
         if nodes.is_empty() {
@@ -150,26 +193,14 @@ impl Space {
         };
         let (closed, open): (Vec<_>, Vec<_>) =
             nodes.into_iter().partition(|node| access(*node) == Some(FolderAccess::Closed));
-        let inside = Vec::from_iter(
-            open.iter()
-                .map(|node| clearance.map(|clearance| clearance.closed_below(*node)).unwrap_or_default()),
-        );
-        let nodes = open.iter().chain(inside.iter().flatten()).copied().collect();
-        let Some(mut found) = self.meta().ask(FolderStatsOf { bucket: bucket.id, nodes }).await? else {
-            return Ok(None);
-        };
-        let mut of_closed = found.split_off(open.len().min(found.len())).into_iter();
+        let Some(found) = self.visible_stats(&open).await? else { return Ok(None) };
         let mut folders = Folders::new();
-        for ((node, stats), inside) in open.into_iter().zip(found).zip(inside) {
-            let hidden = Vec::from_iter(of_closed.by_ref().take(inside.len()).flatten());
+        for (node, stats) in open.into_iter().zip(found) {
             let Some(FolderStats { totals, changed_ms, changed_index, mtime_ns }) = stats else { continue };
-            let visible = |of: fn(&Totals) -> u64| {
-                of(&totals).saturating_sub(hidden.iter().map(|stats| of(&stats.totals)).sum())
-            };
             let info = FolderInfo {
-                bytes: visible(|totals| totals.bytes),
-                files: visible(|totals| totals.files),
-                folders: visible(|totals| totals.folders),
+                bytes: totals.bytes,
+                files: totals.files,
+                folders: totals.folders,
                 changed_ms: if changed_ms == 0 { bucket.created_ms } else { changed_ms },
                 // Log indexes can repeat after a recovery from the archive, so the tag includes the time.
                 tag: tag([bucket.id.0, node.0, changed_index, changed_ms], b""),

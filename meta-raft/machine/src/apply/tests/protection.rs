@@ -2,6 +2,7 @@
 
 mod limits;
 mod readers;
+mod verdicts;
 
 use super::{BUCKET, DOMAIN, Machine};
 use crate::{
