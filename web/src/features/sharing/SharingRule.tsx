@@ -29,13 +29,9 @@ export function SharingRule({ space }: { space: Space }) {
   const rule = change.isPending ? change.variables : data.sharing;
   return (
     <div className="field">
-      <Select
-        label={t('Sharing rule')}
-        value={rule}
-        options={RULES}
-        isDisabled={space.role !== 'owner'}
-        onChange={change.mutate}
-      />
+      {space.role === 'owner' && (
+        <Select label={t('Sharing rule')} value={rule} options={RULES} onChange={change.mutate} />
+      )}
       <p className="field-hint">{EFFECTS[rule]}</p>
     </div>
   );
