@@ -115,7 +115,13 @@ impl Company {
                     .map(|(way, seen)| ((reader.name, top), way, seen)),
             );
         }
-        let get = |path: &str| Web::stranger(self.world.web()).raw("GET", &format!("{public}/{path}"), b"");
+        let get = |path: &str| {
+            Web::stranger(self.world.web()).raw(
+                "GET",
+                &super::reader::escaped(&format!("{public}/{path}")),
+                b"",
+            )
+        };
         let replies = guesses.iter().filter_map(|path| path.strip_prefix("two/")).map(get);
         let texts = replies.filter(|reply| reply.status == 200).map(|reply| reply.text()).collect();
         all.push((

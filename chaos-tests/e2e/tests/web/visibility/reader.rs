@@ -106,12 +106,16 @@ impl Reader {
             for folder in
                 BTreeSet::from_iter(guesses.iter().filter_map(|path| Some(path.rsplit_once('/')?.0)))
             {
-                let listed =
-                    self.dav.with("depth", "1").raw("PROPFIND", &format!("{root}{folder}/"), b"").text();
-                let is_listed = |path: &&&str| listed.contains(&format!("/{path}<"));
+                let listed = self
+                    .dav
+                    .with("depth", "1")
+                    .raw("PROPFIND", &escaped(&format!("{root}{folder}/")), b"")
+                    .text();
+                let is_listed = |path: &&&str| listed.contains(&escaped(&format!("/{path}<")));
                 seen.paths.extend(guesses.iter().filter(is_listed).map(|path| (*path).to_owned()));
             }
-            let replies = guesses.iter().map(|path| self.dav.raw("GET", &format!("{root}{path}"), b""));
+            let replies =
+                guesses.iter().map(|path| self.dav.raw("GET", &escaped(&format!("{root}{path}")), b""));
             seen.texts.extend(replies.filter(|reply| reply.status == 200).map(|reply| reply.text()));
         }
         seen
@@ -161,6 +165,11 @@ impl Reader {
             seen
         })
     }
+}
+
+/// A path for a URL. A rewind can give a folder a name such as `x (replaced 7)`.
+pub fn escaped(path: &str) -> String {
+    path.replace(' ', "%20").replace('(', "%28").replace(')', "%29")
 }
 
 /// The length of every text, so that a file can be fetched without a listing.
