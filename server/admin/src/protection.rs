@@ -83,7 +83,7 @@ pub struct PeriodChange {
 pub struct HoldChange {
     pub bucket: Option<String>,
     pub user: Option<String>,
-    /// False releases the hold. What is older than the protection period is erased one period later, or at once without one.
+    /// False releases the hold. What is older than the protection period is erased one period later.
     pub on: bool,
 }
 
@@ -216,6 +216,17 @@ impl Admin {
         Ok(changed)
     }
 
+    async fn set_hold_of(&self, name: &str, on: bool) -> Result<(), AdminError> {
+        let shown = self.protection(name.to_owned()).await?;
+        if !on && shown.legal_hold && shown.days == 0 {
+            return Err(AdminError::invalid(format!(
+                "it has no protection period, so a release would erase its history at once: \
+                 run `holdfast protection set {name} --days 1` first"
+            )));
+        }
+        self.set_value(name, "legal_hold", &on.to_string()).await
+    }
+
     /// Places or releases legal holds. Returns the buckets.
     pub async fn set_legal_hold(&self, change: HoldChange) -> Result<Vec<ProtectionShown>, AdminError> {
         let mut names = match (change.bucket, &change.user) {
@@ -246,7 +257,7 @@ impl Admin {
                 failures.push(format!("{name} is deleted: run `holdfast protection undelete {name}` first"));
                 continue;
             }
-            match self.set_value(&name, "legal_hold", &change.on.to_string()).await {
+            match self.set_hold_of(&name, change.on).await {
                 Ok(()) => changed.push(self.protection(name).await?),
                 Err(error) => {
                     code = error.code();

@@ -32,7 +32,11 @@ fn a_legal_hold_keeps_everything_while_work_goes_on() {
     assert!(reasons(&admin, "/rewind", &then).is_empty());
     assert_eq!(world.client().get("/docs/mail"), b"evidence");
 
+    let release = admin.admin("PUT", "/legal-holds", json!({ "bucket": "docs", "on": false }));
+    assert!(refused(release, 400).contains("erase its history at once"));
+    server.order(&["protection", "set", "docs", "--days", "1"]);
     server.order(&["protection", "release", "docs"]);
+    server.order(&["protection", "set", "docs", "--days", "0"]);
     refused(alice.json("POST", "/rewind/preview", then), 400);
 }
 

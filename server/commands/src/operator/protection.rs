@@ -63,7 +63,7 @@ pub enum ProtectionCommand {
     },
     /// Place a legal hold: nothing in the history expires or can be erased, while work goes on
     Hold(HeldSpaces),
-    /// End a legal hold. What is older than the protection period is erased one period later, or at once if the space has none
+    /// End a legal hold. What is older than the protection period is erased one period later
     Release(HeldSpaces),
     /// Create a deleted space again, so that it can be rewound
     Undelete {
