@@ -20,9 +20,6 @@ use holdfast_core::{
 /// Earlier keys that a record lists. Beyond them, the oldest two become their common prefix, which hides more.
 const FORMER_PATHS_MAX: usize = 8;
 
-/// What the trash adds to a name that has given way. Nobody writes there.
-const ASIDE: &[u8] = b" (deleted ";
-
 fn unplaced(node: NodeId, members: Members) -> Restriction {
     Restriction {
         node,
@@ -126,7 +123,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         record.path.iter().for_each(|path| self.kv.delete(path_key(bucket, path)));
     }
 
-    fn has_restrictions(&self) -> bool {
+    fn supports_restrictions(&self) -> bool {
         self.header.cluster_version >= RESTRICTED_FOLDERS
     }
 
@@ -135,13 +132,13 @@ impl<V: View + ?Sized> Tx<'_, V> {
     }
 
     fn restriction_at(&self, bucket: BucketId, path: &[u8]) -> Step<Option<Restriction>> {
-        Ok(if self.has_restrictions() { at_path(&self.kv, bucket, path)? } else { None })
+        Ok(if self.supports_restrictions() { at_path(&self.kv, bucket, path)? } else { None })
     }
 
     /// The restrictions at and below `path`, with their keys.
     fn restrictions_below(&self, bucket: BucketId, path: &[u8]) -> Step<Vec<(Vec<u8>, Restriction)>> {
         let mut found = Vec::new();
-        if self.has_restrictions() {
+        if self.supports_restrictions() {
             for (_, node) in scan_prefix(&self.kv, &path_key(bucket, path), usize::MAX)? {
                 let record = of_node(&self.kv, bucket, NodeId(number(&node)?))?;
                 found.extend(record.and_then(|record| Some((record.path.clone()?, record))));
@@ -200,9 +197,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
 
     /// Keeps a key restricted that a folder has left. See [`RESERVED_MS`].
     fn reserve_path(&mut self, bucket: BucketId, path: Vec<u8>, members: Members) {
-        if !path.windows(ASIDE.len()).any(|part| part == ASIDE) {
-            self.cause.left_paths.push((bucket, path, members));
-        }
+        self.cause.left_paths.push((bucket, path, members));
     }
 
     /// Follows the move of a folder in one of the trees.
@@ -264,7 +259,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
 
     /// A command can empty a directory of the trash and fill it again, so only its end shows what is gone.
     pub(super) fn check_restrictions_later(&mut self, bucket: BucketId, path: &[u8]) {
-        if self.has_restrictions() {
+        if self.supports_restrictions() {
             self.cause.vacated.insert((bucket, path.to_vec()));
         }
     }

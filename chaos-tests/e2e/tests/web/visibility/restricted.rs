@@ -187,6 +187,12 @@ fn a_folder_that_takes_the_name_of_a_restricted_one_is_restricted() {
     write();
     ok(alice.send("DELETE", "/restrictions?space=plans&path=office/HR", b""));
     assert_eq!(bob.web.names("plans", "office/HR"), ["secret-late"]);
+
+    // The trash gives such names too.
+    alice.put("plans", "staff (deleted 2020)/secret-list", b"secret!");
+    ok(try_restrict(alice, "plans", "staff (deleted 2020)", &[("group:hr", "editor")]));
+    assert_eq!(move_to(alice, ("plans", "staff (deleted 2020)"), ("plans", "staff")), 200);
+    refused(create(&bob.web, "staff (deleted 2020)"), 403);
 }
 
 #[test]
