@@ -16,7 +16,7 @@ use tokio::runtime::Runtime;
 
 const FOLDERS: usize = 1000;
 const FILES_PER_FOLDER: usize = 10;
-const ROUNDS: usize = 15;
+const ROUNDS: usize = 45;
 
 /// The second closes only its last folder to the member, and the third every other one.
 const SPACES: [&str; 3] = ["plain", "one", "half"];
@@ -97,9 +97,10 @@ fn main() {
         ok(alice.json("POST", "/spaces", json!({ "name": space })));
         ok(admin.admin("POST", &format!("/buckets/{space}/hand-over"), json!({ "to": "group:board" })));
         ok(alice.json("PUT", "/members", json!({ "space": space, "user": "group:staff", "role": "editor" })));
-        (0..FILES_PER_FOLDER).for_each(|file| {
-            runtime.block_on(add_files(&connection, space, &format!("file-{file}"), FOLDERS))
-        });
+        for file in 0..FILES_PER_FOLDER {
+            let name = if file % 2 == 0 { format!("file-{file}") } else { format!("letters/file-{file}") };
+            runtime.block_on(add_files(&connection, space, &name, FOLDERS));
+        }
         for folder in (0..FOLDERS).filter(|_| space != "plain") {
             let is_closed = folder == FOLDERS - 1 || (space == "half" && folder % 2 == 1);
             let group = if is_closed { "group:board" } else { "group:staff" };

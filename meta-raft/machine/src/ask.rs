@@ -678,6 +678,10 @@ questions! {
     /// A version from a file's history or from the protection period.
     false KeptVersion { bucket: BucketId, of: (NodeId, VersionId) } => Option<(Version, Extra)>:
         |question, view| Ok(protection::kept(view, question.bucket, question.of)?.map(|kept| (kept.version, kept.extra)));
+    /// [`nodes::stats_without`] for each folder and the closed ones below it.
+    false VisibleStatsOf { bucket: BucketId, folders: Vec<(NodeId, Vec<NodeId>)> } => Vec<Option<nodes::FolderStats>>: |question, view| {
+        question.folders.iter().map(|(node, closed)| nodes::stats_without(view, question.bucket, *node, closed)).collect()
+    };
 }
 
 #[cfg(test)]

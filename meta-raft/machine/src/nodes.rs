@@ -229,3 +229,27 @@ pub fn stats(
     };
     nodes.iter().map(of).collect::<Result<Vec<_>, _>>().map(Some)
 }
+
+/// The [`stats`] of a folder, with totals that leave out the content of the folders `closed` below it.
+///
+/// # Errors
+/// If the state cannot be read.
+pub fn stats_without(
+    view: &(impl View + ?Sized),
+    bucket: BucketId,
+    node: NodeId,
+    closed: &[NodeId],
+) -> Result<Option<FolderStats>, KvError> {
+    let Some(mut stats) = stats(view, bucket, &[node])?.into_iter().flatten().flatten().next() else {
+        return Ok(None);
+    };
+    for node in closed {
+        let hidden = folder(view, bucket, *node)?.unwrap_or_default().totals;
+        stats.totals = Totals {
+            bytes: stats.totals.bytes.saturating_sub(hidden.bytes),
+            files: stats.totals.files.saturating_sub(hidden.files),
+            folders: stats.totals.folders.saturating_sub(hidden.folders),
+        };
+    }
+    Ok(Some(stats))
+}

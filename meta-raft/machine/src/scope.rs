@@ -70,7 +70,7 @@ scopes! {
     RecentEvents, UploadLinkOf, UploadLinksOf, FileShareOf, IssuedSharesFor, IssuedFileShareOf, StoredIn,
     TrashBelow, DetailedEvents, FolderStatsOf, MatchingVersions, DatedSharesFor, ProtectionOf,
     HeldVersions, HeldEtags, RewindStart, RewindPage, ChangeChart, UnusualChanges, ArrivalOf, EarlierVersions,
-    RestrictionsOf, SnapshotOf, KeptVersion
+    RestrictionsOf, SnapshotOf, KeptVersion, VisibleStatsOf
         => |query| Scope::In(query.bucket.partition());
     HeaderNow, SegmentOf, DegradedPacks, ReclaimablePacks, TopologyBefore3, PartsOf, ArchiveNow, BacklogNow,
     TopologyBefore6, UploadOwner, TopologyBefore21, PlainChunksOf, TopologyNow, RewriteLeft, PackDamageNow,

@@ -200,6 +200,7 @@ pub(crate) fn may_know(ask: &Ask, caller: Caller) -> bool {
         | Ask::AsReader(_)
         | Ask::SnapshotOf(_)
         | Ask::KeptVersion(_)
+        | Ask::VisibleStatsOf(_)
         | Ask::RewindStart(_)
         | Ask::RewindPage(_)
         | Ask::ChangeChart(_)

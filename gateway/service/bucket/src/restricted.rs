@@ -235,12 +235,18 @@ impl Clearance<'_> {
     }
 
     pub fn view(self) -> Arc<ReaderView> {
-        let subjects = self.subjects();
+        self.view_of(&self.subjects())
+    }
+
+    fn view_of(self, subjects: &BTreeSet<String>) -> Arc<ReaderView> {
         let mut known = self.folders.readers.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(view) = known.get(subjects) {
+            return view.clone();
+        }
         if known.len() * self.folders.all.len().div_ceil(1000).max(1) >= READERS_MAX {
             known.clear();
         }
-        known.entry(subjects).or_insert_with(|| Arc::new(self.judge_all())).clone()
+        known.entry(subjects.clone()).or_insert(Arc::new(self.judge_all())).clone()
     }
 
     fn judge_all(self) -> ReaderView {
@@ -280,7 +286,8 @@ pub async fn ask_as<Q: Limited>(
     query: Q,
 ) -> Result<Q::Answer, MetaError> {
     let Some(clearance) = clearance else { return meta.ask(query).await };
-    let known = clearance.folders.is_known.then(|| clearance.view().verdicts.clone());
-    let answer = meta.ask(AsReader { subjects: clearance.subjects(), known, query: query.wrap() }).await?;
+    let subjects = clearance.subjects();
+    let known = clearance.folders.is_known.then(|| clearance.view_of(&subjects).verdicts.clone());
+    let answer = meta.ask(AsReader { subjects, known, query: query.wrap() }).await?;
     Q::unwrap(answer).ok_or_else(|| MetaError::Unreachable("unexpected response to a listing".to_owned()))
 }

@@ -1,4 +1,4 @@
-//! Who may read an earlier version, a comment or a deleted file.
+//! The rule for who may read an earlier version, a comment or a deleted file.
 //!
 //! Each of them records the folders in which it was written, so no move has to be looked at. A file that is moved into a share,
 //! or out of a restricted folder, reaches its new readers without its past.

@@ -43,12 +43,15 @@ impl<'a> Mask<'a> {
         subjects: &'a BTreeSet<String>,
         known: Option<&'a Verdicts>,
     ) -> Result<Self, KvError> {
-        let number = query::bucket_config(view, bucket)?.number;
+        let known = match known {
+            Some(known) if known.number == query::bucket_config(view, bucket)?.number => Some(known),
+            Some(_) | None => None,
+        };
         Ok(Self {
             view,
             bucket,
             subjects,
-            known: known.filter(|known| known.number == number),
+            known,
             closed: RefCell::default(),
             enclosed: RefCell::new(BTreeMap::from([(NodeId::ROOT, false)])),
             hidden: RefCell::new(BTreeMap::from([(NodeId::ROOT, Vec::new())])),

@@ -85,7 +85,7 @@ impl Space {
         )
     }
 
-    /// Those of the users and groups through whom somebody can read the folder with this key, or something in it.
+    /// Keeps the users and groups that give somebody access to the folder with this key, or to something in it.
     ///
     /// # Errors
     /// If the metadata service does not answer.

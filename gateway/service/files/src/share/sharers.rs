@@ -1,4 +1,4 @@
-//! Who may share in a space, and in whose name.
+//! The rules for who may share in a space, and in whose name.
 
 use crate::{Sharing, Space, fail};
 use holdfast_boxed::boxed;

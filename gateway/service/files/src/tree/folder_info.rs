@@ -11,9 +11,9 @@ use holdfast_boxed::boxed;
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_bucket::{Result, policy};
 use holdfast_meta_raft_machine::{
-    ask::FolderStatsOf,
+    ask::{FolderStatsOf, VisibleStatsOf},
     cluster_version::NODE_INDEX,
-    nodes::{FolderStats, Totals},
+    nodes::FolderStats,
     restrictions::RESTRICTED,
 };
 use std::collections::BTreeMap;
@@ -157,23 +157,12 @@ impl Space {
         if changed.is_empty() {
             return Ok(Some(found));
         }
-        // Each folder is read again beside its closed ones, so that all totals are of one moment.
-        let with_closed = |node: NodeId| [node].into_iter().chain(view.closed_below(node).iter().copied());
-        let nodes = changed.iter().flat_map(|(node, _)| with_closed(*node)).collect();
-        let mut again = meta.ask(FolderStatsOf { bucket, nodes }).await?.into_iter().flatten();
-        for (node, slot) in changed {
-            *slot = again.next().flatten();
-            let hidden = Vec::from_iter(again.by_ref().take(view.closed_below(node).len()).flatten());
-            let Some(stats) = slot else { continue };
-            let visible = |of: fn(&Totals) -> u64| {
-                of(&stats.totals).saturating_sub(hidden.iter().map(|hidden| of(&hidden.totals)).sum())
-            };
-            stats.totals = Totals {
-                bytes: visible(|totals| totals.bytes),
-                files: visible(|totals| totals.files),
-                folders: visible(|totals| totals.folders),
-            };
-            view.keep_totals(node, stamp_of(stats), stats.totals);
+        let folders = changed.iter().map(|(node, _)| (*node, view.closed_below(*node).to_vec())).collect();
+        for ((node, slot), visible) in
+            changed.into_iter().zip(meta.ask(VisibleStatsOf { bucket, folders }).await?)
+        {
+            *slot = visible;
+            slot.iter().for_each(|stats| view.keep_totals(node, stamp_of(stats), stats.totals));
         }
         Ok(Some(found))
     }
