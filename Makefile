@@ -256,9 +256,10 @@ bench: setup-test build ## Run the benchmarks; HOLDFAST_BIN_DIR=DIR measures ano
 bench-web: setup-test build ## Measure the web app in a browser; needs 30 GB of temporary space
 	@$(NPM) run --silent bench
 
-bench-peers: setup-test build ## Compare with MinIO, SeaweedFS and Syncthing; needs 30 GB of temporary space; ARGS=--help
+bench-peers: setup-test build ## Compare with MinIO, SeaweedFS, Syncthing and rsync; needs 30 GB of temporary space; ARGS=--help
 	@$(RELEASE) --bin holdfast-bench-peers
 	@HOLDFAST_PEERS_DIR="$$(deploy/peers.sh)" && export HOLDFAST_PEERS_DIR && target/release/holdfast-bench-peers $(ARGS)
+	@$(if $(ARGS),:,target/release/holdfast-bench-peers --edits)
 
 bench-scale: BEFORE ?= 0f86b78
 bench-scale: setup-test build ## Compare costs at two cluster sizes with the commit BEFORE; needs 20 GB of temporary space; ARGS=--help

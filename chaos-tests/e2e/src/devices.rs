@@ -116,6 +116,15 @@ impl World {
         device
     }
 
+    /// A device of alice's that reaches the server at another address, and only by `transport`.
+    pub fn device_behind(&self, name: &str, address: &str, transport: &'static str) -> Device {
+        let home = self.dir.path().join(format!("home-{name}"));
+        let device =
+            Device { home, root: self.dir.path().join(name), daemon: None, transport: Some(transport) };
+        device.login(address, "alice", name);
+        device
+    }
+
     /// Devices that sync the space docs, whose daemons run.
     pub fn devices<const N: usize>(&self, names: [&str; N]) -> [Device; N] {
         let mut first = true;

@@ -200,3 +200,31 @@ fn pass_on(mut from: Take<TcpStream>, mut into: TcpStream, fate: Fate, relayed: 
     // All that was counted arrives: the other way ends when its receiver has seen this end.
     let _gone = into.shutdown(Shutdown::Write);
 }
+
+/// A TCP relay to `server`. Returns its address, and the bytes that have passed it in both directions.
+pub fn counting_relay(server: &str) -> (String, Arc<AtomicU64>) {
+    let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
+    let (address, server) = (listener.local_addr().expect("it is bound").to_string(), server.to_owned());
+    let passed = Arc::new(AtomicU64::new(0));
+    let counted = passed.clone();
+    thread::spawn(move || {
+        for client in listener.incoming().flatten() {
+            let Ok(server) = TcpStream::connect(&server) else { continue };
+            let (client, server) = (Arc::new(client), Arc::new(server));
+            for (from, to) in [(client.clone(), server.clone()), (server, client)] {
+                let counted = counted.clone();
+                thread::spawn(move || {
+                    let (mut buffer, _unset) = (vec![0; LARGEST], to.set_nodelay(true));
+                    while let Ok(count @ 1..) = (&*from).read(&mut buffer) {
+                        counted.fetch_add(count as u64, Ordering::Relaxed);
+                        if io::Write::write_all(&mut &*to, &buffer[..count]).is_err() {
+                            break;
+                        }
+                    }
+                    let _closed = to.shutdown(Shutdown::Write);
+                });
+            }
+        }
+    });
+    (address, passed)
+}

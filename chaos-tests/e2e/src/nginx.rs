@@ -34,6 +34,12 @@ impl Nginx {
             assert!(site.contains(theirs), "{theirs}");
             site = site.replace(theirs, &ours);
         }
+        Self::with_site(dir, address, &site)
+    }
+
+    /// Starts nginx in `dir` with a `server` block that listens at `address`.
+    pub fn with_site(dir: &Path, address: String, site: &str) -> Option<Self> {
+        let here = dir.display();
         let temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
             .map(|kind| format!("{kind}_temp_path {here}/{kind};"))
             .concat();

@@ -6,6 +6,7 @@ mod backup;
 mod chart;
 mod data;
 mod disk;
+mod edits;
 mod hdd;
 mod hosts;
 mod link;
@@ -41,6 +42,9 @@ fn run(options: Options) -> io::Result<ExitCode> {
     if options.list {
         print!("{}", rows::list(file_bytes));
         return Ok(ExitCode::SUCCESS);
+    }
+    if options.edits {
+        return edits::run().map(|()| ExitCode::SUCCESS);
     }
     let rows = rows::select(&options.rows, options.baseline.is_some(), sandbox::is_root(), file_bytes)
         .map_err(io::Error::other)?;

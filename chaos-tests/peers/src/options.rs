@@ -22,6 +22,9 @@ pub struct Options {
     /// List the rows and exit
     #[arg(long)]
     pub list: bool,
+    /// Measure only the bytes on the wire for edits of a large file, beside rsync
+    #[arg(long, conflicts_with_all = ["rows", "baseline"])]
+    pub edits: bool,
     /// Compare with the Holdfast binaries in DIR instead of the peers
     #[arg(long, value_name = "DIR")]
     pub baseline: Option<PathBuf>,

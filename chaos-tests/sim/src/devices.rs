@@ -16,6 +16,7 @@ mod paces;
 mod people;
 pub mod returns;
 pub mod saves;
+pub mod trust;
 pub mod upheavals;
 
 use crate::Rng;

@@ -218,6 +218,35 @@ fn names_that_a_disk_does_not_tell_apart_are_not_mixed_up() {
     }
 }
 
+const DISK_FAULTS: [(devices::trust::Fault, &str); 4] = [
+    (devices::trust::Fault::ReusedNumbers, "mistaken"),
+    (devices::trust::Fault::UnstableNumbers, "mistaken"),
+    (devices::trust::Fault::NoChangeTimes, "lost"),
+    (devices::trust::Fault::OpenFiles, "lost"),
+];
+
+#[test]
+fn no_node_passes_to_another_file_and_no_write_is_lost_on_untrustworthy_disks() {
+    for seed in seeds(25) {
+        for (fault, _) in DISK_FAULTS {
+            let report = devices::trust::run(seed, fault, false);
+            assert_deterministic(seed, &report, || devices::trust::run(seed, fault, false));
+            assert_eq!(report.violation, None, "seed {seed}, {fault:?}:\n{}", report.trace);
+        }
+    }
+}
+
+#[test]
+fn planted_trust_in_a_disk_is_caught() {
+    for (fault, oracle) in DISK_FAULTS {
+        let mut violations = (0..25).filter_map(|seed| devices::trust::run(seed, fault, true).violation);
+        assert!(
+            violations.any(|violation| violation.starts_with(oracle)),
+            "{fault:?} is not caught as {oracle}"
+        );
+    }
+}
+
 #[test]
 fn slow_saves_keep_a_files_history() {
     for seed in seeds(50) {

@@ -1,9 +1,12 @@
 //! The credentials of a device.
 
 use holdfast_client_engine::error::{Error, Result};
-use holdfast_client_link::{Connection, Fingerprint, Proxy, Route, Transport};
+use holdfast_client_link::{ClientCertificate, Connection, Fingerprint, Proxy, Route, Transport};
 use serde::{Deserialize, Serialize};
-use std::sync::{Mutex, PoisonError};
+use std::{
+    path::PathBuf,
+    sync::{Mutex, PoisonError},
+};
 
 /// Whether this process's last connection went through the web port. It is newer than what the login has stored.
 static NEEDED_WEB: Mutex<Option<bool>> = Mutex::new(None);
@@ -25,6 +28,9 @@ pub struct Account {
     /// The value of `--proxy`, which may hold a password.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     proxy: Option<String>,
+    /// The files of `--client-cert` and `--client-key`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    client_certificate: Option<(PathBuf, PathBuf)>,
     /// The login went through the web port.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     needed_web: bool,
@@ -48,6 +54,7 @@ impl Account {
             fingerprint: shown.to_string(),
             web: None,
             proxy: None,
+            client_certificate: None,
             needed_web: false,
         }
     }
@@ -56,6 +63,15 @@ impl Account {
     pub(crate) fn reached_by(self, route: &Route, transport: Transport) -> Self {
         Self { web: route.web.clone(), needed_web: transport == Transport::Web, ..self }
             .with_proxy(&route.proxy)
+            .with_certificate(route.certificate.clone())
+    }
+
+    pub fn with_certificate(self, certificate: Option<ClientCertificate>) -> Self {
+        Self { client_certificate: certificate.map(|files| (files.certificate, files.key)), ..self }
+    }
+
+    pub fn certificate(&self) -> Option<ClientCertificate> {
+        self.client_certificate.clone().map(|(certificate, key)| ClientCertificate { certificate, key })
     }
 
     pub fn with_proxy(self, proxy: &Proxy) -> Self {
@@ -72,8 +88,13 @@ impl Account {
     /// Connects to the account's server, without signing in.
     pub(crate) async fn connect(&self, by: Option<Transport>) -> Result<Connection> {
         let needed_web = NEEDED_WEB.lock().unwrap_or_else(PoisonError::into_inner).unwrap_or(self.needed_web);
-        let route =
-            Route { address: self.server.clone(), web: self.web.clone(), proxy: self.proxy()?, needed_web };
+        let route = Route {
+            address: self.server.clone(),
+            web: self.web.clone(),
+            proxy: self.proxy()?,
+            certificate: self.certificate(),
+            needed_web,
+        };
         let known = self.fingerprint()?;
         let connection = route.connect(Some(known), by).await?;
         *NEEDED_WEB.lock().unwrap_or_else(PoisonError::into_inner) =

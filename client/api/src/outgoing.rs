@@ -4,6 +4,7 @@ use crate::Api;
 use bytes::Bytes;
 use holdfast_client_engine::{
     chunks,
+    delta::{Base, Encoder, bases, may_be_of_delta, same_offsets},
     error::Result,
     server::{Server, reference},
     staging::{StagedFrom, Staging, segments},
@@ -37,7 +38,8 @@ impl<S: ChunkSource> Outgoing<'_, S> {
     /// The source's, the network's and the server's.
     pub async fn send(self, chunks: &[Chunk], versions: &[NamedVersion]) -> Result<Put> {
         if !StagedFrom::default().has(chunks::size(chunks), versions.is_empty()) {
-            self.send_chunks((0, chunks), versions, 0).await?;
+            let base = self.base(chunks, versions).await?;
+            self.send_chunks((0, chunks), (versions, base.as_slice()), 0).await?;
             return Ok(Put { chunks: chunks.iter().map(reference).collect(), ..Put::default() });
         }
         let mut staging = Staging::new(chunks, self.bytes_before);
@@ -46,23 +48,39 @@ impl<S: ChunkSource> Outgoing<'_, S> {
         }
         let now_ns = || UNIX_EPOCH.elapsed().unwrap_or_default().as_nanos() as i64;
         while let Some(segment) = staging.next(self.api, self.space, now_ns()).await? {
-            self.send_chunks((segment.range.start, segment.chunks), &segment.near(versions), segment.behind)
-                .await?;
+            let chunks = (segment.range.start, segment.chunks);
+            let base = Base::of(versions, self.bytes_before, same_offsets(self.bytes_before, chunks));
+            self.send_chunks(chunks, (&segment.near(versions), base.as_slice()), segment.behind).await?;
             self.api.stage(self.space, segment.chunks, segment.part).await?;
         }
         Ok(Put { segments: segments(chunks), ..Put::default() })
+    }
+
+    /// The first of `versions`, as the base of deltas.
+    async fn base(&self, chunks: &[Chunk], versions: &[NamedVersion]) -> Result<Option<Base>> {
+        let Some(first) = versions.first() else { return Ok(None) };
+        match self.api.manifest(self.space, &first.path, first.of).await {
+            Ok(old) => Ok(Base::of(versions, old.file.bytes, bases((0, &old.chunks), (0, chunks)))),
+            Err(error) if error.code().is_some() => Ok(None),
+            Err(error) => Err(error),
+        }
     }
 
     /// Sends chunks that begin at an offset. The server refuses if it has no room for them and `coming` further bytes.
     async fn send_chunks(
         &self,
         chunks: (u64, &[Chunk]),
-        versions: &[NamedVersion],
+        (versions, bases): (&[NamedVersion], &[Base]),
         coming: u64,
     ) -> Result<()> {
-        match self.send_missing(chunks, versions, coming).await {
+        match self.send_missing(chunks, (versions, bases), coming).await {
             // An upload that broke over TCP continues over QUIC.
-            Err(error) if error.is_broken_link() => self.send_missing(chunks, versions, coming).await,
+            Err(error) if error.is_broken_link() => {
+                self.send_missing(chunks, (versions, bases), coming).await
+            }
+            Err(error) if !bases.is_empty() && may_be_of_delta(&error) => {
+                self.send_missing(chunks, (versions, &[]), coming).await
+            }
             done => done,
         }
     }
@@ -70,7 +88,7 @@ impl<S: ChunkSource> Outgoing<'_, S> {
     async fn send_missing(
         &self,
         (mut offset, chunks): (u64, &[Chunk]),
-        versions: &[NamedVersion],
+        (versions, bases): (&[NamedVersion], &[Base]),
         coming: u64,
     ) -> Result<()> {
         let ids: Vec<_> = chunks.iter().map(|(id, _)| *id).collect();
@@ -86,9 +104,11 @@ impl<S: ChunkSource> Outgoing<'_, S> {
             return Ok(());
         }
         let bytes: u64 = missing.iter().map(|(_, (_, length))| u64::from(*length)).sum();
+        let ids: Vec<ChunkId> = missing.iter().map(|(_, (id, _))| *id).collect();
         let mut sending = self.api.upload(self.space, bytes + coming).await?;
-        for (offset, chunk) in missing {
-            sending.chunk(chunk.0, self.source.read_chunk(offset, chunk).await?).await?;
+        let mut encoder = Encoder::new(self.api, self.space, bases);
+        for (at, (offset, chunk)) in missing.into_iter().enumerate() {
+            encoder.send(&mut *sending, &ids[at..], self.source.read_chunk(offset, chunk).await?).await?;
         }
         sending.finish().await
     }

@@ -8,39 +8,57 @@ use crate::{
     spaces, times,
 };
 use holdfast_client_api::{Api, Secret, fingerprint_of};
-use holdfast_client_daemon::{control, home::Home, mounts};
+use holdfast_client_daemon::{accounts, control, home::Home, mounts};
 use holdfast_client_desktop::{
     browser,
-    login::{self, Endpoint, LoggedIn, Proxy},
+    login::{self, ClientCertificate, Endpoint, GivenNetwork, LoggedIn, Network, Proxy},
     tray,
 };
 use holdfast_client_engine::error::{Result, at, plain};
 use holdfast_client_platform::{autostart, process};
 use holdfast_proto::sync::{Device, failure::Code};
 use serde_json::json;
-use std::io::IsTerminal;
+use std::{io::IsTerminal, path::PathBuf};
 
-/// The value of `--proxy`. It is parsed here because clap would repeat an invalid one, with its password.
-pub fn given_proxy(options: &LoginOptions) -> Result<Option<Proxy>> {
-    options.proxy.as_deref().map(str::parse::<Proxy>).transpose().or_else(plain)
+/// The network options. `--proxy` is parsed here because clap would repeat an invalid one, with its password.
+pub fn given_network(options: &LoginOptions) -> Result<GivenNetwork> {
+    let proxy = options.proxy.as_deref().map(str::parse::<Proxy>).transpose().or_else(plain)?;
+    let absolute = |path: &PathBuf| std::path::absolute(path).map_err(at(path));
+    let certificate = match &options.client_cert {
+        None => None,
+        Some(path) if path.as_os_str() == "none" => Some(None),
+        Some(path) => {
+            let files = ClientCertificate {
+                certificate: absolute(path)?,
+                key: absolute(options.client_key.as_ref().unwrap_or(path))?,
+            };
+            files.pem().or_else(|error| plain(error.to_string()))?;
+            Some(Some(files))
+        }
+    };
+    Ok(GivenNetwork { proxy, certificate })
 }
 
-/// Stores `--proxy` for a computer that is logged in already. A running daemon uses it after a reload.
-pub fn store_proxy(home: &Home, options: &LoginOptions) -> Result<()> {
-    match (given_proxy(options)?, home.account()) {
-        (Some(proxy), Ok(account)) => home.keep(&account.with_proxy(&proxy)),
-        (None, _) | (_, Err(_)) => Ok(()),
-    }
+/// Stores the network options for an account that is logged in already. A running daemon uses them after a reload.
+pub fn store_network(home: &Home, options: &LoginOptions) -> Result<()> {
+    let (Network { proxy, certificate }, Ok(account)) =
+        (given_network(options)?.or_stored(home), home.account())
+    else {
+        return Ok(());
+    };
+    let changed = account.clone().with_proxy(&proxy).with_certificate(certificate);
+    if changed == account { Ok(()) } else { home.keep(&changed) }
 }
 
-pub async fn login(home: &Home, server: &str, options: LoginOptions) -> Result<()> {
+/// Returns the account's state directory. For `beside`, see [`login::log_in`].
+pub async fn login(home: &Home, server: &str, options: LoginOptions, beside: bool) -> Result<Home> {
     let device = options.device.clone().unwrap_or_else(process::host_name);
-    let proxy = login::proxy_setting(home, given_proxy(&options)?.as_ref());
+    let network = given_network(&options)?.or_stored(home);
     let (mut endpoint, user, secret) = match (&options.user, login::is_sync_address(server)) {
         (Some(user), is_sync_address) => {
             let mut endpoint = match is_sync_address {
-                true => Endpoint { address: server.to_owned(), fingerprint: None, web: None, proxy },
-                false => discover(home, server, &options, &proxy).await?,
+                true => Endpoint { address: server.to_owned(), fingerprint: None, web: None, network },
+                false => discover(home, server, &options, &network).await?,
             };
             endpoint.fingerprint = options.fingerprint.clone().or(endpoint.fingerprint);
             let secret = read_secret(home, &mut endpoint, user, &options).await?;
@@ -50,8 +68,9 @@ pub async fn login(home: &Home, server: &str, options: LoginOptions) -> Result<(
             let show = |url: &str| {
                 say!("Open this address in a browser on this computer, and confirm there:\n  {url}")
             };
-            let grant = browser::sign_in(&login::find_web_app(server, &proxy).await?, &device, show).await?;
-            (Endpoint { proxy, ..grant.endpoint }, grant.user, Secret::Code(grant.code))
+            let grant =
+                browser::sign_in(&login::find_web_app(server, &network).await?, &device, show).await?;
+            (Endpoint { network, ..grant.endpoint }, grant.user, Secret::Code(grant.code))
         }
         (None, _) => {
             return plain(
@@ -60,8 +79,8 @@ pub async fn login(home: &Home, server: &str, options: LoginOptions) -> Result<(
         }
     };
     endpoint.fingerprint = options.fingerprint.or(endpoint.fingerprint);
-    let LoggedIn { account, is_paused, earlier, notices } =
-        login::log_in(home, &endpoint, &user, secret, &device).await?;
+    let LoggedIn { home, account, is_paused, earlier, notices } =
+        login::log_in(home, &endpoint, &user, secret, (&device, beside)).await?;
     notices.iter().for_each(|notice| confirm!("{notice}"));
     if is_paused {
         say!(
@@ -72,7 +91,8 @@ pub async fn login(home: &Home, server: &str, options: LoginOptions) -> Result<(
     say!("Logged in as {} on the device {}", account.user, account.name);
     say!("The server's fingerprint is {}", account.fingerprint()?);
     let url = endpoint.web.clone().unwrap_or_else(|| format!("https://{}", endpoint.address));
-    if let (Proxy::Auto, Some(address)) = (&endpoint.proxy, endpoint.proxy.address_for(&url)) {
+    if let (Proxy::Auto, Some(address)) = (&endpoint.network.proxy, endpoint.network.proxy.address_for(&url))
+    {
         confirm!(
             "The proxy {address} is set in this shell, but may not be when hf starts at login. To store it, run \
              \"hf setup SERVER --proxy URL\""
@@ -85,15 +105,15 @@ pub async fn login(home: &Home, server: &str, options: LoginOptions) -> Result<(
             old.device
         );
     }
-    Ok(())
+    Ok(home)
 }
 
 /// Finds the sync port of a web app. An answer over plain HTTP does not replace the fingerprint of an earlier login.
-async fn discover(home: &Home, server: &str, options: &LoginOptions, proxy: &Proxy) -> Result<Endpoint> {
-    let web = login::find_web_app(server, proxy).await?;
-    let mut endpoint = login::discover(&web, proxy).await?;
-    let last = home.last_account().ok().flatten();
-    let same = last.filter(|last| last.server == endpoint.address || last.web.as_ref() == Some(&web));
+async fn discover(home: &Home, server: &str, options: &LoginOptions, network: &Network) -> Result<Endpoint> {
+    let web = login::find_web_app(server, network).await?;
+    let mut endpoint = login::discover(&web, network).await?;
+    let mut known = home.covered().into_iter().filter_map(|home| home.last_account().ok()?);
+    let same = known.find(|last| last.server == endpoint.address || last.web.as_ref() == Some(&web));
     if web.starts_with("http://") && options.fingerprint.is_none() {
         endpoint.fingerprint =
             same.map(|last| last.fingerprint()).transpose()?.map(|known| known.to_string());
@@ -144,11 +164,16 @@ pub async fn logout(home: &Home, offline: bool) -> Result<()> {
         check_logout(api.revoke(&account.device).await)?;
     }
     home.keep(&account.clone().without_secret())?;
-    if autostart::is_enabled(&home.program()?) {
-        autostart::disable().map_err(at("cannot disable autostart"))?;
+    let first = home.first();
+    if accounts::logged_in(&first).is_empty() {
+        if autostart::is_enabled(&first.program()?) {
+            autostart::disable().map_err(at("cannot disable autostart"))?;
+        }
+        tray::quit(&first).await?;
+        control::stop(&first).await?;
     }
-    tray::quit(home).await?;
-    control::stop(home).await?;
+    // The first daemon stays for the other accounts.
+    if home.path() == first.path() { control::reload(home).await } else { control::stop(home).await }?;
     confirm!(
         "Logged out {}. The files stay on this computer; \"hf setup\" starts syncing them again",
         account.user

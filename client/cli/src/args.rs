@@ -42,6 +42,10 @@ pub struct Args {
     /// Directory for credentials and sync state; overrides HF_HOME
     #[arg(long, value_name = "DIRECTORY")]
     pub home: Option<PathBuf>,
+    /// Account to use if this computer has several, as USER, SERVER or USER@SERVER. Defaults to the account of the given local
+    /// path, or to the first one
+    #[arg(long, value_name = "ACCOUNT")]
+    pub account: Option<String>,
     #[command(subcommand)]
     pub command: AnyCommand,
 }
@@ -67,7 +71,7 @@ static VERSION: std::sync::LazyLock<String> = std::sync::LazyLock::new(|| {
 pub enum Command {
     /// Log in, choose a folder, and sync it now and whenever you log in to this computer
     #[command(after_help = examples::SETUP)]
-    Setup(SetupOptions),
+    Setup(Box<SetupOptions>),
     /// Show the account, the daemon, and each synced folder and mount
     #[command(after_help = examples::STATUS)]
     Status {

@@ -4,7 +4,7 @@ use crate::{
     args::{AutostartCommand, DaemonCommand, TrayOptions},
     saying::{confirm, say},
 };
-use holdfast_client_daemon::{control, home::Home};
+use holdfast_client_daemon::{accounts, control, home::Home};
 use holdfast_client_desktop::{setup, tray};
 use holdfast_client_engine::error::{Result, at, plain};
 use holdfast_client_platform::autostart;
@@ -27,7 +27,7 @@ pub fn autostart(home: &Home, command: Option<AutostartCommand>) -> Result<()> {
     match command {
         None => say!("{}", if autostart::is_enabled(&home.program()?) { "enabled" } else { "disabled" }),
         Some(AutostartCommand::Enable) => {
-            home.account()?;
+            accounts::require_login(home)?;
             setup::enable_autostart(home)?;
             confirm!("hf starts when you log in. To start it now, run \"hf daemon start\"");
         }

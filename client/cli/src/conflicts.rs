@@ -6,12 +6,7 @@ use crate::{
     saying::confirm,
 };
 use holdfast_client_api::Api;
-use holdfast_client_daemon::{
-    Order, control,
-    database::{Database, Root},
-    folders,
-    home::Home,
-};
+use holdfast_client_daemon::{Order, control, database::Root, folders, home::Home};
 use holdfast_client_engine::{
     Keep,
     disk::Disk,
@@ -39,9 +34,14 @@ pub async fn run(home: &Home, command: Option<ConflictsCommand>, json: bool) -> 
 }
 
 async fn list(home: &Home, json: bool) -> Result<()> {
-    if Database::open(home)?.roots()?.iter().any(|root| root.paused) {
+    let folders = control::status(home).await?.folders;
+    let paused: Vec<_> = folders.iter().filter(|folder| folder.state == "paused").collect();
+    if !paused.is_empty() && paused.len() == folders.len() {
         return plain("cannot list conflicts while syncing is paused: run \"hf sync resume\" first");
     }
+    paused
+        .iter()
+        .for_each(|folder| confirm!("{} is paused, so its conflicts are not listed", folder.directory));
     let (mut listing, mut has_copies) = (Listing::new(json, ""), false);
     for root in control::demand(home, &Order::Conflicts).await? {
         if root.conflicts.len().max(root.copies.len()) >= LISTED_MAX as usize {

@@ -4,6 +4,7 @@ mod account;
 mod args;
 mod asking;
 mod background;
+mod choice;
 mod conflicts;
 mod download;
 mod files;
@@ -37,17 +38,23 @@ use std::{io::IsTerminal, path::PathBuf, process::ExitCode};
 #[global_allocator]
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
+/// Each synced folder has a thread of its own.
+const THREADS_MAX: usize = 16_384;
+
 fn main() -> ExitCode {
     start_logging();
     let args = Args::from_command_line();
     let home =
         args.home.or_else(|| std::env::var_os("HF_HOME").filter(|home| !home.is_empty()).map(PathBuf::from));
-    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
+    let runtime =
+        tokio::runtime::Builder::new_multi_thread().max_blocking_threads(THREADS_MAX).enable_all().build();
     let done = match (args.command, runtime) {
         (AnyCommand::Tool(command), _) => tools::run(command).map(|()| ExitCode::SUCCESS),
         (AnyCommand::Client(command), Ok(runtime)) => {
             // Boxed, because the main thread's stack is small on Windows.
-            let done = Home::open(home).and_then(|home| runtime.block_on(Box::pin(run(&home, command))));
+            let home =
+                Home::open(home).and_then(|home| choice::home_for(&home, args.account.as_deref(), &command));
+            let done = home.and_then(|home| runtime.block_on(Box::pin(run(&home, command))));
             // Tasks that still run end with the process. In a runtime that is shut down their clocks panic.
             std::mem::forget(runtime);
             done
@@ -100,8 +107,8 @@ async fn run(home: &Home, command: Command) -> Result<ExitCode> {
     let remote = || connect(home, !only_reads);
     match command {
         Command::Status { json } => return status::overview(home, json).await,
-        Command::Setup(options) => setup::run(home, options).await,
-        Command::Login { server, login } => account::login(home, &server, login).await,
+        Command::Setup(options) => setup::run(home, *options).await,
+        Command::Login { server, login } => account::login(home, &server, login, false).await.map(drop),
         Command::Logout { offline } => account::logout(home, offline).await,
         Command::Whoami { json } => account::whoami(home, json).await,
         Command::Passwd => account::change_password(&remote()?.api).await,

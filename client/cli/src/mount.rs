@@ -20,7 +20,8 @@ use holdfast_core::text::in_one_line;
 #[cfg(target_os = "linux")]
 use linux as os;
 use serde_json::{Value, json};
-use std::{fs, time::Duration};
+use std::{fs, path::Path, time::Duration};
+use tokio::time::{Instant, sleep};
 #[cfg(not(target_os = "linux"))]
 use unsupported as os;
 
@@ -29,10 +30,16 @@ const NEEDS_LINUX: &str = "mounts need Linux. On this system, use \"hf sync add\
 /// How long a listing waits for the lock of a stopped mount, which another listing may hold.
 const LISTING_LOCK_TIMEOUT: Duration = Duration::from_millis(500);
 
+/// How often `hf sync wait` asks a mount, and how long the mount gets to retry refused changes.
+const UPLOAD_POLL: Duration = Duration::from_millis(50);
+const RETRY_TIMEOUT: Duration = Duration::from_secs(2);
+
 /// What the process of a mount reports.
 struct Running {
     online: bool,
     paused: bool,
+    /// It only finishes its uploads.
+    is_unmounted: bool,
     cached_bytes: u64,
     pinned_bytes: u64,
     pending_pins: u64,
@@ -122,8 +129,10 @@ fn report(removal: &Removal) {
 
 /// The folder with files that could not be uploaded, while it is not empty.
 pub fn unsent(home: &Home) -> Option<String> {
-    let directory = mounts::unsent_directory(home);
-    fs::read_dir(&directory).ok()?.next().map(|_| directory.display().to_string())
+    let mut directories = home.covered().into_iter().map(|home| mounts::unsent_directory(&home));
+    let found = directories
+        .find(|directory| fs::read_dir(directory).is_ok_and(|mut entries| entries.next().is_some()));
+    found.map(|directory| directory.display().to_string())
 }
 
 pub fn show_unsent(home: &Home) {
@@ -138,8 +147,7 @@ pub fn show_unsent(home: &Home) {
 /// The remembered mounts with their states. It needs no daemon.
 pub async fn rows(home: &Home) -> Result<Vec<Row>> {
     let mut rows = Vec::new();
-    for mount in mounts::list(home)? {
-        let state = mounts::state_directory(home, &mount.directory);
+    for (mount, state) in covered(home)? {
         rows.push(match os::status(&state) {
             Ok(Some(running)) => running_row(&mount, &running),
             Ok(None) => stopped_row(&mount, os::stopped_changes(&state, LISTING_LOCK_TIMEOUT).await),
@@ -149,9 +157,72 @@ pub async fn rows(home: &Home) -> Result<Vec<Row>> {
     Ok(rows)
 }
 
+/// The mounts that a command covers, with their state directories.
+fn covered(home: &Home) -> Result<Vec<(Mount, std::path::PathBuf)>> {
+    let mut all = Vec::new();
+    for home in home.covered() {
+        let state = |mount: &Mount| mounts::state_directory(&home, &mount.directory);
+        all.extend(mounts::list(&home)?.into_iter().map(|mount| (mount.clone(), state(&mount))));
+    }
+    Ok(all)
+}
+
+/// Waits until every mount has uploaded its changes. Returns whether there is any mount.
+pub async fn wait_for_uploads(home: &Home, until: Instant) -> Result<bool> {
+    let mounts = covered(home)?;
+    for (mount, state) in &mounts {
+        if let Some((changes, why)) = unsent_after_waiting(state, until).await? {
+            let (shown, changes) = (mount.directory.display(), count(changes, "change"));
+            return plain(format!("{shown} has {changes} not uploaded: {why}"));
+        }
+    }
+    Ok(!mounts.is_empty())
+}
+
+/// The changes that a mount does not upload, and why.
+async fn unsent_after_waiting(state: &Path, until: Instant) -> Result<Option<(u64, &'static str)>> {
+    let (started, mut is_hurried) = (Instant::now(), false);
+    loop {
+        let (changes, why) = match os::status(state)? {
+            None => match os::stopped_changes(state, LISTING_LOCK_TIMEOUT).await? {
+                Some(changes) => (changes, Some("the mount is stopped. Start it with \"hf mount\"")),
+                // It is starting or ending.
+                None => (1, None),
+            },
+            Some(running) if running.paused => {
+                (running.pending_changes, Some("syncing is paused: run \"hf sync resume\""))
+            }
+            Some(running) => {
+                if running.pending_changes > 0 && !std::mem::replace(&mut is_hurried, true) {
+                    os::upload_now(state)?;
+                }
+                let is_stuck =
+                    running.refused_changes >= running.pending_changes && started.elapsed() > RETRY_TIMEOUT;
+                (
+                    running.pending_changes,
+                    is_stuck.then_some("the server refused the upload: see \"hf status\""),
+                )
+            }
+        };
+        let why = why.or((Instant::now() > until)
+            .then_some("the time is up. Wait longer with --timeout, or see \"hf status\""));
+        if changes == 0 || why.is_some() {
+            return Ok(why.filter(|_| changes > 0).map(|why| (changes, why)));
+        }
+        sleep(UPLOAD_POLL).await;
+    }
+}
+
 fn running_row(mount: &Mount, running: &Running) -> Row {
-    let state = if running.online { "online" } else { "offline" };
+    let state = match (running.is_unmounted, running.online) {
+        (true, _) => "stopped",
+        (false, true) => "online",
+        (false, false) => "offline",
+    };
     let mut text = heading(mount, state);
+    if running.is_unmounted {
+        text += ", finishing its uploads";
+    }
     if running.paused {
         text += ", paused until \"hf sync resume\"";
     }
@@ -177,7 +248,9 @@ fn running_row(mount: &Mount, running: &Running) -> Row {
         lines,
         json: to_json(mount, state, Some(running), Some(running.pending_changes), running.problem.as_deref()),
         // Offline with a problem means that the server answers but rejects the device.
-        needs_attention: running.refused_changes > 0 || !running.online && running.problem.is_some(),
+        needs_attention: running.is_unmounted
+            || running.refused_changes > 0
+            || !running.online && running.problem.is_some(),
     }
 }
 

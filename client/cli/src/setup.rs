@@ -9,6 +9,7 @@ use crate::{
 };
 use holdfast_client_api::Api;
 use holdfast_client_daemon::{
+    accounts,
     database::Database,
     folders::{self, NewFolder, without_pin},
     home::Home,
@@ -24,18 +25,19 @@ use std::io::IsTerminal;
 
 pub async fn run(home: &Home, options: SetupOptions) -> Result<()> {
     let (autostart, tray) = (!options.no_autostart, !options.no_tray);
-    account::store_proxy(home, &options.login)?;
     let Some(server) = &options.server else {
-        let proxy = account::given_proxy(&options.login)?;
+        account::store_network(home, &options.login)?;
+        let network = account::given_network(&options.login)?;
         let device = options.login.device.unwrap_or_else(process::host_name);
         let show = |url: &str| say!("Continue in a browser on this computer:\n  {url}");
-        page::run(home, page::Options { device, autostart, tray, proxy }, show).await?;
+        page::run(home, page::Options { device, autostart, tray, network }, show).await?;
         confirm!("This computer is set up. Check the progress with \"hf status\"");
         return Ok(());
     };
-    if !is_logged_in(home, server, options.login.user.as_deref()).await {
-        account::login(home, server, options.login.clone()).await?;
-    }
+    let home = &match working_login(home, server, &options).await? {
+        Some(home) => home,
+        None => account::login(home, server, options.login.clone(), true).await?,
+    };
     let has_folders = !Database::open(home)?.roots()?.is_empty();
     if !has_folders || options.space.is_some() || options.folder.is_some() {
         add_folder(home, &options).await?;
@@ -45,17 +47,26 @@ pub async fn run(home: &Home, options: SetupOptions) -> Result<()> {
         let paused = if root.paused { " (paused: run \"hf sync resume\")" } else { "" };
         confirm!("Syncing {} with {}{paused}", root.directory.display(), without_pin(&root.synced.space));
     }
+    if home.all().len() > 1 {
+        let name = accounts::name(&home.account()?);
+        confirm!("This computer has several accounts. Choose this one with \"hf --account {name} COMMAND\"");
+    }
     let again = if autostart { ", and starts again when you log in" } else { "" };
     confirm!("hf runs in the background{again}. Check the progress with \"hf status\"");
     Ok(())
 }
 
-/// Whether the computer has a working login for this server and user, so that repeating the set-up adds no device.
-async fn is_logged_in(home: &Home, server: &str, user: Option<&str>) -> bool {
-    let Ok(account) = home.account() else { return false };
-    let is_same =
-        account.server == server || account.web.as_deref().is_some_and(|web| login::is_page_of(web, server));
-    is_same && user.is_none_or(|user| user == account.user) && Api::new(account).spaces().await.is_ok()
+/// The account with a working login for this server and user, so that repeating the set-up adds no device.
+async fn working_login(home: &Home, server: &str, options: &SetupOptions) -> Result<Option<Home>> {
+    for (home, account) in accounts::logged_in(home) {
+        let is_same = account.server == server
+            || account.web.as_deref().is_some_and(|web| login::is_page_of(web, server));
+        if is_same && options.login.user.as_ref().is_none_or(|user| *user == account.user) {
+            account::store_network(&home, &options.login)?;
+            return Ok(Api::new(home.account()?).spaces().await.is_ok().then_some(home));
+        }
+    }
+    Ok(None)
 }
 
 async fn add_folder(home: &Home, options: &SetupOptions) -> Result<()> {

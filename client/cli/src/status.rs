@@ -7,11 +7,10 @@ use crate::{
     times,
 };
 use holdfast_client_daemon::{
-    Order, Shown,
+    Order, Shown, accounts,
     activity::Log,
     control::{self, Status},
     home::{Home, NOT_LOGGED_IN},
-    order,
 };
 use holdfast_client_engine::error::Result;
 use holdfast_client_platform::{autostart, paths};
@@ -29,37 +28,39 @@ const NO_FOLDERS: &str = "No folder is synced. Add one with \"hf sync add SPACE 
 
 /// The account, the daemon, and all folders and mounts.
 pub async fn overview(home: &Home, json: bool) -> Result<ExitCode> {
-    let account = home.last_account()?.filter(|account| account.has_secret());
+    // A damaged account is an error, and not a logout.
+    home.last_account()?;
+    let accounts: Vec<_> = accounts::logged_in(home).into_iter().map(|(_, account)| account).collect();
     let Status { is_running, mut folders } = control::status(home).await?;
-    let conflicts = tokio::time::timeout(CONFLICTS_TIMEOUT, order(home, &Order::Conflicts)).await;
-    for found in conflicts.into_iter().flatten().flatten().flatten() {
+    let conflicts = tokio::time::timeout(CONFLICTS_TIMEOUT, control::demand(home, &Order::Conflicts)).await;
+    for found in conflicts.into_iter().flatten().flatten() {
         if let Some(folder) = folders.iter_mut().find(|folder| folder.directory == found.directory) {
             (folder.conflicts, folder.copies) = (found.conflicts, found.copies);
         }
     }
-    let at_login = autostart::is_enabled(&home.program()?);
+    let at_login = autostart::is_enabled(&home.first().program()?);
     let is_working = |folder: &Shown| ["synced", "syncing"].contains(&folder.state.as_str()) && !folder.asks;
     let mounts = mount::rows(home).await?;
     let is_set_up = !folders.is_empty() || !mounts.is_empty();
-    let is_ok = account.is_some()
+    let is_ok = !accounts.is_empty()
         && is_set_up
         && folders.iter().all(is_working)
         && !mounts.iter().any(|row| row.needs_attention);
     if json {
         let mounts: Vec<_> = mounts.into_iter().map(|row| row.json).collect();
-        let account = account
+        let accounts = accounts
+            .iter()
             .map(|account| json!({ "user": account.user, "device": account.name, "server": account.server }));
+        let accounts: Vec<_> = accounts.collect();
         say!(
             "{:#}",
-            json!({ "ok": is_ok, "account": account, "daemon": is_running, "autostart": at_login, "folders": folders, "mounts": mounts, "unsent": mount::unsent(home) })
+            json!({ "ok": is_ok, "account": accounts.first(), "accounts": accounts, "daemon": is_running, "autostart": at_login, "folders": folders, "mounts": mounts, "unsent": mount::unsent(home) })
         );
-    } else if let Some(account) = account {
-        say!(
-            "Logged in as {} at {}, on the device {}",
-            account.user,
-            account.web.unwrap_or(account.server),
-            account.name
-        );
+    } else if !accounts.is_empty() {
+        for account in accounts {
+            let server = account.web.unwrap_or(account.server);
+            say!("Logged in as {} at {server}, on the device {}", account.user, account.name);
+        }
         let daemon = if is_running {
             "The daemon is running"
         } else {
@@ -107,7 +108,13 @@ fn show_folder(folder: &Shown) {
     let line = |text: String| say!("{}", in_one_line(&text));
     let reason = folder.reason.as_ref().map(|reason| format!(": {reason}")).unwrap_or_default();
     let state = if folder.asks && folder.state == "stopped" { "waiting" } else { &folder.state };
-    line(format!("{} -> {} {state}{}{reason}", folder.directory, folder.space, progress::to_go(folder)));
+    let account = folder.account.as_ref().map(|account| format!(" ({account})")).unwrap_or_default();
+    line(format!(
+        "{} -> {}{account} {state}{}{reason}",
+        folder.directory,
+        folder.space,
+        progress::to_go(folder)
+    ));
     folder.unselected.iter().for_each(|path| line(format!("    {path}/: not selected")));
     folder.problems.iter().chain(&folder.notes).for_each(|(path, why)| line(format!("    {path}: {why}")));
     if let conflicts @ 1.. = (folder.copies.len() + folder.conflicts.len()) as u64 {
@@ -118,7 +125,14 @@ fn show_folder(folder: &Shown) {
 /// The last entries of the activity log, oldest first.
 pub fn log(home: &Home, count: usize, json: bool) -> Result<()> {
     let mut listing = Listing::new(json, format!("{:<19}  {:<17}  PATH", "TIME", "ACTION"));
-    for entry in Log::open(home)?.newest(count)?.into_iter().rev() {
+    let mut entries = Vec::new();
+    for home in home.covered() {
+        entries.extend(Log::open(&home)?.newest(count)?.into_iter().rev());
+    }
+    if home.covered().len() > 1 {
+        entries.sort_by_key(|entry| entry.time_ms);
+    }
+    for entry in entries.split_off(entries.len().saturating_sub(count)) {
         let path = paths::below(Path::new(&entry.directory), &entry.path);
         let detail = if entry.detail.is_empty() { String::new() } else { format!(": {}", entry.detail) };
         let time = times::show(entry.time_ms.cast_unsigned());

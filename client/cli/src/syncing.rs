@@ -18,7 +18,7 @@ use holdfast_client_daemon::{
     database::Database,
     folders::{self, NewFolder},
     home::Home,
-    mounts, order,
+    mounts,
 };
 use holdfast_client_engine::{
     error::{Result, plain},
@@ -63,12 +63,19 @@ pub async fn run(home: &Home, command: SyncCommand) -> Result<()> {
             confirm!("{} is synced on this computer", folder.display());
         }
         SyncCommand::Limit { up, down } => limit(home, up, down).await?,
-        SyncCommand::Pause => {
+        SyncCommand::Pause { directory: Some(directory) } => {
+            let shown = folders::pause(home, &directory, true).await?.0.directory;
+            confirm!("{} is paused until \"hf sync resume\"", shown.display());
+        }
+        SyncCommand::Pause { directory: None } => {
             control::pause(home, true).await?;
             confirm!("Syncing is paused until \"hf sync resume\"");
         }
-        SyncCommand::Resume => {
-            let is_running = control::pause(home, false).await?;
+        SyncCommand::Resume { directory } => {
+            let is_running = match directory {
+                Some(directory) => folders::pause(home, &directory, false).await?.1,
+                None => control::pause(home, false).await?,
+            };
             // Mounts need no daemon.
             let has_folders = !Database::open(home)?.roots()?.is_empty();
             confirm!(
@@ -140,13 +147,13 @@ async fn select(home: &Home, folder: &Path, selected: bool) -> Result<()> {
 }
 
 async fn limit(home: &Home, up: Option<Rate>, down: Option<Rate>) -> Result<()> {
-    let database = Database::open(home)?;
-    up.map_or(Ok(()), |rate| database.limit("up", rate))?;
-    down.map_or(Ok(()), |rate| database.limit("down", rate))?;
-    if up.is_some() || down.is_some() {
+    for home in home.covered().iter().filter(|_| up.is_some() || down.is_some()) {
+        let database = Database::open(home)?;
+        up.map_or(Ok(()), |rate| database.limit("up", rate))?;
+        down.map_or(Ok(()), |rate| database.limit("down", rate))?;
         control::reload(home).await?;
     }
-    let Rates { up, down } = database.limits()?;
+    let Rates { up, down } = Database::open(home)?.limits()?;
     say!("up {up}, down {down}");
     Ok(())
 }
@@ -165,6 +172,21 @@ fn ignored(home: &Home, directory: &Path, json: bool) -> Result<()> {
 /// Waits until everything is synced that is there now.
 async fn wait(home: &Home, patience: Duration) -> Result<()> {
     let until = Instant::now() + patience;
+    let has_mounts = crate::mount::wait_for_uploads(home, until).await?;
+    // Mounts need no daemon.
+    if !has_mounts || !control::status(home).await?.folders.is_empty() {
+        let has_folders = wait_for_folders(home, until).await?;
+        if !has_folders && !has_mounts {
+            confirm!("No folder is synced");
+            return Ok(());
+        }
+    }
+    confirm!("Everything is synced");
+    Ok(())
+}
+
+/// Returns whether any folder is synced.
+async fn wait_for_folders(home: &Home, until: Instant) -> Result<bool> {
     let asked = control::demand(home, &Order::Look).await?;
     let wanted = |shown: &Shown| {
         let before = asked.iter().find(|root| root.directory == shown.directory);
@@ -172,9 +194,7 @@ async fn wait(home: &Home, patience: Duration) -> Result<()> {
     };
     let (waiting, mut has_said_why) = (progress::Waiting::new(), false);
     loop {
-        let Some(now) = order(home, &Order::Status).await? else {
-            return plain("the daemon has stopped: start it with \"hf daemon start\"");
-        };
+        let now = control::demand(home, &Order::Status).await?;
         waiting.show(&now);
         let answered = |shown: &&Shown| shown.answered >= wanted(shown);
         let is_final = |shown: &Shown| ["synced", "problems", "stopped"].contains(&shown.state.as_str());
@@ -187,11 +207,7 @@ async fn wait(home: &Home, patience: Duration) -> Result<()> {
                 }
                 None => {
                     waiting.finish();
-                    confirm!(
-                        "{}",
-                        if now.is_empty() { "No folder is synced" } else { "Everything is synced" }
-                    );
-                    Ok(())
+                    Ok(!now.is_empty())
                 }
             };
         }

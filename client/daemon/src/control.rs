@@ -1,6 +1,6 @@
 //! Starts, stops and queries the daemon from another process.
 
-use crate::{Order, Shown, database::Database, home::Home, mounts, order};
+use crate::{Order, Shown, accounts, database::Database, home::Home, mounts, order};
 use holdfast_client_engine::error::{Result, at, plain};
 use holdfast_client_platform::{autostart, process};
 use std::{
@@ -12,6 +12,9 @@ use std::{
 use tokio::time::{Instant, sleep};
 
 pub const NO_DAEMON: &str = "the daemon is not running: start it with \"hf daemon start\"";
+
+pub(crate) const SEVERAL_ASK: &str =
+    "several folders are waiting for confirmation: name one, as in \"hf sync confirm FOLDER\"";
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 const POLL: Duration = Duration::from_millis(50);
@@ -51,7 +54,7 @@ pub fn spawn(home: &Home, command: &str, options: &[&str]) -> Result<Child> {
 /// # Errors
 /// If the user is not logged in, or the daemon does not start.
 pub async fn start(home: &Home) -> Result<bool> {
-    home.account()?;
+    accounts::require_login(home)?;
     if order(home, &Order::Status).await?.is_some() {
         return Ok(false);
     }
@@ -105,12 +108,29 @@ pub async fn reload(home: &Home) -> Result<bool> {
     Ok(order(home, &Order::Reload).await?.is_some())
 }
 
-/// Sends an order that only a daemon can carry out.
+/// Sends an order that only a daemon can carry out, to each covered account that it concerns.
 ///
 /// # Errors
 /// If none runs, or it refuses.
 pub async fn demand(home: &Home, wanted: &Order) -> Result<Vec<Shown>> {
-    order(home, wanted).await?.map_or_else(|| home.account().and_then(|_| plain(NO_DAEMON)), Ok)
+    accounts::require_login(home)?;
+    let mut homes: Vec<Home> = accounts::logged_in(home).into_iter().map(|(home, _)| home).collect();
+    if let Order::Confirm { directory, .. } = wanted {
+        let asks = |folder: &Shown| {
+            folder.asks && directory.as_ref().is_none_or(|wanted| *wanted == Path::new(&folder.directory))
+        };
+        let asking: Vec<Shown> = status(home).await?.folders.into_iter().filter(asks).collect();
+        if asking.len() > 1 {
+            return plain(SEVERAL_ASK);
+        }
+        let owner = asking.first().and_then(|folder| accounts::of_path(home, Path::new(&folder.directory)));
+        homes = owner.into_iter().chain(homes).take(1).collect();
+    }
+    let mut shown = Vec::new();
+    for home in homes {
+        shown.extend(order(&home, wanted).await?.map_or_else(|| plain(NO_DAEMON), Ok)?);
+    }
+    Ok(shown)
 }
 
 /// Pauses or resumes all folders and mounts. Returns whether a daemon runs.
@@ -118,9 +138,13 @@ pub async fn demand(home: &Home, wanted: &Order) -> Result<Vec<Shown>> {
 /// # Errors
 /// If the setting cannot be stored.
 pub async fn pause(home: &Home, paused: bool) -> Result<bool> {
-    Database::open(home)?.pause(paused)?;
-    mounts::pause(home, paused)?;
-    reload(home).await
+    let mut is_running = false;
+    for home in home.covered() {
+        Database::open(&home)?.pause(paused)?;
+        mounts::pause(&home, paused)?;
+        is_running |= reload(&home).await?;
+    }
+    Ok(is_running)
 }
 
 /// The state of all synced folders.
@@ -132,7 +156,8 @@ pub struct Status {
 /// # Errors
 /// If the daemon does not answer, or the database cannot be read.
 pub async fn status(home: &Home) -> Result<Status> {
-    let shown = order(home, &Order::Status).await?;
+    let (mut status, logged_in) =
+        (Status { is_running: false, folders: Vec::new() }, accounts::logged_in(home));
     let stopped = |root: crate::database::Root| Shown {
         space: root.synced.space,
         directory: root.directory.display().to_string(),
@@ -140,15 +165,23 @@ pub async fn status(home: &Home) -> Result<Status> {
         reason: Some(NO_DAEMON.to_owned()),
         ..Shown::default()
     };
-    let mut status = match shown {
-        Some(folders) => Status { is_running: true, folders },
-        None => Status {
-            is_running: false,
-            folders: Database::open(home)?.roots()?.into_iter().map(stopped).collect(),
-        },
-    };
-    for folder in &mut status.folders {
-        folder.space.truncate(crate::folders::without_pin(&folder.space).len());
+    let name = |account| (home.all().len() > 1).then(|| accounts::name(account));
+    let mut homes: Vec<_> = logged_in.iter().map(|(home, account)| (home, name(account))).collect();
+    if homes.is_empty() {
+        homes.push((home, None));
+    }
+    for (home, account) in homes {
+        let shown = order(home, &Order::Status).await?;
+        status.is_running |= shown.is_some();
+        let folders = match shown {
+            Some(folders) => folders,
+            None => Database::open(home)?.roots()?.into_iter().map(stopped).collect(),
+        };
+        status.folders.extend(folders.into_iter().map(|folder| Shown {
+            space: crate::folders::without_pin(&folder.space).to_owned(),
+            account: account.clone(),
+            ..folder
+        }));
     }
     Ok(status)
 }

@@ -5,6 +5,7 @@ use crate::{
     database::{Database, Root},
     hold,
     home::Home,
+    ownership,
 };
 use holdfast_client_api::Api;
 use holdfast_client_engine::{
@@ -120,6 +121,7 @@ pub async fn add(home: &Home, api: &Api, new: &NewFolder) -> Result<PathBuf> {
     let directory = resolve(&new.directory)?;
     let database = Database::open(home)?;
     database.refuse_known(&directory, "")?;
+    ownership::refuse_foreign(home, &directory)?;
     fs::create_dir_all(&directory).map_err(at(&directory))?;
     refuse_state_inside(home, &directory)?;
     let without: Vec<&str> = new.without.iter().map(|folder| folder.trim_matches('/')).collect();
@@ -144,6 +146,7 @@ pub async fn add(home: &Home, api: &Api, new: &NewFolder) -> Result<PathBuf> {
         database.remove(&directory)?;
         return Err(error);
     }
+    ownership::claim(home, &directory);
     Ok(directory)
 }
 
@@ -193,6 +196,16 @@ async fn lasting_name(api: &Api, space: &str) -> Result<String> {
     })
 }
 
+/// Pauses or resumes one folder. Returns it, and whether a daemon runs.
+///
+/// # Errors
+/// If the folder is not synced.
+pub async fn pause(home: &Home, path: &Path, paused: bool) -> Result<(Root, bool)> {
+    let root = root_at(home, path)?;
+    Database::open(home)?.pause_one(&root, paused)?;
+    Ok((root, reload(home).await?))
+}
+
 /// Stops syncing a folder, and keeps its files.
 ///
 /// # Errors
@@ -228,6 +241,7 @@ pub async fn remove(home: &Home, path: &Path) -> Result<Root> {
 pub async fn relocate(home: &Home, from: &Path, to: &Path) -> Result<PathBuf> {
     let (root, to) = (root_at(home, from)?, resolve(to)?);
     Database::open(home)?.refuse_known(&to, &root.synced.mark)?;
+    ownership::refuse_foreign(home, &to)?;
     refuse_state_inside(home, &to)?;
     let is_marked = |path: &Path| open_disk(path).is_ok_and(|disk| disk.is_marked(&root.synced.mark));
     let (is_moved, source) = (is_marked(&to), root.real_directory());
@@ -258,6 +272,9 @@ pub async fn relocate(home: &Home, from: &Path, to: &Path) -> Result<PathBuf> {
         Err(error) => Err(error),
     };
     let recorded = moved.and_then(|()| Database::open(home)?.set_directory(&root, &to));
+    if recorded.is_ok() {
+        ownership::claim(home, &to);
+    }
     Database::open(home)?.pause_one(&root, root.paused)?;
     let reloaded = reload(home).await;
     recorded.and(reloaded).map(|_| to)

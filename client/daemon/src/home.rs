@@ -11,9 +11,14 @@ use std::{
 };
 
 const ACCOUNT: &str = "account.json";
+const ACCOUNTS: &str = "accounts";
 
 #[derive(Debug, Clone)]
-pub struct Home(PathBuf);
+pub struct Home {
+    path: PathBuf,
+    /// Commands cover only this account, and not the further ones.
+    is_alone: bool,
+}
 
 impl Home {
     /// Opens or creates the `chosen` directory, or the platform's default.
@@ -26,16 +31,63 @@ impl Home {
         };
         let directory = std::path::absolute(&directory).map_err(at(&directory))?;
         private::create_private_directory(&directory).map_err(at(&directory))?;
-        Ok(Self(directory))
+        let home = Self { path: directory, is_alone: false };
+        Ok(Self { is_alone: home.first().path != home.path, ..home })
+    }
+
+    /// The state directory of the first account, which covers all accounts.
+    pub fn first(&self) -> Self {
+        let above = self.path.parent().filter(|above| above.ends_with(ACCOUNTS)).and_then(Path::parent);
+        let first = above.filter(|first| first.join(ACCOUNT).exists()).unwrap_or(&self.path);
+        Self { path: first.to_owned(), is_alone: false }
+    }
+
+    /// The state directories of all accounts on this computer, in the order in which they were added.
+    pub fn all(&self) -> Vec<Self> {
+        let first = self.first();
+        let entries = fs::read_dir(first.path.join(ACCOUNTS)).into_iter().flatten().flatten();
+        let mut numbers: Vec<u32> =
+            entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect();
+        numbers.sort_unstable();
+        let further = numbers.iter().map(|number| first.path.join(ACCOUNTS).join(number.to_string()));
+        [first.path.clone()].into_iter().chain(further).map(|path| Self { path, is_alone: true }).collect()
+    }
+
+    /// Those that a command covers.
+    pub fn covered(&self) -> Vec<Self> {
+        if self.is_alone { vec![self.clone()] } else { self.all() }
+    }
+
+    /// The same directory, for commands that cover only its account.
+    #[must_use]
+    pub fn alone(&self) -> Self {
+        Self { is_alone: true, ..self.clone() }
+    }
+
+    pub fn is_alone(&self) -> bool {
+        self.is_alone
+    }
+
+    /// Creates the state directory for a further account.
+    pub(crate) fn add_account(&self) -> Result<Self> {
+        let accounts = self.first().path.join(ACCOUNTS);
+        let free = (2u32..u32::MAX)
+            .map(|number| accounts.join(number.to_string()))
+            .find(|path| !path.join(ACCOUNT).exists());
+        let home = Self::open(free)?;
+        [&accounts, &self.first().path]
+            .into_iter()
+            .try_for_each(|path| private::sync_directory(path).map_err(at(path)))?;
+        Ok(home)
     }
 
     pub fn path(&self) -> &Path {
-        &self.0
+        &self.path
     }
 
     /// Whether this is in a directory, with the device's key.
     pub fn is_in(&self, directory: &Path) -> bool {
-        paths::canonical(&self.0).is_ok_and(|home| home.starts_with(directory))
+        paths::canonical(&self.path).is_ok_and(|home| home.starts_with(directory))
     }
 
     /// This program with this state directory, for starting it again.
@@ -46,12 +98,12 @@ impl Home {
         let executable = std::env::current_exe().map_err(at("the path of hf"))?;
         // After an upgrade, Linux marks the path of the running program.
         let current = paths::to_bytes(&executable).strip_suffix(b" (deleted)").map(paths::from_bytes);
-        let state = Some(self.0.clone()).filter(|state| paths::default_state().as_ref() != Some(state));
+        let state = Some(self.path.clone()).filter(|state| paths::default_state().as_ref() != Some(state));
         Ok(Program { executable: current.map_or(executable, PathBuf::from), state })
     }
 
     pub fn database(&self) -> PathBuf {
-        self.0.join("sync.db")
+        self.path.join("sync.db")
     }
 
     /// The directory with one database for each synced folder.
@@ -59,7 +111,7 @@ impl Home {
     /// # Errors
     /// If it cannot be created.
     pub fn trees(&self) -> Result<PathBuf> {
-        let directory = self.0.join("trees");
+        let directory = self.path.join("trees");
         private::create_private_directory(&directory).map_err(at(&directory))?;
         Ok(directory)
     }
@@ -69,7 +121,7 @@ impl Home {
     /// # Errors
     /// If the lock file cannot be opened.
     pub fn lock(&self, role: &str) -> Result<Option<fs::File>> {
-        let path = self.0.join(format!("{role}.lock"));
+        let path = self.path.join(format!("{role}.lock"));
         let file =
             fs::File::options().create(true).truncate(false).write(true).open(&path).map_err(at(&path))?;
         match file.try_lock() {
@@ -93,7 +145,7 @@ impl Home {
     /// # Errors
     /// If its file is damaged.
     pub fn last_account(&self) -> Result<Option<Account>> {
-        let path = self.0.join(ACCOUNT);
+        let path = self.path.join(ACCOUNT);
         match fs::read_to_string(&path) {
             Err(error) if error.kind() == NotFound => Ok(None),
             text => serde_json::from_str(&text.map_err(at(&path))?).map_err(|_| {
@@ -107,7 +159,7 @@ impl Home {
     /// # Errors
     /// If it cannot be written.
     pub fn keep(&self, account: &Account) -> Result<()> {
-        write_json(&self.0.join(ACCOUNT), account)
+        write_json(&self.path.join(ACCOUNT), account)
     }
 }
 

@@ -5,11 +5,17 @@ use holdfast_client_engine::{
     error::Result,
     system::Names,
 };
-use std::sync::{
-    Arc, Mutex, PoisonError,
-    atomic::{AtomicU64, Ordering},
+use std::{
+    collections::BTreeSet,
+    sync::{
+        Arc, Mutex, PoisonError,
+        atomic::{AtomicU64, Ordering},
+    },
 };
 use tokio::sync::{Notify, mpsc, oneshot, watch};
+
+/// Written files that are remembered between two passes. More are a bulk copy, whose files are new.
+const WRITTEN_MAX: usize = 100_000;
 
 /// What an engine is asked between two passes, and whom it tells what came of it.
 pub struct Task {
@@ -62,6 +68,8 @@ impl Work {
 /// What a directory's worker is told.
 pub struct Hub {
     dirty: Mutex<Dirty>,
+    /// See [`Engine::written`].
+    written: Mutex<BTreeSet<Names>>,
     pub asked: AtomicU64,
     /// Something happened.
     pub wake: Notify,
@@ -77,7 +85,15 @@ impl Hub {
     pub fn new() -> (Arc<Self>, Tasks) {
         let (tasks, waiting) = mpsc::unbounded_channel();
         let (wake, hears, called) = (Notify::new(), Notify::new(), watch::Sender::default());
-        let hub = Self { dirty: Mutex::default(), asked: AtomicU64::default(), wake, hears, called, tasks };
+        let hub = Self {
+            dirty: Mutex::default(),
+            written: Mutex::default(),
+            asked: AtomicU64::default(),
+            wake,
+            hears,
+            called,
+            tasks,
+        };
         (Arc::new(hub), waiting)
     }
 
@@ -98,6 +114,17 @@ impl Hub {
 
     pub fn touch(&self, names: Names) {
         self.soil(|dirty| dirty.add(names));
+    }
+
+    pub fn note_written(&self, names: Names) {
+        let mut written = self.written.lock().unwrap_or_else(PoisonError::into_inner);
+        if written.len() < WRITTEN_MAX {
+            written.insert(names);
+        }
+    }
+
+    pub fn take_written(&self) -> BTreeSet<Names> {
+        std::mem::take(&mut self.written.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
     /// Has more be looked at.

@@ -8,14 +8,7 @@ use holdfast_client_engine::{
 };
 use holdfast_client_platform::{Folder, ipc::Listener, process, sqlite};
 use std::{
-    collections::HashMap,
-    fs::{File, TryLockError},
-    io::Write,
-    ops::ControlFlow,
-    path::{Path, PathBuf},
-    pin::pin,
-    sync::Arc,
-    time::Duration,
+    collections::HashMap, io::Write, ops::ControlFlow, path::PathBuf, pin::pin, sync::Arc, time::Duration,
 };
 use tokio::{
     runtime::Handle,
@@ -24,6 +17,7 @@ use tokio::{
     time::{interval, sleep, timeout},
 };
 
+pub mod accounts;
 pub mod activity;
 pub mod control;
 pub mod database;
@@ -34,6 +28,7 @@ mod incoming;
 pub mod mounts;
 mod moved;
 mod orders;
+mod ownership;
 mod paused;
 mod work;
 
@@ -41,6 +36,7 @@ use database::{Database, Root};
 use home::Home;
 use hub::Hub;
 pub use orders::{Order, Shown, order};
+pub use ownership::hold;
 use work::{PAUSE_MAX, work};
 
 /// How often the daemon checks whether a synced folder was moved.
@@ -79,15 +75,17 @@ pub async fn run(home: &Home) -> Result<()> {
             "another daemon is already running: see \"hf status\", or stop it with \"hf daemon stop\"",
         );
     };
-    let account = home.account()?;
-    let (api, database) =
-        (Api::lasting(account.clone(), Box::new(Database::open(home)?)), Database::open(home)?);
+    accounts::require_login(home)?;
+    // Each folder takes several descriptors.
+    process::raise_file_limit();
+    let database = Database::open(home)?;
     database.keep_temporary_files_at_home()?;
-    let mut daemon = Daemon { home: home.clone(), account, api, database, workers: HashMap::new() };
+    let mut daemon = Daemon { home: home.clone(), login: None, database, workers: HashMap::new() };
     let mut stop = pin!(process::stop_signal().map_err(at("cannot handle signals"))?);
     let mut listener = Listener::bind(home.path()).map_err(at(home.path()))?;
     let _none_ends = daemon.reload()?;
     mounts::restore(home);
+    accounts::start_daemons(home).await;
     // Nobody may listen.
     let _unheard = writeln!(std::io::stdout(), "ready");
     let (mut ticks, mut move_checks) = (interval(PAUSE_MAX), interval(MOVE_CHECK));
@@ -95,6 +93,7 @@ pub async fn run(home: &Home) -> Result<()> {
     loop {
         tokio::select! {
             _ = ticks.tick() => {
+                accounts::start_daemons(home).await;
                 // Whoever panicked is begun anew.
                 if daemon.workers.values().any(|worker| worker.task.is_finished())
                     && let Err(error) = daemon.reload()
@@ -125,6 +124,7 @@ pub async fn run(home: &Home) -> Result<()> {
             put_down(&root, &worker.turn).await;
         }
     }
+    accounts::stop_daemons(home).await;
     drop(listener);
     drop(lock);
     Ok(())
@@ -133,8 +133,8 @@ pub async fn run(home: &Home) -> Result<()> {
 /// All that a daemon works with.
 struct Daemon {
     home: Home,
-    account: Account,
-    api: Api,
+    /// `None` if only further accounts are logged in.
+    login: Option<(Account, Api)>,
     database: Database,
     workers: HashMap<PathBuf, Worker>,
 }
@@ -143,13 +143,17 @@ impl Daemon {
     /// Starts what is new, and stops what is gone or paused; all of it, where somebody has logged in again. Who waits for
     /// what it returns knows that nothing touches the directories any more that are not to be synced.
     fn reload(&mut self) -> Result<impl Future<Output = ()> + use<>> {
-        let (account, roots) = (self.home.account()?, self.database.roots()?);
-        let is_same = account == self.account;
+        let account = self.home.last_account()?.filter(Account::has_secret);
+        let is_same = account.as_ref() == self.login.as_ref().map(|(known, _)| known);
         if !is_same {
-            (self.api, self.account) =
-                (Api::lasting(account.clone(), Box::new(Database::open(&self.home)?)), account);
+            let receipts = Box::new(Database::open(&self.home)?);
+            self.login = account.map(|account| (account.clone(), Api::lasting(account, receipts)));
         }
-        self.api.limits().set(&self.database.limits()?);
+        let mut roots = Vec::new();
+        if let Some((_, api)) = &self.login {
+            api.limits().set(&self.database.limits()?);
+            roots = self.database.roots()?;
+        }
         let goes = |directory: &PathBuf, worker: &mut Worker| {
             let is_as_it_was =
                 |root: &Root| root.directory == *directory && root.paused == worker.paused && is_same;
@@ -159,9 +163,10 @@ impl Daemon {
         gone.values().for_each(|worker| worker.stop.abort());
         let mut ending: Vec<_> = gone.values().map(|worker| worker.shown.clone()).collect();
         for root in roots {
+            let Some((_, api)) = &self.login else { break };
             self.workers.entry(root.directory.clone()).or_insert_with(|| {
                 let turn = gone.remove(&root.directory).map(|worker| worker.turn).unwrap_or_default();
-                start(root, self.api.clone(), self.home.clone(), turn)
+                start(root, api.clone(), self.home.clone(), turn)
             });
         }
         ending
@@ -226,27 +231,5 @@ async fn put_down(root: &Root, turn: &Turn) {
     if let Err(error) = done {
         tracing::warn!(directory = %root.directory.display(), %error, "cannot clean up interrupted changes; \
             retrying when the folder next syncs");
-    }
-}
-
-/// Has a directory for this program alone, until the file is dropped: two that sync it would undo each other's work. `None` of
-/// one that nobody syncs, or whose disk is not there.
-///
-/// # Errors
-/// Where another one has it.
-pub fn hold(directory: &Path) -> Result<Option<File>> {
-    let internal = directory.join(".holdfast");
-    if !internal.exists() {
-        return Ok(None);
-    }
-    let path = internal.join("lock");
-    let file = File::options().create(true).truncate(false).write(true).open(&path).map_err(at(&path))?;
-    match file.try_lock() {
-        Ok(()) => Ok(Some(file)),
-        Err(TryLockError::WouldBlock) => plain(format!(
-            "another hf daemon is syncing {}: stop that daemon, which may use another HF_HOME",
-            directory.display()
-        )),
-        Err(TryLockError::Error(error)) => Err(at(&path)(error)),
     }
 }

@@ -174,12 +174,20 @@ pub fn list(home: &Home) -> Result<Vec<Mount>> {
     Ok(mounts)
 }
 
+/// The mounts of all accounts on this computer.
+///
+/// # Errors
+/// As [`list`].
+pub fn list_all(home: &Home) -> Result<Vec<Mount>> {
+    Ok(home.all().iter().map(list).collect::<Result<Vec<_>>>()?.concat())
+}
+
 /// Keeps synced folders apart from mounts, also from stopped ones: a mount's files appear and vanish without the user's doing.
 ///
 /// # Errors
 /// If `directory` is a mount point, is inside one or contains one.
 pub fn refuse_syncing(home: &Home, directory: &Path) -> Result<()> {
-    for mount in list(home)? {
+    for mount in list_all(home)? {
         if let Some(relation) = overlap(directory, &mount.directory) {
             return plain(format!(
                 "cannot sync {}: it {relation} the mount {}. Choose another folder, or run \"hf unmount\" first",

@@ -33,6 +33,9 @@ use tokio::{
 pub struct Shown {
     pub space: String,
     pub directory: String,
+    /// `USER@SERVER`, on a computer with several accounts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub account: Option<String>,
     /// synced, syncing, problems, paused, offline, stopped
     pub state: String,
     /// Why it is not synced, or may not be.
@@ -212,9 +215,7 @@ async fn say(stream: &mut BufReader<Stream>, said: &Said) -> Result<()> {
 async fn have(hubs: Vec<(PathBuf, Arc<Hub>)>, order: &Order) -> Said {
     let refused = match (order, hubs.len()) {
         (Order::Confirm { .. }, 0) => Some("no folder is waiting for confirmation: see \"hf status\""),
-        (Order::Confirm { .. }, 2..) => {
-            Some("several folders are waiting for confirmation: name one, as in \"hf sync confirm FOLDER\"")
-        }
+        (Order::Confirm { .. }, 2..) => Some(crate::control::SEVERAL_ASK),
         (Order::Resolve { .. } | Order::Select { .. }, 0) => {
             Some("the folder is paused: run \"hf sync resume\" first")
         }

@@ -1,12 +1,13 @@
 //! What keeps one directory in sync: it watches and listens, has the engine work, and shows how that stands.
 
-use super::{Shown, hold};
+use super::Shown;
 use crate::{
     activity::{Log, Pending},
     database::{Database, Root},
     home::Home,
     hub::{Hub, Tasks},
     incoming::{Incoming, prefetch},
+    ownership::{self, Grip},
 };
 use async_trait::async_trait;
 use holdfast_client_api::Api;
@@ -73,7 +74,7 @@ pub async fn work(
         let mut asked = hub.asked.load(Ordering::Acquire);
         let ended =
             keep_in_sync(&root, &api, &home, (&hub, &mut tasks), (&show, &activity), &mut pause).await;
-        let Err(error) = ended else { return };
+        let Err(error) = ended else { continue };
         let mut goes_on = error.is_passing();
         if error.is_of_damaged_database() {
             tracing::error!(path = %root.trees.display(), "sync database damaged; rebuilding it");
@@ -195,7 +196,7 @@ async fn rest(hub: &Hub, pause: &mut Backoff) {
     }
 }
 
-/// Works until something fails that is no single file's matter.
+/// Works until something fails that is no single file's matter, or until the folder goes and must be opened again.
 async fn keep_in_sync(
     root: &Root,
     api: &Api,
@@ -204,8 +205,6 @@ async fn keep_in_sync(
     (show, activity): (&watch::Sender<Shown>, &Arc<Pending>),
     pause: &mut Backoff,
 ) -> Result<()> {
-    // For as long as it works here; the engine begins with tidying up.
-    let _held = hold(&root.directory)?;
     let folder = Folder::open(&root.directory).or_else(|error| match error.kind() == ErrorKind::NotFound {
         true => plain(format!(
             "the folder is missing. Nothing was deleted on the server. Mount its disk; or, if you moved it, run \
@@ -214,6 +213,9 @@ async fn keep_in_sync(
         )),
         false => Err(at(&root.directory)(error)),
     })?;
+    let folder = Arc::new(folder);
+    // Before the engine, which begins with tidying up.
+    let mut grip = Grip::new(home, &root.directory, folder.clone())?;
     let (cursor, read_to) = watch::channel(None);
     let echo = Echo::new(&root.directory);
     let driver = Arc::new(Attending {
@@ -229,10 +231,13 @@ async fn keep_in_sync(
     let (trees, server) = (sqlite::open(&root.trees)?, Arc::new(api.clone()));
     // The space may have been renamed since the worker started.
     let synced = engine::Root { space: show.borrow().space.clone(), ..root.synced.clone() };
-    let mut engine = Engine::open(synced, Arc::new(folder), trees, server, driver.clone())?;
+    let mut engine = Engine::open(synced, folder, trees, server, driver.clone())?;
+    ownership::claim(home, &root.directory);
     engine.limit_memory(memory_mib()?)?;
-    let (heard, probe) = (hub.clone(), echo.clone());
-    let mut watching = Watching::new(engine.path(), move |what| match what {
+    let (heard, probe, needs_writes) = (hub.clone(), echo.clone(), engine.needs_reported_writes());
+    let mut watching = Watching::new(engine.path(), engine.ignore_rules(), move |what| match what {
+        Heard::Written(names) if needs_writes => heard.note_written(names),
+        Heard::Written(_) => {}
         Heard::Changed(names) => heard.touch(names),
         Heard::Anything => heard.all(),
         Heard::Echo => echo.hear(),
@@ -246,7 +251,12 @@ async fn keep_in_sync(
     let mut done = false;
     let (mut journal_read, mut woke_for_scan) = (Instant::now(), false);
     loop {
+        if watching.is_gone() {
+            return Ok(());
+        }
+        grip.take()?;
         let (dirty, asked) = hub.take();
+        engine.written.append(&mut hub.take_written());
         let is_periodic_scan = std::mem::take(&mut woke_for_scan)
             && asked == answered
             && tasks.is_empty()
@@ -293,6 +303,7 @@ async fn keep_in_sync(
                 Ok(_) => goes_on = true,
                 Err(error) if error.is_passing() && engine.dirty == Dirty::Nothing => {
                     tell(&error, root, show, activity);
+                    grip.release();
                     rest(hub, pause).await;
                     continue;
                 }
@@ -314,6 +325,9 @@ async fn keep_in_sync(
             engine.pass().await
         };
         activity.write();
+        if watching.follow(engine.ignore_rules()) {
+            engine.dirty = Dirty::All;
+        }
         let passed = match passed {
             Ok(passed) => passed,
             // What is known and what is watched stays good.
@@ -329,6 +343,7 @@ async fn keep_in_sync(
                             (asked, listed, notes, held);
                     });
                 }
+                grip.release();
                 tokio::select! {
                     () = rest(hub, pause) => {}
                     // Changes on the server are synced while a question waits.
@@ -381,6 +396,7 @@ async fn keep_in_sync(
             continue;
         }
         again = 0;
+        grip.release();
         // What is young is to be older soon than a copy that somebody may put back.
         let is_settled = count == 0 && !engine.is_young;
         let retry = if is_settled && !Watching::IS_FRAGILE { look_every } else { PAUSE_MAX };

@@ -31,7 +31,7 @@ impl Grant {
             address: field("server")?,
             fingerprint: Some(field("fingerprint")?),
             web: Some(web.to_owned()),
-            proxy: crate::login::Proxy::Auto,
+            network: crate::login::Network::default(),
         };
         Some(Self { endpoint, user: field("user")?, code: field("code")? })
     }

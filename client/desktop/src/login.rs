@@ -2,14 +2,14 @@
 
 use crate::request_error;
 use holdfast_client_api::{Account, Secret, pair};
-use holdfast_client_daemon::{control, database::Database, home::Home, mounts};
+use holdfast_client_daemon::{accounts, control, database::Database, home::Home, mounts};
 use holdfast_client_engine::error::{Result, plain};
 use holdfast_client_link::{Fingerprint, Route, describe_proxy_refusal};
 use serde::Deserialize;
 use std::{error::Error, time::Duration};
 use url::Url;
 
-pub use holdfast_client_link::Proxy;
+pub use holdfast_client_link::{ClientCertificate, Proxy};
 
 const DISCOVERY_TIMEOUT: Duration = Duration::from_secs(15);
 const DISCOVERY_BYTES_MAX: usize = 4096;
@@ -24,7 +24,32 @@ pub struct Endpoint {
     #[serde(skip)]
     pub web: Option<String>,
     #[serde(skip)]
+    pub network: Network,
+}
+
+/// What this computer needs to reach a server.
+#[derive(Debug, Clone, Default)]
+pub struct Network {
     pub proxy: Proxy,
+    pub certificate: Option<ClientCertificate>,
+}
+
+/// The parts of a [`Network`] that the user has given. `Some(None)` removes the certificate.
+#[derive(Debug, Clone, Default)]
+pub struct GivenNetwork {
+    pub proxy: Option<Proxy>,
+    pub certificate: Option<Option<ClientCertificate>>,
+}
+
+impl GivenNetwork {
+    /// The settings for a login: the given ones, or the stored ones.
+    pub fn or_stored(&self, home: &Home) -> Network {
+        let last = home.last_account().ok().flatten();
+        Network {
+            proxy: self.proxy.clone().or_else(|| last.as_ref()?.proxy().ok()).unwrap_or_default(),
+            certificate: self.certificate.clone().unwrap_or_else(|| last?.certificate()),
+        }
+    }
 }
 
 impl Endpoint {
@@ -32,7 +57,8 @@ impl Endpoint {
         Route {
             address: self.address.clone(),
             web: self.web.clone(),
-            proxy: self.proxy.clone(),
+            proxy: self.network.proxy.clone(),
+            certificate: self.network.certificate.clone(),
             needed_web: false,
         }
     }
@@ -44,7 +70,7 @@ impl Endpoint {
 ///
 /// # Errors
 /// If the text is no web address.
-pub async fn find_web_app(text: &str, proxy: &Proxy) -> Result<String> {
+pub async fn find_web_app(text: &str, network: &Network) -> Result<String> {
     let url = web_url(text)?;
     let (origin, path) = (url.origin().ascii_serialization(), url.path().trim_end_matches('/'));
     if path.is_empty() {
@@ -52,7 +78,7 @@ pub async fn find_web_app(text: &str, proxy: &Proxy) -> Result<String> {
     }
     let search = async {
         let mut base = path;
-        while discover(&format!("{origin}{base}"), proxy).await.is_err() {
+        while discover(&format!("{origin}{base}"), network).await.is_err() {
             base = base.rsplit_once('/')?.0;
         }
         Some(base)
@@ -86,33 +112,39 @@ pub fn is_sync_address(server: &str) -> bool {
     !server.contains('/') && server.rsplit_once(':').is_some_and(|(_, port)| !port.ends_with(']'))
 }
 
-/// The proxy setting for a login: the `given` one, or the stored one.
-pub fn proxy_setting(home: &Home, given: Option<&Proxy>) -> Proxy {
-    given.cloned().or_else(|| home.last_account().ok()??.proxy().ok()).unwrap_or_default()
-}
-
 /// Asks the web app for the sync port. Like a sync connection, it tries without the proxy if that fails.
 ///
 /// # Errors
 /// If it does not answer, or is not Holdfast's.
-pub async fn discover(web: &str, proxy: &Proxy) -> Result<Endpoint> {
-    let found = match proxy.address_for(web) {
-        None => ask_web_app(web, &Proxy::Direct).await,
-        Some(_) => match ask_web_app(web, proxy).await {
+pub async fn discover(web: &str, network: &Network) -> Result<Endpoint> {
+    let pem = network
+        .certificate
+        .as_ref()
+        .map(ClientCertificate::pem)
+        .transpose()
+        .or_else(|error| plain(error.to_string()))?;
+    let ask = |proxy| ask_web_app(web, proxy, pem.as_deref());
+    let found = match network.proxy.address_for(web) {
+        None => ask(&Proxy::Direct).await,
+        Some(_) => match ask(&network.proxy).await {
             Ok(endpoint) => Ok(endpoint),
-            Err(error) => ask_web_app(web, &Proxy::Direct).await.map_err(|_| error),
+            Err(error) => ask(&Proxy::Direct).await.map_err(|_| error),
         },
     };
-    Ok(Endpoint { web: Some(web.to_owned()), proxy: proxy.clone(), ..found? })
+    Ok(Endpoint { web: Some(web.to_owned()), network: network.clone(), ..found? })
 }
 
-async fn ask_web_app(web: &str, proxy: &Proxy) -> Result<Endpoint> {
+async fn ask_web_app(web: &str, proxy: &Proxy, identity: Option<&str>) -> Result<Endpoint> {
     let fetch = async {
-        let client = reqwest::Client::builder().timeout(DISCOVERY_TIMEOUT);
+        let mut client = reqwest::Client::builder().timeout(DISCOVERY_TIMEOUT);
+        if let Some(pem) = identity {
+            client = client.identity(reqwest::Identity::from_pem(pem.as_bytes())?);
+        }
         let client = match proxy {
             Proxy::Auto => client,
             Proxy::Direct => client.no_proxy(),
-            Proxy::Url(url) => client.proxy(reqwest::Proxy::all(url.as_str())?),
+            // With socks5h, the proxy resolves the name, as it does for sync connections.
+            Proxy::Url(url) => client.proxy(reqwest::Proxy::all(url.replacen("socks5://", "socks5h://", 1))?),
         };
         let mut response = client.build()?.get(format!("{web}/api/v1/sync")).send().await?;
         let mut body = Vec::new();
@@ -134,6 +166,12 @@ async fn ask_web_app(web: &str, proxy: &Proxy) -> Result<Endpoint> {
     if let (403 | 407 | 502..=504, Some(proxy)) = (status, proxy.address_for(web)) {
         return plain(format!("cannot reach {web}: {}", describe_proxy_refusal(&proxy, status)));
     }
+    // nginx answers 400, and other reverse proxies 403, 495 or 496.
+    if matches!(status, 400 | 403 | 495 | 496) && String::from_utf8_lossy(&body).contains("certificate") {
+        return plain(format!(
+            "{web} needs a valid client certificate: get one from your administrator, and add --client-cert FILE --client-key FILE"
+        ));
+    }
     serde_json::from_slice::<Endpoint>(&body).or_else(|_| {
         plain(format!(
             "{web} is not a Holdfast web app with syncing turned on. Use the address at which you open Holdfast in a browser, \
@@ -153,12 +191,14 @@ pub fn expected_fingerprint(home: &Home, endpoint: &Endpoint) -> Result<Option<F
     }
 }
 
-/// The last account, if it was at this address.
+/// An earlier account at this address.
 pub fn last_at(home: &Home, address: &str) -> Option<Account> {
-    home.last_account().ok().flatten().filter(|last| last.server == address)
+    home.covered().iter().filter_map(|home| home.last_account().ok()?).find(|last| last.server == address)
 }
 
 pub struct LoggedIn {
+    /// The state directory of the account.
+    pub home: Home,
     pub account: Account,
     /// The synced folders belong to another server or user, and were paused.
     pub is_paused: bool,
@@ -169,7 +209,8 @@ pub struct LoggedIn {
     pub notices: Vec<String>,
 }
 
-/// Registers this computer as a device of `user`, and stores its key.
+/// Registers this computer as a device of `user`, and stores its key. With `beside`, another account that is at work keeps
+/// working. Otherwise the login replaces it.
 ///
 /// # Errors
 /// If the server cannot be reached, is another one than expected, or refuses the secret.
@@ -178,13 +219,14 @@ pub async fn log_in(
     endpoint: &Endpoint,
     user: &str,
     secret: Secret,
-    device: &str,
+    (device, beside): (&str, bool),
 ) -> Result<LoggedIn> {
     let mut account =
         match pair(&endpoint.route(), user, secret, device, expected_fingerprint(home, endpoint)?).await {
             Err(error) if error.is_broken_link() => return plain(unreachable(&error, endpoint)),
             paired => paired?,
         };
+    let home = &if beside { accounts::home_for(home, &account)? } else { home.clone() };
     let last = home.last_account().ok().flatten();
     let last = last.filter(|last| last.fingerprint().ok() == account.fingerprint().ok());
     account.web = endpoint.web.clone().or_else(|| last.as_ref()?.web.clone());
@@ -199,7 +241,7 @@ pub async fn log_in(
     home.keep(&account)?;
     let _none_runs = control::reload(home).await;
     let earlier = last.filter(|last| last.has_secret() && last.user == account.user);
-    Ok(LoggedIn { account, is_paused, earlier, notices })
+    Ok(LoggedIn { home: home.clone(), account, is_paused, earlier, notices })
 }
 
 /// Explains a failed connection to the sync service.

@@ -44,7 +44,7 @@ const LINGER: Duration = Duration::from_secs(2);
 /// What the command line has chosen.
 pub struct Options {
     /// The value of `--proxy`.
-    pub proxy: Option<login::Proxy>,
+    pub network: login::GivenNetwork,
     pub device: String,
     pub autostart: bool,
     pub tray: bool,
@@ -61,7 +61,7 @@ struct Page {
     /// The web app to which the user was sent, and the `state` with which it must return.
     sign_in: Mutex<Option<(String, String)>>,
     /// The proxy from the form, or else from the command line.
-    proxy: Mutex<Option<login::Proxy>>,
+    network: Mutex<login::GivenNetwork>,
     /// Messages for the next form of the folders.
     notices: Mutex<Vec<String>>,
     done: Notify,
@@ -86,7 +86,7 @@ pub async fn run(home: &Home, options: Options, show: impl FnOnce(&str)) -> Resu
     let port = listener.local_addr().map_err(at("the set-up page"))?.port();
     let page = Arc::new(Page {
         home: home.clone(),
-        proxy: Mutex::new(options.proxy.clone()),
+        network: Mutex::new(options.network.clone()),
         options,
         port,
         ticket: secret(),
@@ -163,12 +163,11 @@ impl Page {
     }
 
     fn server_form(&self, address: &str, error: Option<String>) -> Response {
-        html(views::server(&self.session, address, &self.proxy_setting().to_string(), error))
+        html(views::server(&self.session, address, &self.network().proxy.to_string(), error))
     }
 
-    fn proxy_setting(&self) -> login::Proxy {
-        let given = self.proxy.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        login::proxy_setting(&self.home, given.as_ref())
+    fn network(&self) -> login::Network {
+        self.network.lock().unwrap_or_else(PoisonError::into_inner).or_stored(&self.home)
     }
 
     /// The form for the folders, with the user's `earlier` entries.
@@ -232,11 +231,11 @@ async fn choose_server(State(page): Shared, body: String) -> Response {
     let check = async {
         if !typed_proxy.trim().is_empty() {
             let proxy = typed_proxy.parse::<login::Proxy>().or_else(plain)?;
-            *page.proxy.lock().unwrap_or_else(PoisonError::into_inner) = Some(proxy);
+            page.network.lock().unwrap_or_else(PoisonError::into_inner).proxy = Some(proxy);
         }
-        let proxy = page.proxy_setting();
-        let web = login::find_web_app(&address, &proxy).await?;
-        login::discover(&web, &proxy).await.map(|_| web)
+        let network = page.network();
+        let web = login::find_web_app(&address, &network).await?;
+        login::discover(&web, &network).await.map(|_| web)
     };
     match check.await {
         Ok(web) => {
@@ -257,8 +256,9 @@ async fn return_from_sign_in(State(page): Shared, RawQuery(query): RawQuery) -> 
         grant
     };
     let Some(Grant { mut endpoint, user, code }) = grant else { return refusal() };
-    endpoint.proxy = page.proxy_setting();
-    match login::log_in(&page.home, &endpoint, &user, Secret::Code(code), &page.options.device).await {
+    endpoint.network = page.network();
+    match login::log_in(&page.home, &endpoint, &user, Secret::Code(code), (&page.options.device, false)).await
+    {
         Ok(logged_in) => {
             page.add_notices(logged_in.notices);
             page.to_current_step()

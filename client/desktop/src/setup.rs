@@ -64,14 +64,17 @@ pub fn enable_autostart(home: &Home) -> Result<()> {
 /// # Errors
 /// If the daemon does not start.
 pub async fn start(home: &Home, at_login: bool, with_tray: bool) -> Result<()> {
+    let first = home.first();
     if at_login {
-        enable_autostart(home)?;
+        enable_autostart(&first)?;
     }
-    if !control::start(home).await? {
-        control::reload(home).await?;
+    for home in [&first].into_iter().chain(Some(home).filter(|home| home.path() != first.path())) {
+        if !control::start(home).await? {
+            control::reload(home).await?;
+        }
     }
     if with_tray && tray::has_desktop() {
-        control::spawn(home, "tray", &["--at-login"])?;
+        control::spawn(&first, "tray", &["--at-login"])?;
     }
     Ok(())
 }

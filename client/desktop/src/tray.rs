@@ -2,6 +2,7 @@
 
 mod checks;
 mod icon;
+mod mounted;
 #[cfg(target_os = "linux")]
 #[path = "tray/linux.rs"]
 mod os;
@@ -13,7 +14,7 @@ mod view;
 
 use checks::{ConflictCheck, ServerCheck};
 use holdfast_client_daemon::{
-    Order,
+    Order, accounts,
     activity::{Entry, Log},
     control,
     database::Database,
@@ -22,11 +23,19 @@ use holdfast_client_daemon::{
 };
 use holdfast_client_engine::error::{Result, at};
 use holdfast_client_platform::process;
-use std::{fs, path::PathBuf, process::Child, time::Duration};
+use std::{
+    fs,
+    path::PathBuf,
+    process::Child,
+    time::{Duration, Instant},
+};
 use tokio::{sync::mpsc, task::spawn_blocking, time::interval};
 use view::{Action, Findings, Notification, Notifier, STOPPED, View};
 
 const REFRESH: Duration = Duration::from_secs(1);
+
+/// The time that the daemon gets to restore the mounts after a login.
+const MOUNT_START: Duration = Duration::from_secs(15);
 
 /// Log entries that are searched for recent files and new conflicts.
 const ENTRIES_READ: usize = 1000;
@@ -61,9 +70,12 @@ pub async fn quit(home: &Home) -> Result<bool> {
 /// # Errors
 /// If the desktop cannot show an icon.
 pub async fn run(home: &Home, at_login: bool) -> Result<()> {
-    let synced = Database::open(home)?.roots()?.into_iter().map(|root| root.directory);
-    let mounted = mounts::list(home)?.into_iter().map(|mount| mount.directory);
-    let first = synced.chain(mounted).next().filter(|_| home.account().is_ok());
+    let mut directories = Vec::new();
+    for (home, _) in accounts::logged_in(home) {
+        directories.extend(Database::open(&home)?.roots()?.into_iter().map(|root| root.directory));
+        directories.extend(mounts::list(&home)?.into_iter().map(|mount| mount.directory));
+    }
+    let first = directories.into_iter().next();
     if first.is_none() && !at_login {
         // The page starts the icon when it is done.
         return control::spawn(home, "setup", &[]).map(drop);
@@ -83,6 +95,7 @@ pub async fn run(home: &Home, at_login: bool) -> Result<()> {
         conflicts: ConflictCheck::default(),
         setup: None,
         log: None,
+        started: Instant::now(),
     };
     if let Err(error) = started {
         notify(Notification::new("Syncing did not start", error.to_string()));
@@ -109,6 +122,7 @@ struct Controller {
     /// The process that serves the set-up page.
     setup: Option<Child>,
     log: Option<Log>,
+    started: Instant,
 }
 
 impl Controller {
@@ -145,23 +159,29 @@ impl Controller {
 
     async fn refresh(&mut self) -> Result<View> {
         let mut status = control::status(&self.home).await?;
-        let (entries, account) = (self.entries(), self.home.account().ok());
+        let (home, may_be_starting) = (self.home.clone(), self.started.elapsed() < MOUNT_START);
+        let mounted =
+            spawn_blocking(move || mounted::states(&home, may_be_starting)).await.unwrap_or_default();
+        let (home, account) = accounts::logged_in(&self.home).into_iter().next().unzip();
+        let (home, entries) = (home.unwrap_or_else(|| self.home.clone()), self.entries());
         let newest_entry = entries.first().map_or(0, |entry| entry.id);
-        let mut news = self.notifier.news(&status.folders, &entries);
+        let mut news = self.notifier.news(&[status.folders.as_slice(), &mounted].concat(), &entries);
         if news.iter().any(|told| told.title == STOPPED) {
             self.server.hurry();
         }
         if let Some(found) = self.conflicts.poll(&self.home, &status, newest_entry).await {
             news.extend(self.notifier.new_copies(found));
         }
-        news.extend(self.server.poll(&self.home, account.as_ref(), &status).await);
+        news.extend(self.server.poll(&home, account.as_ref(), &status).await);
         news.into_iter().for_each(notify);
         self.conflicts.add_to(&mut status);
         let findings = Findings {
             is_signed_out: self.server.is_signed_out,
-            are_conflicts_listed: self.conflicts.is_current(newest_entry),
-            has_only_mounts: status.folders.is_empty() && !mounts::list(&self.home)?.is_empty(),
+            are_conflicts_listed: status.folders.is_empty() || self.conflicts.is_current(newest_entry),
         };
+        // Mounts need no daemon.
+        status.is_running |= status.folders.is_empty();
+        status.folders.extend(mounted);
         Ok(View::of(account.as_ref(), &status, &entries, findings))
     }
 

@@ -1,7 +1,7 @@
 //! Databases that are several files: what a program writes to one is beside it for a while, and they make sense together only.
 
 use crate::{
-    disk::Disk,
+    disk::{Disk, UNTIL_CLOSED, refuse_if_open},
     system::{File, read_exact_at},
 };
 use std::io;
@@ -23,8 +23,8 @@ pub fn database_of(name: &[u8]) -> Option<&[u8]> {
 }
 
 /// Refuses a file of a database that a program has open and has changed, as long as that lasts: one of them that is sent
-/// without the others is a damaged database. One that is to be `replaced` must not be open at all: what the program does next
-/// would be lost.
+/// without the others is a damaged database. A file that is to be `replaced` must not be open at all, database or not: what the
+/// program does next would be lost.
 ///
 /// # Errors
 /// Where it is one.
@@ -50,9 +50,8 @@ pub fn check_closed(disk: &Disk, names: &[Vec<u8>], file: &dyn File, replaced: b
         None => is_database(file) && (replaced || has_changes(name)) && is_in_use(file, name),
     };
     match is_open {
-        true => Err(io::Error::other(
-            "a program has this database open: it will be synced after the program closes it",
-        )),
+        true => Err(io::Error::other(format!("a program has this database open: {UNTIL_CLOSED}"))),
+        false if replaced => refuse_if_open(file),
         false => Ok(()),
     }
 }

@@ -9,7 +9,7 @@ use std::{
     io,
     path::Path,
     sync::{
-        Arc,
+        Arc, Mutex,
         atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering},
     },
 };
@@ -19,10 +19,13 @@ mod aside;
 mod marks;
 mod prefetched;
 mod read_only;
+mod retired;
 mod spelling;
 
 pub use aside::{Room, Temporary};
 pub(crate) use prefetched::PrefetchFile;
+pub use retired::Retired;
+pub(crate) use retired::{UNTIL_CLOSED, refuse_if_open};
 use spelling::{Spelling, may_be_one};
 
 /// What `hf` keeps in a synced directory for itself: no client syncs it.
@@ -39,9 +42,6 @@ const PARTIAL_NS: u64 = 7 * 24 * 3600 * 1_000_000_000;
 
 /// The prefix of temporary files that hold the start of an incoming file.
 pub(crate) const INCOMING: &[u8] = b"incoming-";
-
-/// Where the system cannot tell, a file that was modified within this time counts as open.
-const IN_USE_NS: u64 = 7 * 24 * 3600 * 1_000_000_000;
 
 /// Bytes that are copied at once.
 const COPIED: usize = 1 << 20;
@@ -65,6 +65,9 @@ pub struct Disk {
     heard_ns: AtomicI64,
     /// The file system says of all files alike whether they may be executed, as exFAT does.
     modeless: AtomicBool,
+    /// Every write changes a time that programs cannot set back.
+    has_change_times: AtomicBool,
+    retired: Mutex<Vec<Retired>>,
     spelling: Spelling,
 }
 
@@ -77,28 +80,6 @@ fn ensure(directory: &dyn Directory, name: &[u8]) -> io::Result<()> {
     match directory.make_directory(name, true) {
         Err(error) if error.kind() != io::ErrorKind::AlreadyExists => Err(error),
         Ok(()) | Err(_) => Ok(()),
-    }
-}
-
-/// Removes a file that is aside, unless somebody has it open and may write to it yet, or has written to it since it was
-/// `checked`: that would be nowhere to be found. It stays in the local trash, then.
-fn remove_unless_written(
-    directory: &dyn Directory,
-    name: &[u8],
-    checked: &Stat,
-    now_ns: i64,
-) -> io::Result<()> {
-    let may_be_written = |file: Box<dyn File>| {
-        file.has_writers() || !file.knows_writers() && now_ns.abs_diff(checked.mtime_ns) < IN_USE_NS
-    };
-    let is_open = checked.class == Class::File && may_be_written(directory.open(name)?);
-    match is_open || directory.stat(name)? != *checked {
-        true => {
-            tracing::info!(name = %String::from_utf8_lossy(name), "replaced file may have been modified; keeping \
-                it in .holdfast/trash");
-            Ok(())
-        }
-        false => directory.remove_file(name),
     }
 }
 
@@ -117,6 +98,8 @@ impl Disk {
             unsettled,
             heard_ns,
             modeless,
+            has_change_times: AtomicBool::new(true),
+            retired: Mutex::default(),
             spelling: Spelling::default(),
         }
     }
@@ -148,6 +131,16 @@ impl Disk {
     /// See [`System::can_sync_all`].
     pub fn can_sync_all(&self) -> bool {
         self.system.can_sync_all()
+    }
+
+    /// See [`System::has_lasting_inodes`].
+    pub fn has_lasting_inodes(&self) -> bool {
+        self.system.has_lasting_inodes()
+    }
+
+    /// See [`Directory::existed_before`].
+    pub fn existed_before(&self, names: &[Vec<u8>], ns: i64) -> bool {
+        self.parent(names).is_ok_and(|(parent, name)| parent.existed_before(name, ns))
     }
 
     /// When this returns, all that was changed is durable.
@@ -347,6 +340,9 @@ impl Disk {
     /// [`io::ErrorKind::AlreadyExists`] where something is there by now.
     pub fn place(&self, temporary: &Temporary, names: &[Vec<u8>]) -> io::Result<Stat> {
         let (tmp, (parent, name)) = (self.internal(TMP)?, self.parent(names)?);
+        if temporary.stat.class == Class::File {
+            tmp.inherit_from(&temporary.name, &*parent)?;
+        }
         tmp.rename(&temporary.name, &*parent, name, Rename::Alone)?;
         self.keep_names(&*parent)?;
         parent.stat(name)
@@ -372,7 +368,7 @@ impl Disk {
                 Ok(()) | Err(_) => {}
             }
         }
-        self.exchange((&*tmp, &temporary.name), (&*parent, name), expected, is_kept)
+        self.exchange((&*tmp, &temporary.name), (&*parent, names), expected, is_kept)
     }
 
     /// The same with a file that has a place, and leaves it. Who is stopped in the middle may find it in the local trash.
@@ -386,8 +382,8 @@ impl Disk {
         expected: &Info,
         is_kept: bool,
     ) -> io::Result<Option<Stat>> {
-        let ((source, old), (parent, name)) = (self.parent(from)?, self.parent(to)?);
-        let moved = self.exchange((&*source, old), (&*parent, name), expected, is_kept);
+        let ((source, old), (parent, _)) = (self.parent(from)?, self.parent(to)?);
+        let moved = self.exchange((&*source, old), (&*parent, to), expected, is_kept);
         self.spelling.forget(from);
         moved.and_then(|moved| self.keep_names(&*source).map(|()| moved))
     }
@@ -395,15 +391,17 @@ impl Disk {
     fn exchange(
         &self,
         (source, old): (&dyn Directory, &[u8]),
-        (parent, name): (&dyn Directory, &[u8]),
+        (parent, names): (&dyn Directory, &[Vec<u8>]),
         expected: &Info,
         is_kept: bool,
     ) -> io::Result<Option<Stat>> {
+        let name = names.last().ok_or(io::ErrorKind::InvalidInput)?;
         // What was there comes to where nobody clears it: who is stopped in between loses nothing.
-        let (today, held) = (self.trash_of_today()?, self.unique(name));
+        let ((day, today), held) = (self.trash_of_today()?, self.unique(name));
         let comes = source.stat(old)?;
         // Before the other is moved: they may be two names of one file, whose time changes by that.
-        if !expected.is(&parent.stat(name)?) {
+        if !retired::may_go(parent, name, expected)? {
+            // Somebody has changed it. Nothing was touched, and the next scan finds the change.
             return Ok(None);
         }
         source.rename(old, &*today, &held, Rename::Alone)?;
@@ -422,9 +420,9 @@ impl Disk {
             return Ok(None);
         }
         parent.sync()?;
-        match is_kept {
-            true => remove_unless_written(&*today, &held, &checked, self.heard_ns.load(Ordering::Relaxed))?,
-            false => today.sync()?,
+        self.retire((&day, &*today, &held), (names, &checked), is_kept)?;
+        if !is_kept {
+            today.sync()?;
         }
         parent.stat(name).map(Some)
     }
@@ -480,9 +478,10 @@ impl Disk {
     /// # Errors
     /// Where the file system fails.
     pub fn remove_file(&self, names: &[Vec<u8>], expected: &Info, is_kept: bool) -> io::Result<bool> {
-        let (today, (parent, name)) = (self.trash_of_today()?, self.parent(names)?);
+        let ((day, today), (parent, name)) = (self.trash_of_today()?, self.parent(names)?);
         let held = self.unique(name);
-        if !expected.is(&parent.stat(name)?) {
+        if !retired::may_go(&*parent, name, expected)? {
+            // Somebody has changed it. Nothing was touched, and the next scan finds the change.
             return Ok(false);
         }
         parent.rename(name, &*today, &held, Rename::Alone)?;
@@ -493,10 +492,7 @@ impl Disk {
             return Ok(false);
         }
         self.keep_names(&*parent)?;
-        if is_kept {
-            remove_unless_written(&*today, &held, &stat, self.heard_ns.load(Ordering::Relaxed))?;
-        }
-        Ok(true)
+        self.retire((&day, &*today, &held), (names, &stat), is_kept).map(|()| true)
     }
 
     /// Copies a file, durably, to a place where nothing is.
@@ -519,7 +515,7 @@ impl Disk {
     pub fn copy_to_trash(&self, names: &[Vec<u8>]) -> io::Result<()> {
         let name = names.last().ok_or(io::ErrorKind::InvalidInput)?;
         let temporary = self.copy_aside(names)?;
-        let (tmp, today) = (self.internal(TMP)?, self.trash_of_today()?);
+        let (tmp, (_, today)) = (self.internal(TMP)?, self.trash_of_today()?);
         tmp.rename(&temporary.name, &*today, &self.unique(name), Rename::Alone)?;
         today.sync()
     }
@@ -544,10 +540,11 @@ impl Disk {
         if self.remove_file(copy, &of_copy, false)? { Ok(()) } else { Err(changed()) }
     }
 
-    fn trash_of_today(&self) -> io::Result<Arc<dyn Directory>> {
+    /// The name of today's directory in the local trash, and the directory.
+    fn trash_of_today(&self) -> io::Result<(String, Arc<dyn Directory>)> {
         let (trash, day) = (self.internal(TRASH)?, self.today().to_string());
         ensure(&*trash, day.as_bytes())?;
-        trash.enter(day.as_bytes())
+        trash.enter(day.as_bytes()).map(|today| (day, today))
     }
 
     /// Removes a directory that nothing is in.

@@ -3,18 +3,16 @@
 
 use crate::{
     chunks::{self, ZEROS},
+    delta::{Earlier, Lacking, Patching, bases},
     error::{Error, Result, at},
     server::Server,
-    system::{File, yield_now},
+    system::{File, read_exact_at, yield_now},
 };
+use async_trait::async_trait;
 use bytes::Bytes;
 use holdfast_core::ids::ChunkId;
-use holdfast_proto::LinkError;
 use holdfast_proto::sync::{Range, VersionOf};
 use std::{collections::BTreeMap, io};
-
-/// Ranges that are asked for together.
-const RANGES: usize = 1024;
 
 /// Zeros that are left out of a file, at least.
 const HOLE: usize = 64 << 10;
@@ -30,6 +28,7 @@ pub struct Download<'a> {
 
 impl Download<'_> {
     /// Appends its `chunks` to `out`, which begin at the offset `start`; `wrote` is told the bytes of each that is no hole.
+    /// Returns the bytes that came over the network.
     ///
     /// # Errors
     /// The network's, the server's and the disk's; [`Error::Changed`] where a file that was found is written to.
@@ -39,36 +38,27 @@ impl Download<'_> {
         (start, chunks): (u64, &[(ChunkId, u32)]),
         here: &Found,
         wrote: &mut (dyn FnMut(u64) + Send),
-    ) -> Result<()> {
+    ) -> Result<u64> {
         let path = &String::from_utf8_lossy(self.key);
         let mut making = Making { path, out, chunks, here, coming: Vec::new(), wrote };
         making.take_what_is_here()?;
-        for some in here.lacks(start, chunks).chunks(RANGES) {
-            self.receive(some, |piece| making.take(piece)).await?;
-        }
-        Ok(())
+        self.receive(here, here.lacks(start, chunks), |piece| making.take(piece)).await
     }
 
-    /// Has ranges of a version come: all of them, or an error.
+    /// Has chunks of a version come: all of them, or an error. Returns the bytes that came over the network.
     pub(crate) async fn receive(
         self,
-        ranges: &[Range],
+        here: &Found,
+        chunks: Vec<Lacking>,
         mut take: impl FnMut(&[u8]) -> Result<()> + Send,
-    ) -> Result<()> {
-        let mut receiving = self.api.fetch(self.space, self.key, self.of, ranges.to_vec()).await?;
-        let mut left: u64 = ranges.iter().map(|range| range.end - range.start).sum();
+    ) -> Result<u64> {
+        let mut receiving = Patching::new(self, here, chunks);
         while let Some(data) = receiving.next().await? {
-            let rest = left.checked_sub(data.len() as u64);
-            left = rest.ok_or(LinkError::Malformed("a download returned more bytes than were requested"))?;
             take(&data)?;
             // What comes faster than it is written would keep all else from its turn.
             yield_now().await;
         }
-        match left {
-            0 => Ok(()),
-            // Who drops a stream ends it as if that were all: what is too short broke off.
-            _ => Err(LinkError::Io(io::ErrorKind::UnexpectedEof.into()).into()),
-        }
+        Ok(receiving.requested)
     }
 }
 
@@ -77,6 +67,16 @@ impl Download<'_> {
 pub struct Found {
     files: Vec<Box<dyn File>>,
     at: BTreeMap<ChunkId, (usize, u64)>,
+    /// The chunks of the first file, which counts as the earlier version.
+    earlier: Vec<(ChunkId, u32)>,
+}
+
+#[async_trait]
+impl Earlier for Found {
+    async fn read(&self, range: Range) -> Option<Bytes> {
+        let mut data = vec![0; (range.end - range.start) as usize];
+        read_exact_at(&**self.files.first()?, &mut data, range.start).ok().map(|()| data.into())
+    }
 }
 
 impl Found {
@@ -87,27 +87,27 @@ impl Found {
             self.at.entry(*id).or_insert((self.files.len(), offset));
             offset += u64::from(*bytes);
         }
+        if self.files.is_empty() {
+            self.earlier = chunks.to_vec();
+        }
         self.files.push(file);
     }
 
-    /// The ranges of a file that are nowhere here, of chunks that begin at `start`.
-    fn lacks(&self, mut start: u64, chunks: &[(ChunkId, u32)]) -> Vec<Range> {
-        let mut ranges = Vec::<Range>::new();
-        for (id, bytes) in chunks {
-            let end = start + u64::from(*bytes);
-            if (*id, *bytes) != *ZEROS && !self.at.contains_key(id) {
-                match ranges.last_mut() {
-                    Some(Range { end: last, .. }) if *last == start => *last = end,
-                    _ => ranges.push(Range { start, end }),
-                }
+    /// Those of the chunks that are nowhere here. They begin at `start`.
+    fn lacks(&self, mut start: u64, chunks: &[(ChunkId, u32)]) -> Vec<Lacking> {
+        let (like, mut lacking) = (bases((0, &self.earlier), (start, chunks)), Vec::new());
+        for &(id, bytes) in chunks {
+            let end = start + u64::from(bytes);
+            if (id, bytes) != *ZEROS && !self.at.contains_key(&id) {
+                lacking.push(Lacking { id, range: Range { start, end }, like: like.get(&id).copied() });
             }
             start = end;
         }
-        ranges
+        lacking
     }
 
     /// A chunk, which is what its name says; `None` where it is nowhere.
-    fn read(&self, chunk: (ChunkId, u32)) -> Option<io::Result<Bytes>> {
+    fn read_chunk(&self, chunk: (ChunkId, u32)) -> Option<io::Result<Bytes>> {
         let (file, offset) = self.at.get(&chunk.0)?;
         Some(chunks::read(&*self.files[*file], *offset, chunk))
     }
@@ -135,7 +135,7 @@ impl Making<'_> {
                 self.chunks = &self.chunks[zeros..];
                 continue;
             }
-            let Some(data) = self.here.read(*chunk) else { break };
+            let Some(data) = self.here.read_chunk(*chunk) else { break };
             // Somebody writes to the file that it is taken from.
             let data = data.map_err(|_| Error::Changed(self.path.to_owned()))?;
             write(self.out, &data).map_err(at(self.path))?;

@@ -40,6 +40,7 @@ mod pull;
 mod push;
 mod scan;
 mod transfers;
+mod turns;
 mod vain;
 
 use apply::left::bring_back;
@@ -81,12 +82,14 @@ struct Means {
     space: String,
     /// The progress of the large file that this clone transfers.
     progress: FileProgress,
+    up: Arc<turns::Line>,
+    down: Arc<turns::Line>,
 }
 
 impl Means {
     /// A clone for the transfer of one large file, and the progress that it will make.
-    fn for_file(&self, size: u64) -> (Self, FileProgress) {
-        let progress = FileProgress::new(size);
+    fn for_file(&self, size: u64, weight: u64) -> (Self, FileProgress) {
+        let progress = FileProgress::new(size, weight);
         (Self { progress: progress.clone(), ..self.clone() }, progress)
     }
 }
@@ -112,6 +115,9 @@ pub struct Engine {
     listed_to: u64,
     /// Known to be out of date: set by whoever watches, and by what failed.
     pub dirty: Dirty,
+    /// Files that were closed after writing. See [`Engine::needs_reported_writes`].
+    pub written: BTreeSet<Names>,
+    has_scanned: bool,
     pub pace: Pace,
     driver: Arc<dyn Driver>,
     transfers: Arc<Transfers>,
@@ -166,7 +172,7 @@ impl Engine {
             ));
         }
         disk.tidy();
-        disk.try_modes().map_err(at(disk.path()))?;
+        disk.probe().map_err(at(disk.path()))?;
         let store = Store::open(database)?;
         recognize(&disk, &store)?;
         take_up(&disk, &store)?;
@@ -175,8 +181,8 @@ impl Engine {
         store.retry()?;
         let disk = Arc::new(disk);
         let prefetch = Arc::new(Prefetch::new(api.clone(), disk.clone()));
-        let means =
-            Means { api, disk, prefetch, space: root.space.clone(), progress: FileProgress::default() };
+        let (progress, up, down) = Default::default();
+        let means = Means { api, disk, prefetch, space: root.space.clone(), progress, up, down };
         Ok(Self {
             root,
             in_force: scan::ignoring::InForce::of(&store)?,
@@ -188,6 +194,8 @@ impl Engine {
             grown_ns: 0,
             is_young: false,
             dirty: Dirty::All,
+            written: BTreeSet::new(),
+            has_scanned: false,
             pace: Pace::default(),
             driver,
             transfers: Arc::default(),
@@ -395,7 +403,7 @@ impl Engine {
         let awoke_ns = self.means.disk.now_ns();
         self.transfers.ways().grow_old();
         self.pass.late.clear();
-        self.pass.has_changed = false;
+        (self.pass.has_changed, self.pass.is_probing) = (false, false);
         if recognize(&self.means.disk, &self.store)? {
             self.dirty = Dirty::All;
             bring_back(&self.means.disk, &self.store)?;
@@ -470,7 +478,8 @@ impl Engine {
             // What is being read may hold up others, too.
             let reads =
                 !self.pass.has_changed && self.retries.written.is_empty() && self.transfers.ways().reads();
-            let is_held_up = reads || open.iter().all(|id| self.pass.late.contains(id));
+            let is_held_up =
+                reads || self.pass.is_probing || open.iter().all(|id| self.pass.late.contains(id));
             self.waits = self.dirty == Dirty::Nothing && is_held_up;
             if self.waits {
                 select(pin!(self.transfers.wait()), self.driver.until_called()).await;
@@ -498,6 +507,7 @@ impl Engine {
 
     /// Merges what is open, part by part, for as long as a pass lasts.
     async fn merge_due(&mut self, pass: i64) -> Result<()> {
+        self.merge_some(&self.newest_changes(pass)?, pass, self.merged_max).await?;
         // What is new here does not wait for all that is to come.
         self.merge_some(&self.store.due_here(pass, self.pace.part)?, pass, self.merged_max).await?;
         loop {
@@ -520,43 +530,6 @@ impl Engine {
         // What is on its way is still to do.
         let done = done.without(self.store.to_do_of(due)?);
         self.set_left(self.left().without(done));
-        Ok(())
-    }
-
-    /// Lets go of large files on their way that are other ones by now, or that nobody waits for.
-    fn let_go_of_transfers(&self) -> Result<()> {
-        let mut ways = self.transfers.ways();
-        for id in ways.here.ids() {
-            let now = self.store.remote(id)?.and_then(|remote| remote.file);
-            let is_awaited = self.store.is_marked(id)? && !self.store.is_hidden(id)?;
-            let left = ways.here.keep(id, |file| is_awaited && now == Some(*file));
-            left.iter().for_each(|left| self.means.disk.leave(left));
-        }
-        for id in ways.there.ids() {
-            let now = self.store.local(id)?.filter(|local| !local.unread).and_then(|local| local.content);
-            let is_awaited = self.store.is_marked(id)?;
-            ways.there.keep(id, |(content, _)| is_awaited && now == Some(content.0));
-        }
-        drop(ways);
-        self.let_go_of_read()
-    }
-
-    /// The same of what is being read, and of what was.
-    fn let_go_of_read(&self) -> Result<()> {
-        let mut ways = self.transfers.ways();
-        for id in ways.read.ids() {
-            let now = self.store.local(id)?.filter(|local| local.unread).map(|local| local.info);
-            let is_awaited = self.store.is_marked(id)?;
-            ways.read.keep(id, |info| is_awaited && now == Some(*info));
-        }
-        let mut kept = BTreeMap::new();
-        for (id, (content, chunks)) in std::mem::take(&mut ways.cut) {
-            let now = self.store.local(id)?.and_then(|local| local.content);
-            if now == Some(content.0) && self.store.is_unsettled(id)? {
-                kept.insert(id, (content, chunks));
-            }
-        }
-        ways.cut = kept;
         Ok(())
     }
 

@@ -6,6 +6,7 @@
 
 pub mod chunks;
 mod databases;
+pub mod delta;
 pub mod disk;
 pub mod download;
 pub mod driver;

@@ -1,7 +1,7 @@
 //! Looking at what is on the disk: which local node each file is, and which have been made, moved, changed or deleted.
 //!
-//! A node is known by its place and its inode. What cannot be read is not deleted: it stays as it was known. Files are not
-//! read here, only looked at. What grows with the tree is not in memory, but in the store's [`Scratch`].
+//! A node is known by its place and its inode. What cannot be read is not deleted: it stays as it was known. Files are only
+//! looked at, unless a rename needs their contents as evidence. What grows with the tree is not in memory, but in the store's [`Scratch`].
 
 use crate::{
     disk::{Disk, INTERNAL},
@@ -13,12 +13,14 @@ use crate::{
     store::{Look, Scratch, Store},
     system::{Class, Names, Stat},
 };
+pub(crate) use evidence::has_content;
 use holdfast_client_sync::{Id, Place, Side, is_marked, with_suffix};
 use identity::Owner;
 use known::Known;
 pub use replaced::RecentlyDeleted;
 use std::{collections::BTreeSet, io};
 
+mod evidence;
 mod identity;
 mod known;
 mod replaced;
@@ -50,6 +52,8 @@ struct Scan<'a> {
     /// The file system that is looked at. What is mounted in it is another: nothing can be moved there in one step, and what
     /// it covers is not gone.
     device: Option<u64>,
+    /// The disk may have been mounted again since the last scan.
+    is_first: bool,
 }
 
 /// What a scan leaves to others.
@@ -67,7 +71,7 @@ pub struct Scanned {
     pub git_copies: BTreeSet<Names>,
 }
 
-/// Looks at what is `dirty`.
+/// Looks at what is `dirty`. `is_first` says that it is the first scan since the folder was opened.
 ///
 /// # Errors
 /// Where the root cannot be read, or the store.
@@ -77,9 +81,10 @@ pub fn scan(
     recently_deleted: &RecentlyDeleted,
     store: &Store,
     dirty: &Dirty,
+    is_first: bool,
 ) -> Result<Scanned> {
     let scratch = store.scratch()?;
-    let scan = Scan::new(disk, ignored, recently_deleted, store, &scratch)?;
+    let scan = Scan { is_first, ..Scan::new(disk, ignored, recently_deleted, store, &scratch)? };
     match dirty {
         Dirty::Nothing => {}
         Dirty::Some { names, directories } => {
@@ -108,6 +113,7 @@ impl<'a> Scan<'a> {
             recently_deleted,
             store,
             device: own.map(|stat| stat.device),
+            is_first: false,
             scratch,
             waited_for: BTreeSet::new(),
             scanned: Scanned::default(),

@@ -11,6 +11,7 @@ mod patterns;
 mod read_only;
 mod reconnect;
 mod remote;
+mod retired;
 mod schema;
 mod scratch;
 mod selection;
@@ -33,7 +34,11 @@ use crate::{
 use holdfast_client_sync::{Base, Content, Id, Kind, Place, Side, Times, are_zones_apart, is_marked};
 use holdfast_core::ids::NodeId;
 use schema::{CHANGES, SCHEMA};
-use std::{cell::Cell, ops::ControlFlow};
+use std::{
+    cell::{Cell, RefCell},
+    collections::VecDeque,
+    ops::ControlFlow,
+};
 
 /// Bytes that the write-ahead log is cut to when it begins anew.
 const LOG_BYTES_KEPT: i64 = 64 << 20;
@@ -83,6 +88,8 @@ pub struct Store {
     unselected: Cell<i64>,
     /// These three as they were when all was kept last.
     kept: Cell<[i64; 3]>,
+    /// The nodes that were marked last, newest first. They are only a hint for the order of work.
+    recent: RefCell<VecDeque<Id>>,
 }
 
 /// Ids of the client's own are odd.
@@ -182,7 +189,7 @@ impl Store {
         database.batch("BEGIN")?;
         let (files, listing) = (Cell::new(files), Cell::new(listing));
         let (unselected, kept) = (Cell::default(), Cell::default());
-        let store = Self { database, files, listing, unselected, kept };
+        let store = Self { database, files, listing, unselected, kept, recent: RefCell::default() };
         store.limit_cache(CACHE_MIB)?;
         store.count_unselected()?;
         store.keep()?;
@@ -452,8 +459,8 @@ impl Store {
         self.execute("UPDATE synced SET parent = ? WHERE parent = ?", values)?;
         self.execute("UPDATE OR REPLACE asked SET id = ? WHERE id = ?", values)?;
         self.execute("UPDATE asked SET parent = ? WHERE parent = ?", values)?;
-        self.mark(from)?;
-        self.mark(to)
+        self.reopen(from)?;
+        self.reopen(to)
     }
 
     /// Where a local node is on the disk, which may be aside.

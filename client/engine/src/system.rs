@@ -69,6 +69,9 @@ pub trait System: Send + Sync {
         true
     }
 
+    /// Whether a file keeps its inode number from one mount to the next. FAT, FUSE and SMB make numbers up.
+    fn has_lasting_inodes(&self) -> bool;
+
     /// Bytes that may still be written.
     ///
     /// # Errors
@@ -102,6 +105,10 @@ pub trait Directory: Any + Send + Sync {
 
     fn stat(&self, name: &[u8]) -> io::Result<Stat>;
 
+    /// Whether the file at `name` provably has had its inode number since before `ns`. A later file that reuses the number
+    /// has not.
+    fn existed_before(&self, name: &[u8], ns: i64) -> bool;
+
     /// Opens what is there, whatever it is, to be read.
     fn open(&self, name: &[u8]) -> io::Result<Box<dyn File>>;
 
@@ -126,6 +133,11 @@ pub trait Directory: Any + Send + Sync {
     /// Copies the read and write permissions and the extended attributes of the file `other` to the file `name`. The
     /// executable setting of `name` is kept.
     fn admit_as(&self, name: &[u8], of: &dyn Directory, other: &[u8]) -> io::Result<()>;
+
+    /// Gives the file `name` the group and the access list that a new file in the directory `goal` would get.
+    fn inherit_from(&self, _name: &[u8], _goal: &dyn Directory) -> io::Result<()> {
+        Ok(())
+    }
 
     /// Whether the file's permissions keep its owner from writing to it.
     fn is_read_only(&self, name: &[u8]) -> io::Result<bool>;

@@ -1,5 +1,6 @@
 //! Reads one version of one file through the cache, and fetches what the cache lacks.
 
+mod earlier;
 mod manifest;
 mod read_ahead;
 mod source;
@@ -7,6 +8,7 @@ mod source;
 mod tests;
 
 use self::{
+    earlier::UsedVersions,
     manifest::{Page, Paginator, Span},
     read_ahead::ReadAhead,
     source::{InFlight, Source},
@@ -52,6 +54,7 @@ struct Shared {
     cache: ChunkCache,
     online: watch::Receiver<bool>,
     in_flight: InFlight,
+    versions: UsedVersions,
     read_permits: Semaphore,
     read_ahead_permits: Arc<Semaphore>,
 }
@@ -63,13 +66,20 @@ impl Contents {
             cache,
             online,
             in_flight: InFlight::default(),
+            versions: UsedVersions::default(),
             read_permits: Semaphore::new(READ_FETCHES_MAX),
             read_ahead_permits: Arc::new(Semaphore::new(READ_AHEAD_FETCHES_MAX)),
         }))
     }
 
+    /// Notes that the cache may have a version, which then serves as the base for downloading the next one.
+    pub fn note_version(&self, file: FileVersion) {
+        self.0.versions.note(file);
+    }
+
     /// Does no I/O.
     pub fn open(&self, file: FileVersion, locate: Locate) -> OpenContent {
+        self.note_version(file);
         OpenContent { source: Source { shared: self.0.clone(), file, locate }, read_ahead: Mutex::default() }
     }
 
@@ -132,6 +142,7 @@ impl Contents {
 
     /// Caches the manifest of a version that was just uploaded.
     pub async fn add_manifest(&self, file: FileVersion, chunks: Vec<(ChunkId, u32)>) {
+        self.note_version(file);
         let generation = self.0.cache.generation(file.space_id);
         for (key, data) in Paginator::of_chunks(file, chunks) {
             self.0.cache.put(key, data, generation).await;

@@ -17,6 +17,7 @@ use std::{
         unix::{ffi::OsStringExt, fs::MetadataExt},
     },
     path::{Path, PathBuf},
+    sync::atomic::Ordering,
     time::Duration,
 };
 use tokio::{
@@ -42,6 +43,9 @@ pub struct Status {
     /// The process of an older release does not report it.
     #[serde(default)]
     pub paused: bool,
+    /// The folder was unmounted, and the process only finishes its uploads.
+    #[serde(default)]
+    pub is_unmounted: bool,
     /// The cache may have the only copy of files, after a restore of the server.
     #[serde(default)]
     pub has_unsaved_files: bool,
@@ -96,6 +100,7 @@ impl fmt::Display for FileState {
 enum Request {
     Status,
     UploadNow,
+    HandOver,
     SetPinned { inode: u64, pinned: bool },
 }
 
@@ -110,6 +115,11 @@ pub fn status(state: &Path) -> Result<Option<Status>> {
 /// It overrides a pause for five seconds.
 pub fn upload_now(state: &Path) -> Result<Option<Status>> {
     status_after(state, &Request::UploadNow)
+}
+
+/// Ends a process that only finishes its uploads, so that a new mount can take them over.
+pub fn hand_over(state: &Path) {
+    let _stopped_or_older = call(state, &Request::HandOver);
 }
 
 fn status_after(state: &Path, request: &Request) -> Result<Option<Status>> {
@@ -196,6 +206,10 @@ async fn answer(tree: &Tree, mut stream: UnixStream) -> io::Result<()> {
     let done = match serde_json::from_slice::<Request>(&request)? {
         Request::Status => Ok(()),
         Request::UploadNow => tree.uploads.hurry_all(&tree.store),
+        Request::HandOver => {
+            tree.is_handed_over.fetch_or(tree.is_unmounted.load(Ordering::Relaxed), Ordering::Relaxed);
+            Ok(())
+        }
         Request::SetPinned { inode, pinned } => pins::set_pinned(tree, inode, pinned),
     };
     let response: Response = done.and_then(|()| tree.status()).map_err(|error| error.to_string());

@@ -28,7 +28,7 @@ mod tree;
 mod unsent;
 mod upload;
 
-pub use control::{FileState, PendingChange, Status, set_pinned, state_of, status, upload_now};
+pub use control::{FileState, PendingChange, Status, hand_over, set_pinned, state_of, status, upload_now};
 pub use mount_point::{is_mounted, unmount};
 pub use pause::Pause;
 pub use state::{pending_changes, save_unsent};
@@ -37,13 +37,12 @@ use filesystem::Adapter;
 use holdfast_client_api::Api;
 use holdfast_client_engine::error::{Error, Result, at, plain};
 use operations::Operations;
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use state::State;
 use std::{
     fs,
     path::{Path, PathBuf},
     pin::pin,
-    sync::{Arc, mpsc},
+    sync::{Arc, atomic::Ordering, mpsc},
     thread,
     time::Duration,
 };
@@ -73,7 +72,8 @@ pub struct Options {
     pub pause: Pause,
 }
 
-/// Mounts, calls `ready` once the mount answers, and serves until it is unmounted or `stop` ends.
+/// Mounts, calls `ready` once the mount answers, and serves until `stop` ends, or until it is unmounted and has uploaded
+/// its changes.
 ///
 /// # Errors
 /// If FUSE is unavailable, the directory or the state is in use, or the space is unknown. The first run also needs the server.
@@ -103,7 +103,8 @@ pub async fn run(
         Ok((directory, state, Arc::new(tree)))
     })
     .await?;
-    raise_file_limit();
+    // Every large file that is open for writing, or being uploaded, takes a descriptor.
+    holdfast_client_platform::process::raise_file_limit();
     let mut stop = pin!(stop);
     tokio::select! {
         started = spaces::start(&tree, selection.as_deref()) => started?,
@@ -126,6 +127,11 @@ pub async fn run(
         result = tokio::select! {
             outcome = &mut ended => {
                 tree.drafts.close_all().await;
+                tokio::select! {
+                    () = finish_uploads(&tree) => {}
+                    _ = tasks.join_next() => {}
+                    () = &mut stop => {}
+                }
                 return match outcome {
                     Ok(outcome) => outcome.map_err(at(&directory)),
                     Err(_) => plain("the file system stopped unexpectedly: mount it again"),
@@ -158,10 +164,11 @@ fn spawn_tasks(tree: &Arc<Tree>, selection: Option<String>, state: &Path) -> Res
     Ok(tasks)
 }
 
-/// Every large file that is open for writing, or being uploaded, takes a descriptor.
-fn raise_file_limit() {
-    let limit = getrlimit(Resource::Nofile);
-    setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, ..limit }).ok();
+/// Keeps the uploader running after the folder was unmounted by other means than `hf unmount`, such as a file manager's Eject.
+async fn finish_uploads(tree: &Tree) {
+    tree.is_unmounted.store(true, Ordering::Relaxed);
+    let is_done = || tree.store.read(|store| store.first_pending(1)).ok().is_none_or(|ids| ids.is_empty());
+    pause::until(|| is_done() || tree.is_handed_over.load(Ordering::Relaxed)).await;
 }
 
 async fn blocking<T: Send + 'static>(work: impl FnOnce() -> Result<T> + Send + 'static) -> Result<T> {

@@ -32,6 +32,10 @@ const QUEUE_MAX: usize = 50_000;
 /// A long queue is scanned again after about this time, so that new versions do not wait for its end.
 const RESCAN: Duration = Duration::from_secs(30);
 
+/// How often a long queue is passed by a new version, and among how many outdated files that is looked for.
+const EXPRESS_POLL: Duration = Duration::from_secs(1);
+const EXPRESS_CANDIDATES: usize = 64;
+
 const RETRY: Duration = Duration::from_secs(10);
 
 #[derive(Default)]
@@ -142,18 +146,47 @@ async fn reconcile(tree: &Arc<Tree>) -> Result<Duration> {
     let scan_time = started.elapsed().saturating_sub(listing_time);
 
     let deadline = Instant::now() + RESCAN.max(scan_time * 10);
+    let queued: HashSet<FileVersion> = queue.iter().map(|(_, file)| *file).collect();
     let queue = queue.into_iter().take_while(move |_| Instant::now() < deadline);
     let mut downloads =
         stream::iter(queue).map(|(id, file)| download(tree.clone(), id, file)).buffer_unordered(DOWNLOADS);
-    while let Some(result) = downloads.next().await {
+    let mut express = std::pin::pin!(download_new_versions(tree, queued));
+    loop {
+        let result = tokio::select! {
+            result = downloads.next() => result,
+            error = &mut express => return Err(error),
+        };
         match result {
-            Ok(()) => {
-                tree.pins.missing.fetch_sub(1, SeqCst);
-            }
-            Err(error) => failure = Some(error),
+            Some(Ok(())) => drop(tree.pins.missing.fetch_sub(1, SeqCst)),
+            Some(Err(error)) => failure = Some(error),
+            None => return failure.map_or(Ok(scan_time), Err),
         }
     }
-    failure.map_or(Ok(scan_time), Err)
+}
+
+/// Lets the versions that appear during a long queue pass it, smallest first. Returns only if the store fails.
+async fn download_new_versions(tree: &Arc<Tree>, mut known: HashSet<FileVersion>) -> Error {
+    loop {
+        sleep(EXPRESS_POLL).await;
+        let next = tree.store.read(|store| {
+            for entry in store.outdated(EXPRESS_CANDIDATES)? {
+                if let Some(file) = entry.next_file().filter(|file| !known.contains(file))
+                    && store.is_pinned(entry.id)?
+                {
+                    return Ok(Some((entry.id, file)));
+                }
+            }
+            Ok(None)
+        });
+        match next {
+            Ok(Some((id, file))) => {
+                known.insert(file);
+                let _the_next_scan_retries = download(tree.clone(), id, file).await;
+            }
+            Ok(None) => {}
+            Err(error) => return error,
+        }
+    }
 }
 
 async fn download(tree: Arc<Tree>, id: i64, file: FileVersion) -> Result<()> {
@@ -171,6 +204,7 @@ async fn pin(tree: &Tree, id: i64, file: FileVersion) -> Result<()> {
     let entry = tree.store.read(|store| store.entry(id))?;
     let entry = entry.filter(|entry| entry.next_file().or(entry.file()) == Some(file));
     let Some(shown) = entry.and_then(|entry| entry.file()) else { return Ok(()) };
+    tree.contents.note_version(shown);
     match tree.contents.pin(file, tree.locator(id, file)).await {
         result if shown == file => result,
         Ok(()) => follow_server(tree, file),

@@ -78,6 +78,7 @@ const SCHEMA: &str = "
     CREATE INDEX IF NOT EXISTS by_sent_name ON entries (sent_parent, sent_name) WHERE sent_parent IS NOT NULL;
     CREATE INDEX IF NOT EXISTS local ON entries (space) WHERE node IS NULL AND changes = 0;
     CREATE INDEX IF NOT EXISTS pins ON entries (id) WHERE pinned;
+    CREATE INDEX IF NOT EXISTS outdated ON entries (server_bytes) WHERE source_version <> version;
     CREATE INDEX IF NOT EXISTS detached ON entries (space) WHERE detached;
     CREATE INDEX IF NOT EXISTS changed ON entries (changes & 2, due_ms) WHERE changes;
     CREATE INDEX IF NOT EXISTS by_source ON entries (source_node) WHERE changes & 2 AND source_node IS NOT NULL;
@@ -261,6 +262,14 @@ impl Store {
     /// The entries that were pinned themselves.
     pub fn pins(&self) -> Result<Vec<Entry>> {
         self.all("WHERE pinned AND parent <> ?", params![DELETED])
+    }
+
+    /// The smallest files that show another version than the server's.
+    pub fn outdated(&self, limit: usize) -> Result<Vec<Entry>> {
+        self.all(
+            "INDEXED BY outdated WHERE source_version <> version ORDER BY server_bytes LIMIT ?",
+            params![limit],
+        )
     }
 
     /// Whether the entry or a folder above it is pinned.

@@ -23,7 +23,10 @@ use std::{
     collections::HashMap,
     io,
     path::PathBuf,
-    sync::{Arc, Mutex, Weak},
+    sync::{
+        Arc, Mutex, Weak,
+        atomic::{AtomicBool, Ordering},
+    },
     time::Duration,
 };
 use tokio::{
@@ -77,6 +80,10 @@ pub struct Tree {
     pub unsent: PathBuf,
     pub pause: Pause,
     pub fsync_to_server: bool,
+    /// The folder was unmounted, and the process only finishes its uploads.
+    pub is_unmounted: AtomicBool,
+    /// A new mount is going to finish them.
+    pub is_handed_over: AtomicBool,
     /// Held while a space's unsent work is saved and dropped.
     abandoning: tokio::sync::Mutex<()>,
     /// One lock for each folder that is being listed.
@@ -105,6 +112,8 @@ impl Tree {
             unsent: options.unsent.clone(),
             pause: options.pause.clone(),
             fsync_to_server: options.fsync_to_server,
+            is_unmounted: AtomicBool::new(false),
+            is_handed_over: AtomicBool::new(false),
             abandoning: tokio::sync::Mutex::default(),
             listings: Mutex::default(),
         }
@@ -152,6 +161,7 @@ impl Tree {
         Ok(Status {
             online: self.is_online(),
             paused: self.pause.is_set(),
+            is_unmounted: self.is_unmounted.load(Ordering::Relaxed),
             has_unsaved_files: restore::has_lost_files(&self.drafts)?,
             cached_bytes: usage.bytes,
             pinned_bytes: usage.pinned_bytes,

@@ -48,13 +48,19 @@ const RETRY: Duration = Duration::from_secs(1);
 /// How long the lock and temporary files of editors rest. Most are gone before that.
 const TEMPORARY_DELAY_MS: i64 = 30_000;
 
-/// Whether the task had a large file, and the result for each of its files. `None` for one to try again soon.
-type Finished = (bool, Vec<(i64, Result<Option<Prepared>>)>);
+/// When no upload has ended for this long, a small recent change gets an upload of its own. It is one of the newest so many.
+const STALLED: Duration = Duration::from_secs(1);
+const NEWEST_MAX: usize = 256;
+
+/// The bytes of the task, and the result for each of its files. `None` for one to try again soon.
+type Finished = (u64, Vec<(i64, Result<Option<Prepared>>)>);
 
 struct Uploader {
     tree: Arc<Tree>,
     tasks: JoinSet<Finished>,
-    large_tasks: usize,
+    /// The bytes of each task.
+    sizes: Vec<u64>,
+    last_end: Instant,
     last_start: Instant,
     preparing: HashSet<i64>,
     prepared: HashMap<i64, Prepared>,
@@ -67,7 +73,8 @@ pub async fn run(tree: Arc<Tree>) {
     let mut uploader = Uploader {
         tree: tree.clone(),
         tasks: JoinSet::new(),
-        large_tasks: 0,
+        sizes: Vec::new(),
+        last_end: Instant::now(),
         last_start: Instant::now(),
         preparing: HashSet::new(),
         prepared: HashMap::new(),
@@ -82,7 +89,7 @@ pub async fn run(tree: Arc<Tree>) {
         tree.uploads.set_fault(fault.map(|error| format!("cannot upload changes: {error}")));
         let has_room = uploader.has_room();
         let pause = async {
-            match result {
+            match &result {
                 Ok(true) => {}
                 Ok(false) => wait_until_due(&tree, has_room).await,
                 Err(error) => {
@@ -93,6 +100,8 @@ pub async fn run(tree: Arc<Tree>) {
         };
         let mut finished = tokio::select! {
             () = pause => None,
+            // `pause` ignores new content while there is no room.
+            () = sleep(BUSY_PACE), if !has_room && result.is_ok() => None,
             Some(finished) = uploader.tasks.join_next() => Some(finished),
         };
         while let Some(task) = finished.take().or_else(|| uploader.tasks.try_join_next()) {
@@ -176,18 +185,18 @@ impl Uploader {
 
     fn start_tasks(&mut self) -> Result<()> {
         if !self.has_room() {
-            return Ok(());
+            return self.start_express_task();
         }
         let tree = self.tree.clone();
         let mut groups: Vec<(u64, Vec<Entry>)> = Vec::new();
-        let mut large_tasks = self.large_tasks;
+        let mut large_tasks = self.sizes.iter().filter(|bytes| **bytes >= LARGE_BYTES_MIN).count();
         tree.store.write(|store| {
             // The group that still takes small files, in each space.
             let mut open: HashMap<Option<u64>, usize> = HashMap::new();
             for entry in store.due(true, BATCH_MAX)? {
                 let is_large = entry.bytes >= LARGE_BYTES_MIN;
                 let is_busy = self.preparing.contains(&entry.id) || self.prepared.contains_key(&entry.id);
-                if is_busy || is_large && large_tasks == LARGE_TASKS_MAX {
+                if is_busy || is_large && large_tasks >= LARGE_TASKS_MAX {
                     store.set_due(entry.id, clock_ms() + RETRY.as_millis() as i64 / 4)?;
                     continue;
                 }
@@ -217,13 +226,38 @@ impl Uploader {
             }
             Ok(())
         })?;
-        self.large_tasks = large_tasks;
-        for (bytes, entries) in groups {
-            self.preparing.extend(entries.iter().map(|entry| entry.id));
-            let tree = tree.clone();
-            self.tasks.spawn(async move { (bytes >= LARGE_BYTES_MIN, prepare::run(&tree, entries).await) });
-        }
+        groups.into_iter().for_each(|(bytes, entries)| self.spawn(bytes, entries));
         Ok(())
+    }
+
+    /// Lets the newest change pass a backlog on a slow line, if it is much smaller than every running upload.
+    fn start_express_task(&mut self) -> Result<()> {
+        if self.last_end.elapsed() < STALLED || self.tasks.len() >= 2 * TASKS_MAX {
+            return Ok(());
+        }
+        let most = self.sizes.iter().min().map_or(0, |smallest| smallest / 2);
+        let is_free =
+            |entry: &Entry| !self.preparing.contains(&entry.id) && !self.prepared.contains_key(&entry.id);
+        let found = self.tree.store.write(|store| {
+            for entry in store.newest_due(NEWEST_MAX)? {
+                if entry.bytes < most && is_free(&entry) && self.delay_of(store, &entry)?.is_none() {
+                    return store.set_due(entry.id, PARKED).map(|()| Some(entry));
+                }
+            }
+            Ok(None)
+        })?;
+        found.into_iter().for_each(|entry| self.spawn(entry.bytes, vec![entry]));
+        Ok(())
+    }
+
+    fn spawn(&mut self, bytes: u64, entries: Vec<Entry>) {
+        if self.sizes.is_empty() {
+            self.last_end = Instant::now();
+        }
+        self.sizes.push(bytes);
+        self.preparing.extend(entries.iter().map(|entry| entry.id));
+        let tree = self.tree.clone();
+        self.tasks.spawn(async move { (bytes, prepare::run(&tree, entries).await) });
     }
 
     /// The later due time of a file that was refused, or that has the name of a temporary file.
@@ -241,8 +275,13 @@ impl Uploader {
         Ok(waits.then(|| clock_ms() + TEMPORARY_DELAY_MS - age_ms))
     }
 
-    async fn finish_task(&mut self, (is_large, files): Finished) {
-        self.large_tasks -= usize::from(is_large);
+    async fn finish_task(&mut self, (bytes, files): Finished) {
+        if self.sizes.len() <= TASKS_MAX {
+            self.last_end = Instant::now();
+        }
+        if let Some(at) = self.sizes.iter().position(|size| *size == bytes) {
+            self.sizes.swap_remove(at);
+        }
         for (id, result) in files {
             self.preparing.remove(&id);
             match result {

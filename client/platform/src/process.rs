@@ -2,7 +2,9 @@
 
 #[cfg(windows)]
 pub use crate::os::process::register_for_notifications;
-pub use crate::os::process::{detach, host_name, is_own_connection, memory_bytes, open, stop_signal};
+pub use crate::os::process::{
+    detach, host_name, is_own_connection, memory_bytes, open, raise_file_limit, stop_signal,
+};
 use std::{
     ffi::OsStr,
     io,

@@ -1,12 +1,21 @@
 //! Hearing of what changes in a directory.
 
+mod pool;
+
 use crate::paths;
-use holdfast_client_engine::{disk::INTERNAL, engine::ITSELF, system::Names};
+use holdfast_client_engine::{
+    disk::INTERNAL,
+    engine::ITSELF,
+    ignored::{Ignored, Rule},
+    system::Names,
+};
 use notify::{
-    Config, ErrorKind, Event, EventKind, EventKindMask, RecommendedWatcher, RecursiveMode, Watcher,
+    ErrorKind, Event, EventKind, RecursiveMode, Watcher,
     event::{AccessKind, AccessMode, CreateKind, ModifyKind, RenameMode},
 };
+use pool::Subscription;
 use std::{
+    collections::HashSet,
     fs::{self, File, FileTimes},
     io,
     path::{Path, PathBuf},
@@ -20,15 +29,14 @@ use std::{
 /// FSEvents and `ReadDirectoryChangesW` watch a whole tree. inotify watches one directory.
 const IS_RECURSIVE: bool = !cfg!(target_os = "linux");
 
-/// Changes, and the closing of a file that was open for writing. By default, every `open` would wake the watcher too.
-const EVENT_KINDS: EventKindMask = EventKindMask::CORE.union(EventKindMask::ACCESS_CLOSE);
-
 /// The file in `.holdfast` that an [`Echo`] writes where the whole tree is watched.
 const ECHO_FILE: &str = "echo";
 
 /// What is heard of a directory.
 pub enum Heard {
     Changed(Names),
+    /// The file was written to, whatever it looks like. `Changed` follows.
+    Written(Names),
     /// Something has, and nobody knows what.
     Anything,
     /// What an [`Echo`] waits for.
@@ -99,7 +107,11 @@ impl Unwatched {
 pub struct Watching {
     directory: PathBuf,
     tell: Arc<dyn Fn(Heard) + Send + Sync>,
-    watcher: Option<RecommendedWatcher>,
+    watcher: Option<Subscription>,
+    /// Ignored directories are not watched.
+    ignored: Ignored,
+    /// The directory itself was removed, or its disk was unmounted.
+    is_gone: Arc<AtomicBool>,
     unwatched: Unwatched,
     /// All its directories are watched.
     is_whole: bool,
@@ -110,7 +122,7 @@ pub struct Watching {
 
 impl Watching {
     /// Has `tell` be called with all that happens in a directory from now on.
-    pub fn new(directory: &Path, tell: impl Fn(Heard) + Send + Sync + 'static) -> Self {
+    pub fn new(directory: &Path, rules: &[Rule], tell: impl Fn(Heard) + Send + Sync + 'static) -> Self {
         // Events carry the real path.
         let directory = paths::canonical(directory).unwrap_or_else(|_| directory.to_owned());
         let mut watching = Self {
@@ -118,6 +130,8 @@ impl Watching {
             directory,
             tell: Arc::new(tell),
             watcher: None,
+            ignored: Ignored::new(rules.to_vec()),
+            is_gone: Arc::default(),
             unwatched: Unwatched::default(),
             is_whole: true,
             has_events: Arc::default(),
@@ -129,6 +143,20 @@ impl Watching {
     /// Whether all that happens is heard.
     pub fn is_whole(&self) -> bool {
         self.is_whole && !self.is_shared
+    }
+
+    /// Whether the directory that was watched has gone. One with its path is another.
+    pub fn is_gone(&self) -> bool {
+        self.is_gone.load(Ordering::Relaxed)
+    }
+
+    /// Follows the ignore rules. Returns whether changes may have been missed in directories that were ignored.
+    pub fn follow(&mut self, rules: &[Rule]) -> bool {
+        if IS_RECURSIVE || self.ignored.rules == rules {
+            return false;
+        }
+        self.ignored = Ignored::new(rules.to_vec());
+        self.start_over()
     }
 
     /// Whether the watch is checked with an [`Echo`] and with more frequent scans. Windows drops events when many come at once.
@@ -147,33 +175,55 @@ impl Watching {
         }
     }
 
-    /// Forgets what was watched, which may have moved unheard, and watches all there is. Who looks at everything then misses
-    /// nothing.
-    fn start_over(&mut self) {
+    fn subscribe(&self) -> Option<Subscription> {
         let (root, unwatched, tell) = (self.directory.clone(), self.unwatched.clone(), self.tell.clone());
-        let has_events = self.has_events.clone();
-        let handler = move |event: notify::Result<Event>| match event {
-            Ok(event) if !event.need_rescan() => hear(&root, &event, &unwatched, &|heard| {
+        let (has_events, is_gone) = (self.has_events.clone(), self.is_gone.clone());
+        let handler = move |event: Option<&Event>| {
+            let Some(event) = event else {
+                unwatched.add(&root);
+                return tell(Heard::Anything);
+            };
+            is_gone.fetch_or(event.kind.is_remove() && event.paths.contains(&root), Ordering::Relaxed);
+            hear(&root, event, &unwatched, &|heard| {
                 has_events.fetch_or(!matches!(heard, Heard::Echo), Ordering::Relaxed);
                 tell(heard);
-            }),
-            // More happened than the system remembers.
-            other => {
-                tracing::warn!(
-                    error = other.err().map(tracing::field::display),
-                    "change notifications were lost; rescanning the folder"
-                );
-                unwatched.add(&root);
-                tell(Heard::Anything);
-            }
+            });
         };
-        // Each takes one of the few that a user may have.
-        self.watcher = None;
-        let watcher = RecommendedWatcher::new(handler, Config::default().with_event_kinds(EVENT_KINDS));
-        self.watcher =
-            watcher.inspect_err(|error| tracing::info!(%error, "cannot watch the folder for changes")).ok();
+        // A network file system that hangs would stop the events of the other folders.
+        let subscription =
+            Subscription::new(&self.directory, !IS_RECURSIVE && !self.is_shared, Arc::new(handler));
+        subscription.inspect_err(|error| tracing::info!(%error, "cannot watch the folder for changes")).ok()
+    }
+
+    /// Watches all there is, and nothing else: directories may have moved unheard. Who looks at everything then misses nothing.
+    /// Returns whether any directory was not watched before.
+    fn start_over(&mut self) -> bool {
+        if IS_RECURSIVE || self.watcher.is_none() {
+            self.watcher = None;
+            self.watcher = self.subscribe();
+        }
         let was_whole = std::mem::replace(&mut self.is_whole, self.watcher.is_some());
-        self.watch(vec![self.directory.clone()], was_whole);
+        let (mut before, mut has_new) = (HashSet::new(), false);
+        if let Some(watcher) = self.watcher.as_ref().filter(|_| !IS_RECURSIVE) {
+            // First, so that their watches are free for the others.
+            let (ignored, kept): (Vec<_>, Vec<_>) =
+                watcher.watched().into_iter().partition(|path| self.is_left_out(path));
+            watcher.unwatch(ignored);
+            before.extend(kept);
+        }
+        // The other watches stay meanwhile, because a scan does not find every write.
+        self.watch(vec![self.directory.clone()], was_whole, &mut |directory| {
+            has_new |= !before.remove(directory)
+        });
+        if let Some(watcher) = &self.watcher {
+            watcher.unwatch(before);
+        }
+        has_new
+    }
+
+    fn is_left_out(&self, directory: &Path) -> bool {
+        let names = directory.strip_prefix(&self.directory).map(paths::names).unwrap_or_default();
+        names.first().is_some_and(|first| first == INTERNAL || self.ignored.has(&names, true))
     }
 
     /// When this returns, directories are watched, too, whose making was heard of before: who looks at them then sees what
@@ -181,18 +231,19 @@ impl Watching {
     pub fn catch_up(&mut self) {
         let unwatched = self.unwatched.take();
         match unwatched.contains(&self.directory) {
-            true => self.start_over(),
-            false => self.watch(unwatched, self.is_whole),
+            true => drop(self.start_over()),
+            false => self.watch(unwatched, self.is_whole, &mut |_| {}),
         }
     }
 
     /// Watches directories and all that are in them, and says so where it cannot and could before.
-    fn watch(&mut self, left: Vec<PathBuf>, was_whole: bool) {
-        if let Some(watcher) = &mut self.watcher {
-            let internal = self.directory.join(paths::from_bytes(INTERNAL));
+    fn watch(&mut self, left: Vec<PathBuf>, was_whole: bool, watched: &mut dyn FnMut(&Path)) {
+        if let Some(watcher) = &self.watcher {
             self.is_whole &= match IS_RECURSIVE {
-                true => left.iter().all(|root| watcher.watch(root, RecursiveMode::Recursive).is_ok()),
-                false => watch_all(watcher, left, &internal),
+                true => {
+                    left.iter().all(|root| watcher.watcher().watch(root, RecursiveMode::Recursive).is_ok())
+                }
+                false => self.watch_all(watcher, left, watched),
             };
         }
         if was_whole && !self.is_whole {
@@ -200,32 +251,33 @@ impl Watching {
             tracing::warn!("cannot watch the whole folder for changes; scanning it periodically{hint}");
         }
     }
-}
 
-/// Whether directories and all that are in them are watched now, but for one that is none of anybody's business.
-fn watch_all(watcher: &mut RecommendedWatcher, tops: Vec<PathBuf>, internal: &Path) -> bool {
-    // Only what is watched waits to be listed: no more paths are held than the system has watches.
-    let (mut is_whole, mut unlisted) = (true, Vec::new());
-    let mut found: Box<dyn Iterator<Item = PathBuf>> = Box::new(tops.into_iter());
-    loop {
-        let is_there = |path: &PathBuf| fs::symlink_metadata(path).is_ok_and(|found| found.is_dir());
-        for directory in found.filter(|path| path != internal).filter(is_there) {
-            if let Err(error) = watcher.watch(&directory, RecursiveMode::NonRecursive) {
-                // It may have gone.
-                is_whole &= matches!(error.kind, ErrorKind::PathNotFound);
-                tracing::debug!(%error, "cannot watch a subfolder");
-                if matches!(error.kind, ErrorKind::MaxFilesWatch) {
-                    return false;
+    /// Whether directories and all that are in them are watched now, but for those that are left out.
+    fn watch_all(&self, watcher: &Subscription, tops: Vec<PathBuf>, watched: &mut dyn FnMut(&Path)) -> bool {
+        // Only what is watched waits to be listed: no more paths are held than the system has watches.
+        let (mut is_whole, mut unlisted) = (true, Vec::new());
+        let mut found: Box<dyn Iterator<Item = PathBuf>> = Box::new(tops.into_iter());
+        loop {
+            let is_there = |path: &PathBuf| fs::symlink_metadata(path).is_ok_and(|found| found.is_dir());
+            for directory in found.filter(is_there).filter(|path| !self.is_left_out(path)) {
+                if let Err(error) = watcher.watcher().watch(&directory, RecursiveMode::NonRecursive) {
+                    // It may have gone.
+                    is_whole &= matches!(error.kind, ErrorKind::PathNotFound);
+                    tracing::debug!(%error, "cannot watch a subfolder");
+                    if matches!(error.kind, ErrorKind::MaxFilesWatch) {
+                        return false;
+                    }
                 }
+                watched(&directory);
+                unlisted.push(directory);
             }
-            unlisted.push(directory);
+            let Some(directory) = unlisted.pop() else { return is_whole };
+            let inside = fs::read_dir(directory)
+                .inspect_err(|error| is_whole &= error.kind() == io::ErrorKind::NotFound);
+            let entries = inside.into_iter().flatten().flatten();
+            let directories = entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()));
+            found = Box::new(directories.map(|entry| entry.path()));
         }
-        let Some(directory) = unlisted.pop() else { return is_whole };
-        let inside =
-            fs::read_dir(directory).inspect_err(|error| is_whole &= error.kind() == io::ErrorKind::NotFound);
-        let entries = inside.into_iter().flatten().flatten();
-        let directories = entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()));
-        found = Box::new(directories.map(|entry| entry.path()));
     }
 }
 
@@ -267,6 +319,11 @@ fn hear(root: &Path, event: &Event, unwatched: &Unwatched, tell: &dyn Fn(Heard))
                 {
                     names.push(ITSELF.to_vec());
                 }
+                // Only Linux reports the closing of a file.
+                if is_written || IS_RECURSIVE && matches!(event.kind, EventKind::Modify(ModifyKind::Data(_)))
+                {
+                    tell(Heard::Written(names.clone()));
+                }
                 // FSEvents may spell accented letters otherwise than a listing does.
                 #[cfg(target_os = "macos")]
                 tell(Heard::Changed(names.iter().map(|name| crate::unix::calls::composed(name)).collect()));
@@ -289,7 +346,7 @@ mod tests {
         write("b");
         // The watcher blocks on its first event, so all later ones wait in the kernel's queue.
         let (tell, heard) = std::sync::mpsc::sync_channel(0);
-        let _watching = Watching::new(root.path(), move |what| drop(tell.send(what)));
+        let _watching = Watching::new(root.path(), &[], move |what| drop(tell.send(what)));
         write("first");
         let limit = fs::read_to_string("/proc/sys/fs/inotify/max_queued_events").expect("it is read");
         // The kernel merges equal events in a row, so two files take turns.
@@ -297,8 +354,9 @@ mod tests {
             File::open(root.path().join(name)).expect("it opens");
         }
         write("last");
-        let end =
-            heard.into_iter().find(|what| !matches!(what, Heard::Changed(names) if *names == [b"first"]));
+        let end = heard.into_iter().find(
+            |what| !matches!(what, Heard::Changed(names) | Heard::Written(names) if *names == [b"first"]),
+        );
         assert!(matches!(end, Some(Heard::Changed(names)) if names == [b"last"]));
     }
 
@@ -308,9 +366,9 @@ mod tests {
         fs::create_dir(root.path().join(paths::from_bytes(INTERNAL))).expect("it is made");
         let (echo, (tell, heard)) = (Echo::new(root.path()), std::sync::mpsc::channel());
         let answer = echo.clone();
-        let _watching = Watching::new(root.path(), move |what| match what {
+        let _watching = Watching::new(root.path(), &[], move |what| match what {
             Heard::Changed(names) => drop(tell.send(names)),
-            Heard::Anything => {}
+            Heard::Written(_) | Heard::Anything => {}
             Heard::Echo => answer.hear(),
         });
         for round in 0..200 {

@@ -65,11 +65,16 @@ pub(crate) struct Origin {
     host: String,
     port: u16,
     is_https: bool,
+    certificate: Option<web_tls::ClientCertificate>,
 }
 
 impl Origin {
     pub fn parse(url: &str) -> Result<Self, LinkError> {
         url.parse::<Uri>().ok().and_then(Self::from_uri).ok_or_else(|| LinkError::BadAddress(url.to_owned()))
+    }
+
+    pub fn with_certificate(self, certificate: Option<web_tls::ClientCertificate>) -> Self {
+        Self { certificate, ..self }
     }
 
     pub fn from_uri(uri: Uri) -> Option<Self> {
@@ -79,7 +84,7 @@ impl Origin {
             _ => return None,
         };
         let host = uri.host().filter(|host| !host.is_empty())?.to_owned();
-        Some(Self { host, port: uri.port_u16().unwrap_or(default_port), is_https, uri })
+        Some(Self { host, port: uri.port_u16().unwrap_or(default_port), is_https, uri, certificate: None })
     }
 
     /// HOST:PORT
@@ -124,7 +129,7 @@ impl Origin {
     /// Adds TLS with the system's trusted certificates, if the scheme asks for it.
     pub async fn secure(&self, stream: Box<dyn Duplex>) -> io::Result<Box<dyn Duplex>> {
         match self.is_https {
-            true => web_tls::connect(self.name(), &self.to_string(), stream).await,
+            true => web_tls::connect(self.name(), &self.to_string(), self.certificate.as_ref(), stream).await,
             false => Ok(stream),
         }
     }

@@ -29,7 +29,7 @@ pub use proxy::{Proxy, describe_proxy_refusal};
 pub use route::Route;
 pub use tls::{Fingerprint, Identity};
 pub use tunnel::{TUNNEL_PATH, TunnelSender, Upgrade, Wire};
-pub use web_tls::{CHECK_ADDRESS, describe_tls};
+pub use web_tls::{CHECK_ADDRESS, ClientCertificate, describe_tls};
 
 use bytes::{BufMut, Bytes, BytesMut};
 use futures::{future::poll_fn, poll};

@@ -1,13 +1,22 @@
-//! HTTP proxies: which one applies, and tunnels through it with `CONNECT`.
+//! Proxies: which one applies, and tunnels through it with HTTP's `CONNECT` or with SOCKS5.
 
 use crate::{TRANSIT, dial::Origin, websocket::Duplex};
-use hyper_util::client::proxy::matcher::{Intercept, Matcher};
+use hyper_util::{
+    client::{
+        legacy::connect::proxy::SocksV5,
+        proxy::matcher::{Intercept, Matcher},
+    },
+    rt::TokioIo,
+};
 use std::{fmt, io, str::FromStr};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     time::timeout,
 };
 use tokio_tungstenite::tungstenite::http::Uri;
+use tower::{ServiceExt, service_fn};
+
+const SOCKS_PORT: u16 = 1080;
 
 /// Bounds on the head of a proxy's response. Real ones have a few hundred bytes.
 const HEAD_BYTES_MAX: usize = 16 << 10;
@@ -41,7 +50,7 @@ impl FromStr for Proxy {
         let is_usable = Via::at(&url).is_some_and(|via| via.origin().is_ok());
         match has_no_path && is_escaped && is_usable {
             true => Ok(Self::Url(url)),
-            false => Err("the proxy must be auto, none, or a URL like http://proxy.example.org:3128 or \
+            false => Err("the proxy must be auto, none, or a URL like http://proxy.example.org:3128, socks5://127.0.0.1:1080 or \
                 http://USER:PASSWORD@proxy.example.org:3128. Percent-encode special characters in the password"
                 .to_owned()),
         }
@@ -134,15 +143,41 @@ impl Via {
         Matcher::builder().all(url).build().intercept(&Uri::from_static("https://holdfast")).map(Self)
     }
 
+    fn is_socks(&self) -> bool {
+        matches!(self.0.uri().scheme_str(), Some("socks5" | "socks5h"))
+    }
+
     fn origin(&self) -> io::Result<Origin> {
-        Origin::from_uri(self.0.uri().clone()).ok_or_else(|| {
-            io::Error::other(format!("the proxy {self} is not a valid http:// or https:// proxy"))
+        let uri = self.0.uri();
+        let socks = || {
+            Origin::parse(&format!("http://{}:{}", uri.host()?, uri.port_u16().unwrap_or(SOCKS_PORT))).ok()
+        };
+        let origin = if self.is_socks() { socks() } else { Origin::from_uri(uri.clone()) };
+        origin.ok_or_else(|| {
+            io::Error::other(format!("the proxy {self} is not a valid http://, https:// or socks5:// proxy"))
         })
+    }
+
+    async fn connect_by_socks(&self, proxy: Origin, server: &Origin) -> io::Result<Box<dyn Duplex>> {
+        let failed = |why: &dyn fmt::Display| io::Error::other(format!("cannot use the proxy {self}: {why}"));
+        let mut stream = Some(TokioIo::new(proxy.connect().await.map_err(|error| failed(&error))?));
+        let connector = service_fn(move |_: Uri| {
+            std::future::ready(stream.take().ok_or(io::ErrorKind::NotConnected).map_err(io::Error::from))
+        });
+        let mut socks = SocksV5::new(proxy.uri, connector);
+        if let Some((user, password)) = self.0.raw_auth() {
+            socks = socks.with_auth(user.to_owned(), password.to_owned());
+        }
+        let target: Uri = format!("https://{}", server.address()).parse().map_err(io::Error::other)?;
+        Ok(Box::new(socks.oneshot(target).await.map_err(|error| failed(&error))?.into_inner()))
     }
 
     /// Opens a tunnel. The proxy resolves the server's name.
     pub async fn connect(&self, server: &Origin) -> io::Result<Box<dyn Duplex>> {
         let proxy = self.origin()?;
+        if self.is_socks() {
+            return self.connect_by_socks(proxy, server).await;
+        }
         let asking = async {
             let mut stream = proxy.secure(Box::new(proxy.connect().await?)).await?;
             let mut request = format!("CONNECT {0} HTTP/1.1\r\nHost: {0}\r\n", server.address());
@@ -189,13 +224,14 @@ mod tests {
             ("auto", "auto"),
             ("none", "none"),
             ("proxy.example.org:3128", "http://proxy.example.org:3128"),
+            ("socks5://ada:secret@proxy:1080", "socks5://proxy:1080"),
             ("https://ada:s%40cret@[::1]:8443/", "https://[::1]:8443"),
         ] {
             let proxy: Proxy = text.parse().expect("a setting");
             assert_eq!(format!("{proxy} {proxy:?}"), format!("{shown} {shown}"));
             assert_eq!(proxy.to_stored().map_or(Ok(Proxy::Auto), |stored| stored.parse()), Ok(proxy));
         }
-        for text in ["", "a b", "socks5://proxy:1080", "http://ada:12/cret@proxy", "http://ada:s@cret@proxy"]
+        for text in ["", "a b", "socks4://proxy:1080", "http://ada:12/cret@proxy", "http://ada:s@cret@proxy"]
         {
             assert!(text.parse::<Proxy>().is_err_and(|error| !error.contains("cret")), "{text}");
         }

@@ -1,7 +1,7 @@
 //! Chooses among the ways to a server: through a proxy or directly, to the sync port or to the web port.
 
 use crate::{
-    Connection, Fingerprint, LinkError, Proxy, Transport,
+    ClientCertificate, Connection, Fingerprint, LinkError, Proxy, Transport,
     dial::{Dial, Origin},
 };
 use std::{io, time::Duration};
@@ -18,6 +18,8 @@ pub struct Route {
     /// The origin of the web app.
     pub web: Option<String>,
     pub proxy: Proxy,
+    /// For the web port.
+    pub certificate: Option<ClientCertificate>,
     /// The last connection needed the web port, so the sync port gets no head start.
     pub needed_web: bool,
 }
@@ -54,6 +56,7 @@ impl Route {
         let sync = sync.filter(|sync| sync.uri.port_u16().is_some() && allows(Transport::Tcp));
         let web =
             self.web.as_deref().and_then(|web| Origin::parse(web).ok()).filter(|_| allows(Transport::Web));
+        let web = web.map(|web| web.with_certificate(self.certificate.clone()));
         let dial = |dial: Dial| Way::Dial(Box::new(dial));
         let ways = [
             sync.and_then(|to| self.proxy.via(&to).map(|via| dial(Dial::ProxiedSync(to, via)))),
@@ -123,6 +126,7 @@ mod tests {
             address: "files.example.org:9002".to_owned(),
             web: Some("https://files.example.org".to_owned()),
             proxy: Proxy::Url("http://proxy.example.org:3128".to_owned()),
+            certificate: None,
             needed_web: false,
         };
         let all = [

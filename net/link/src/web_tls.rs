@@ -1,10 +1,16 @@
 //! TLS to a web port or a proxy, whose certificate this computer must trust, and its errors in plain words.
 
 use crate::websocket::Duplex;
-use rustls::{CertificateError, ClientConfig, crypto::aws_lc_rs, pki_types::ServerName};
+use rustls::{
+    CertificateError, ClientConfig,
+    crypto::aws_lc_rs,
+    pki_types::{CertificateDer, PrivateKeyDer, ServerName, pem::PemObject},
+    sign::{CertifiedKey, SingleCertAndKey},
+};
 use rustls_platform_verifier::BuilderVerifierExt;
 use std::{
-    io,
+    fs, io,
+    path::PathBuf,
     sync::{Arc, Mutex, PoisonError},
 };
 use tokio_rustls::TlsConnector;
@@ -14,6 +20,49 @@ pub const CHECK_ADDRESS: &str = "Check the address at which you open Holdfast in
 
 /// Loading the trusted certificates is slow, so they are kept until a handshake fails.
 static CONFIG: Mutex<Option<Arc<ClientConfig>>> = Mutex::new(None);
+
+/// The PEM files with which this computer identifies itself to a reverse proxy. They are read for each connection, so a renewed
+/// certificate needs no restart.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ClientCertificate {
+    pub certificate: PathBuf,
+    pub key: PathBuf,
+}
+
+impl ClientCertificate {
+    /// The certificate chain and the key as one PEM text.
+    ///
+    /// # Errors
+    /// If a file cannot be read, or the two do not make a pair.
+    pub fn pem(&self) -> io::Result<String> {
+        self.load().map(|(pem, _)| pem)
+    }
+
+    fn load(&self) -> io::Result<(String, CertifiedKey)> {
+        let failed = |path: &PathBuf, why: &str| {
+            io::Error::other(format!("cannot use {} for the client certificate: {why}", path.display()))
+        };
+        let read = |path| {
+            let bytes = fs::read(path).map_err(|error| failed(path, &error.to_string()))?;
+            holdfast_core::text::decode(&bytes).map_err(|_| {
+                failed(path, "it is not a PEM file. Convert a .p12 file with \"openssl pkcs12 -noenc\"")
+            })
+        };
+        let (certificates, key) = (read(&self.certificate)?, read(&self.key)?);
+        let chain: Vec<_> =
+            CertificateDer::pem_slice_iter(certificates.as_bytes()).map_while(Result::ok).collect();
+        if chain.is_empty() {
+            return Err(failed(&self.certificate, "it holds no PEM certificate"));
+        }
+        let secret = PrivateKeyDer::from_pem_slice(key.as_bytes()).map_err(|_| {
+            failed(&self.key, "it holds no private key without a passphrase. Give one with --client-key")
+        })?;
+        let pair = CertifiedKey::from_der(chain, secret, &aws_lc_rs::default_provider()).map_err(|_| {
+            failed(&self.key, "the key does not belong to the certificate, or is of an unsupported kind")
+        })?;
+        Ok((if self.key == self.certificate { key } else { format!("{certificates}\n{key}") }, pair))
+    }
+}
 
 fn config() -> Result<Arc<ClientConfig>, rustls::Error> {
     let mut kept = CONFIG.lock().unwrap_or_else(PoisonError::into_inner);
@@ -32,10 +81,16 @@ fn config() -> Result<Arc<ClientConfig>, rustls::Error> {
 pub(crate) async fn connect(
     name: &str,
     origin: &str,
+    certificate: Option<&ClientCertificate>,
     stream: Box<dyn Duplex>,
 ) -> io::Result<Box<dyn Duplex>> {
     let name = ServerName::try_from(name.to_owned()).map_err(io::Error::other)?;
-    let connector = TlsConnector::from(config().map_err(io::Error::other)?);
+    let mut config = config().map_err(io::Error::other)?;
+    if let Some(certificate) = certificate {
+        Arc::make_mut(&mut config).client_auth_cert_resolver =
+            Arc::new(SingleCertAndKey::from(certificate.load()?.1));
+    }
+    let connector = TlsConnector::from(config);
     let error = match connector.connect(name, stream).await {
         Ok(stream) => return Ok(Box::new(stream)),
         Err(error) => error,

@@ -1,8 +1,11 @@
 //! End-to-end tests of file sync: the `hf` client, the sync protocol, shares and links.
 
+mod accounts;
 mod command_line;
 mod connection_limit;
+mod deltas;
 mod desktop;
+mod disk_trust;
 mod ignore_files;
 mod incoming;
 mod links;

@@ -3,7 +3,9 @@
 use crate::common::{
     devices::{Device, PASSWORD, World, feed, hf},
     door::{call, pair},
-    eventually, free_address, noise,
+    eventually, free_address,
+    nginx::Nginx,
+    noise, possible,
 };
 use holdfast_client_link::{Route, TUNNEL_PATH, Transport};
 use holdfast_proto::sync::{Pair, call::Call};
@@ -286,4 +288,89 @@ fn the_web_port_works_over_https_once_its_certificate_is_trusted() {
     assert!(is_done, "{said}");
     let said = device.refused(&["spaces"]);
     assert!(said.contains("(web port): this computer does not trust the authority"), "{said}");
+}
+
+#[test]
+fn hf_connects_through_a_socks_proxy_that_resolves_names() {
+    let world = World::new();
+    let (web, sync, hosts) = (world.web().to_owned(), world.sync.clone(), Arc::new(Mutex::new(Vec::new())));
+    let asked = hosts.clone();
+    // RFC 1928, with the user name and the password of RFC 1929.
+    let proxy = serve(move |client| {
+        let take = |count: usize| {
+            let mut bytes = vec![0; count];
+            (&client).read_exact(&mut bytes).map(|()| bytes)
+        };
+        let counted = || take(take(1)?[0].into());
+        let _methods = (take(1)?, counted()?);
+        (&client).write_all(&[5, 2])?;
+        let is_known = (take(1)?, counted()?, counted()?) == (vec![1], b"ada".to_vec(), b"secret".to_vec());
+        (&client).write_all(&[1, u8::from(!is_known)])?;
+        if !is_known || take(4)? != [5, 1, 0, 3] {
+            return Ok(());
+        }
+        let (host, port) = (counted()?, take(2)?);
+        asked.lock().expect("a lock").push(host);
+        (&client).write_all(&[5, 0, 0, 1, 0, 0, 0, 0, 0, 0])?;
+        relay(&client, &TcpStream::connect(if port == [0, 80] { &web } else { &sync })?, |_| true)
+    });
+    let device = new_device(&world, None);
+    let (is_done, said) =
+        outcome(login(&device, "localhost:1", &["--proxy", &format!("socks5://ada:wrong@{proxy}")]));
+    assert!(!is_done && said.contains("cannot use the proxy socks5://") && !said.contains("wrong"), "{said}");
+    for server in ["localhost:1", "http://localhost"] {
+        let (is_done, said) =
+            outcome(login(&device, server, &["--proxy", &format!("socks5://ada:secret@{proxy}")]));
+        assert!(is_done, "{server}: {said}");
+        device.run(&["spaces"]);
+        assert!(
+            std::mem::take(&mut *hosts.lock().expect("a lock")).contains(&b"localhost".to_vec()),
+            "{server}"
+        );
+    }
+}
+
+#[test]
+fn hf_shows_a_client_certificate_to_a_reverse_proxy() {
+    let world = World::new();
+    let file = |name: &str| world.dir.path().join(name).display().to_string();
+    for name in ["web", "client"] {
+        let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("a certificate");
+        fs::write(file(&format!("{name}.pem")), made.cert.pem()).expect("it is written");
+        // As an editor on Windows saves it.
+        let key = made.signing_key.serialize_pem();
+        let key = if name == "client" { format!("\u{feff}{}", key.replace('\n', "\r\n")) } else { key };
+        fs::write(file(&format!("{name}.key")), key).expect("it is written");
+    }
+    let address = free_address();
+    let site = format!(
+        "server {{ listen {address} ssl; ssl_certificate web.pem; ssl_certificate_key web.key;
+            ssl_client_certificate client.pem; ssl_verify_client on;
+            location / {{ proxy_pass http://{}; proxy_http_version 1.1; proxy_set_header Host $http_host;
+                proxy_set_header Upgrade $http_upgrade; proxy_set_header Connection upgrade; }} }}",
+        world.web()
+    );
+    let Some(_nginx) = possible("starting nginx", Nginx::with_site(world.dir.path(), address.clone(), &site))
+    else {
+        return;
+    };
+    let (device, url) = (new_device(&world, Some("web")), format!("https://{address}"));
+    let log_in = |options: &[&str]| {
+        let mut command = login(&device, &url, options);
+        command.env("SSL_CERT_FILE", file("web.pem"));
+        outcome(command)
+    };
+    for (options, expected) in [
+        (&[][..], "--client-cert"),
+        (&["--client-cert", &file("client.pem")], "no private key"),
+        (&["--client-cert", &file("client.pem"), "--client-key", &file("web.key")], "does not belong"),
+    ] {
+        let (is_done, said) = log_in(options);
+        assert!(!is_done && said.contains(expected), "{said}");
+    }
+    let (is_done, said) =
+        log_in(&["--client-cert", &file("client.pem"), "--client-key", &file("client.key")]);
+    assert!(is_done, "{said}");
+    let later = device.command(&["spaces"]).env("SSL_CERT_FILE", file("web.pem")).output().expect("it ends");
+    assert!(later.status.success(), "{}", String::from_utf8_lossy(&later.stderr));
 }

@@ -16,7 +16,7 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError, atomic::AtomicU64},
 };
 
-pub use state::{Body, State, Weather};
+pub use state::{Body, Lie, State, Weather};
 
 /// What an engine ends with that is killed.
 pub struct Killed;
@@ -77,6 +77,10 @@ impl System for Files {
 
     fn is_there(&self) -> bool {
         true
+    }
+
+    fn has_lasting_inodes(&self) -> bool {
+        self.state().numbering.is_none() || self.state().lie == Some(Lie::NumbersLast)
     }
 
     fn path(&self) -> &Path {
@@ -157,6 +161,14 @@ impl Directory for Opened {
         let mut state = self.files.state();
         let number = state.find(self.number, name)?;
         state.stat(number)
+    }
+
+    fn existed_before(&self, name: &[u8], ns: i64) -> bool {
+        self.files.step();
+        let mut state = self.files.state();
+        let born_ns = state.find(self.number, name).and_then(|number| Ok(state.inode(number)?.born_ns));
+        state.lie == Some(Lie::NumbersAreUnique)
+            || state.knows_births && born_ns.is_ok_and(|born_ns| born_ns < ns)
     }
 
     fn open(&self, name: &[u8]) -> io::Result<Box<dyn File>> {
@@ -340,8 +352,14 @@ impl File for Opened {
     }
 
     fn has_writers(&self) -> bool {
-        // People write at once, and keep nothing open.
-        false
+        let mut state = self.files.state();
+        state.knows_writers
+            && state.lie != Some(Lie::NobodyWrites)
+            && state.inode(self.number).is_ok_and(|inode| inode.writers > 0)
+    }
+
+    fn knows_writers(&self) -> bool {
+        self.files.state().knows_writers
     }
 
     fn sync(&self) -> io::Result<()> {

@@ -23,6 +23,9 @@ pub fn pace_of(seed: u64) -> Pace {
             ..pace
         };
     }
+    if seed % 6 == 3 {
+        pace.first_turn_bytes = 8;
+    }
     if is_cramped(seed) {
         let of = |sizes: [usize; 3], every: u64| sizes[(seed / every % 3) as usize];
         pace.part = of([2, 5, pace.part], 11);

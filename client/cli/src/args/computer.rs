@@ -1,6 +1,7 @@
 //! The options for setting up a computer and for its background programs. The doc comments in this file are help text.
 
 use clap::{Args, Subcommand};
+use std::path::PathBuf;
 
 #[derive(Debug, Clone, Args)]
 pub struct LoginOptions {
@@ -20,10 +21,16 @@ pub struct LoginOptions {
     /// option, the first login trusts the server that answers and prints its fingerprint
     #[arg(long, value_name = "HEX")]
     pub fingerprint: Option<String>,
-    /// HTTP proxy to store for this computer, as `http://[USER:PASSWORD@]HOST:PORT`. "none" uses no proxy, and
+    /// Proxy to store for this computer, as `http://[USER:PASSWORD@]HOST:PORT` or the same with `socks5://`. "none" uses no proxy, and
     /// "auto" follows the proxy variables of the environment. Defaults to the stored value, or to "auto"
     #[arg(long, value_name = "URL")]
     pub proxy: Option<String>,
+    /// PEM file with the client certificate that a reverse proxy in front of the web app asks for, or "none". Its path is stored
+    #[arg(long, value_name = "FILE")]
+    pub client_cert: Option<PathBuf>,
+    /// PEM file with the certificate's private key. Defaults to the file of --client-cert
+    #[arg(long, requires = "client_cert", value_name = "FILE")]
+    pub client_key: Option<PathBuf>,
 }
 
 #[derive(Debug, Args)]

@@ -15,7 +15,7 @@ Environment:
   HF_LOG         Log filter, such as info or debug [default: warn]
   HF_MEMORY_MIB  Memory limit for each synced folder, in MiB [default: half of the RAM]
   HF_TRANSPORT   Use only quic, tcp or web (the web port) [default: choose automatically]
-  https_proxy    HTTP proxy, unless --proxy has stored one. Also http_proxy, all_proxy and no_proxy";
+  https_proxy    HTTP or SOCKS5 proxy, unless --proxy has stored one. Also http_proxy, all_proxy and no_proxy";
 
 pub const SETUP: &str = "\
 Examples:

@@ -55,7 +55,7 @@ pub enum SyncCommand {
         #[arg(long)]
         json: bool,
     },
-    /// Wait until all folders are in sync; fail if a file cannot be synced
+    /// Wait until all folders are in sync and all mounts have uploaded their changes; fail if a file cannot be synced
     Wait {
         /// Fail after this many seconds
         #[arg(long, default_value_t = 3600, value_name = "SECONDS")]
@@ -83,10 +83,18 @@ pub enum SyncCommand {
         #[arg(long, value_name = "RATE")]
         down: Option<Rate>,
     },
-    /// Pause syncing of all folders and mounts
-    Pause,
-    /// Resume syncing of all folders
-    Resume,
+    /// Pause syncing of one folder, or of all folders and mounts
+    Pause {
+        /// Synced folder. Defaults to all
+        #[arg(value_name = "LOCAL_FOLDER")]
+        directory: Option<PathBuf>,
+    },
+    /// Resume syncing of one folder, or of all folders and mounts
+    Resume {
+        /// Synced folder. Defaults to all
+        #[arg(value_name = "LOCAL_FOLDER")]
+        directory: Option<PathBuf>,
+    },
     /// Confirm a mass deletion or changes made without access, or cancel with --undo
     #[command(after_help = examples::SYNC_CONFIRM)]
     Confirm {

@@ -140,7 +140,7 @@ async fn restart(home: &Home, known: &Mount, mount: &Mount) -> Result<()> {
     let shown = mount.directory.display();
     fuse::unmount(&mount.directory, false)
         .or_else(|error| plain(format!("cannot restart the mount with the new options: {error}")))?;
-    if lock(&mounts::state_directory(home, &mount.directory), STOP_TIMEOUT).await?.is_none() {
+    if take_over(&mounts::state_directory(home, &mount.directory), STOP_TIMEOUT).await?.is_none() {
         return plain(format!("the process of {shown} has not ended yet: repeat the command"));
     }
     if let Err(error) = start(home, mount).await {
@@ -158,12 +158,16 @@ fn refuse_place(home: &Home, directory: &Path) -> Result<()> {
     if directory.to_str().is_none() {
         return plain(format!("cannot mount at {shown}: the path is not UTF-8 text. Choose another folder"));
     }
-    let mut taken = vec![("hf's state directory (HF_HOME)", folders::resolve(home.path())?)];
-    for root in Database::open(home)?.roots()? {
-        taken.extend([root.real_directory(), root.directory].map(|path| ("the synced folder", path)));
+    let mut taken = vec![("hf's state directory (HF_HOME)", folders::resolve(home.first().path())?)];
+    for account in home.all() {
+        for root in Database::open(&account)?.roots()? {
+            taken.extend([root.real_directory(), root.directory].map(|path| ("the synced folder", path)));
+        }
+        let is_other = |other: &Mount| other.directory != directory || account.path() != home.path();
+        taken.extend(
+            mounts::list(&account)?.into_iter().filter(is_other).map(|other| ("the mount", other.directory)),
+        );
     }
-    let others = mounts::list(home)?.into_iter().filter(|other| other.directory != directory);
-    taken.extend(others.map(|other| ("the mount", other.directory)));
     for (kind, path) in taken {
         if let Some(relation) = mounts::overlap(directory, &path) {
             return plain(format!(
@@ -208,7 +212,7 @@ async fn start(home: &Home, mount: &Mount) -> Result<()> {
 /// Serves the mount in this process. If it does not start, its settings go back to the `known` ones.
 async fn serve(home: &Home, account: &Account, mount: &Mount, known: Option<&Mount>) -> Result<()> {
     let state = mounts::state_directory(home, &mount.directory);
-    let Some(_lock) = lock(&state, LOCK_TIMEOUT).await? else {
+    let Some(_lock) = take_over(&state, LOCK_TIMEOUT).await? else {
         return plain(format!(
             "another hf process is serving {}: see \"hf status\"",
             mount.directory.display()
@@ -294,6 +298,18 @@ async fn until_outdated(home: &Home, account: &Account, directory: &Path) {
     }
 }
 
+/// Like [`lock`], but ends a process that only finishes its uploads.
+async fn take_over(state: &Path, limit: Duration) -> Result<Option<File>> {
+    let deadline = Instant::now() + limit;
+    loop {
+        let taken = lock(state, LOCK_POLL).await?;
+        if taken.is_some() || Instant::now() > deadline {
+            return Ok(taken);
+        }
+        fuse::hand_over(state);
+    }
+}
+
 /// Takes the lock that a mount's process holds. `None` if it is not released within `limit`.
 async fn lock(state: &Path, limit: Duration) -> Result<Option<File>> {
     let (path, deadline) = (state.join(mounts::PROCESS_LOCK), Instant::now() + limit);
@@ -312,10 +328,15 @@ pub fn state_of(path: &Path) -> Result<String> {
     fuse::state_of(path).map(|state| state.to_string())
 }
 
+pub(super) fn upload_now(state: &Path) -> Result<()> {
+    fuse::upload_now(state).map(drop)
+}
+
 pub(super) fn status(state: &Path) -> Result<Option<Running>> {
     Ok(fuse::status(state)?.map(|status| Running {
         online: status.online,
         paused: status.paused,
+        is_unmounted: status.is_unmounted,
         cached_bytes: status.cached_bytes,
         pinned_bytes: status.pinned_bytes,
         pending_pins: status.pending_pins,

@@ -34,6 +34,10 @@ pub fn state_of(_: &Path) -> Result<String> {
     plain(NEEDS_LINUX)
 }
 
+pub(super) fn upload_now(_: &Path) -> Result<()> {
+    plain(NEEDS_LINUX)
+}
+
 pub(super) fn status(_: &Path) -> Result<Option<Running>> {
     plain(NEEDS_LINUX)
 }

@@ -2,7 +2,11 @@
 
 use super::{shares::KnownShares, view::Notification};
 use holdfast_client_api::{Account, Api};
-use holdfast_client_daemon::{Order, Shown, control::Status, home::Home, order};
+use holdfast_client_daemon::{
+    Order, Shown,
+    control::{self, Status},
+    home::Home,
+};
 use holdfast_client_engine::error::Result;
 use holdfast_proto::sync::{Spaces, failure::Code};
 use std::time::{Duration, Instant};
@@ -91,13 +95,15 @@ impl ConflictCheck {
 
     /// Lists the conflicts if that is due and the daemon is idle. Returns the list if it is a new one.
     pub async fn poll(&mut self, home: &Home, status: &Status, newest_entry: i64) -> Option<&[Shown]> {
-        let is_idle =
-            status.folders.iter().all(|folder| ["synced", "problems"].contains(&folder.state.as_str()));
+        let is_idle = status
+            .folders
+            .iter()
+            .all(|folder| ["synced", "problems", "paused"].contains(&folder.state.as_str()));
         let is_recent = self.listed.is_some_and(|(_, at)| at.elapsed() < CONFLICTS_INTERVAL);
         if !status.is_running || !is_idle || is_recent && self.is_current(newest_entry) {
             return None;
         }
-        self.found = timeout(CONFLICTS_TIMEOUT, order(home, &Order::Conflicts)).await.ok()?.ok()??;
+        self.found = timeout(CONFLICTS_TIMEOUT, control::demand(home, &Order::Conflicts)).await.ok()?.ok()?;
         self.listed = Some((newest_entry, Instant::now()));
         Some(self.found.as_slice())
     }

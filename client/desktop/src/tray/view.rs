@@ -27,7 +27,6 @@ pub struct Findings {
     pub is_signed_out: bool,
     /// The conflicts in the status are current.
     pub are_conflicts_listed: bool,
-    pub has_only_mounts: bool,
 }
 
 /// What follows the first of `count` names.
@@ -132,10 +131,7 @@ impl View {
 
 fn summary(is_logged_in: bool, status: &Status, findings: Findings) -> (State, String) {
     let any = |state: &str| status.folders.iter().any(|folder| folder.state == state);
-    let (state, headline) = if is_logged_in && findings.has_only_mounts {
-        // The icon does not know the state of a mount, so it must not show a check mark.
-        (State::Paused, "Only files on demand")
-    } else if !is_logged_in || status.folders.is_empty() {
+    let (state, headline) = if !is_logged_in || status.folders.is_empty() {
         (State::Attention, "Not set up")
     } else if !status.is_running {
         (State::Attention, "Syncing is off")
@@ -145,7 +141,7 @@ fn summary(is_logged_in: bool, status: &Status, findings: Findings) -> (State, S
         (State::Attention, "Waiting for your answer")
     } else if any("stopped") {
         (State::Attention, "A folder is not syncing")
-    } else if any("paused") {
+    } else if status.folders.iter().all(|folder| folder.state == "paused") {
         (State::Paused, "Paused")
     } else if any("offline") {
         (State::Offline, "Cannot reach the server")
@@ -160,6 +156,8 @@ fn summary(is_logged_in: bool, status: &Status, findings: Findings) -> (State, S
         (State::Attention, "Some files are not synced")
     } else if status.folders.iter().any(|folder| conflicts(folder).next().is_some()) {
         (State::Attention, "Some files have conflicts")
+    } else if any("paused") {
+        (State::Paused, "A folder is paused")
     } else if !findings.are_conflicts_listed {
         (State::Syncing, "Checking for conflicts")
     } else {
@@ -362,8 +360,7 @@ mod tests {
     use super::*;
     use holdfast_client_engine::question::{Question, QuestionKind};
 
-    const USUAL: Findings =
-        Findings { is_signed_out: false, are_conflicts_listed: true, has_only_mounts: false };
+    const USUAL: Findings = Findings { is_signed_out: false, are_conflicts_listed: true };
 
     fn folder(state: &str, asks: bool) -> Shown {
         let reason = Some(
@@ -426,13 +423,14 @@ mod tests {
             folders: vec![Shown { copies, ..folder("synced", false) }],
         };
         let (clean, conflicted) = (status(Vec::new()), status(vec!["copy".to_owned()]));
-        let unsynced = Status { is_running: true, folders: Vec::new() };
+        let one_paused =
+            Status { is_running: true, folders: vec![folder("paused", false), folder("synced", false)] };
         for (status, findings, headline) in [
             (&clean, USUAL, "Up to date"),
             (&conflicted, USUAL, "Some files have conflicts"),
             (&clean, Findings { are_conflicts_listed: false, ..USUAL }, "Checking for conflicts"),
             (&clean, Findings { is_signed_out: true, ..USUAL }, "Signed out"),
-            (&unsynced, Findings { has_only_mounts: true, ..USUAL }, "Only files on demand"),
+            (&one_paused, USUAL, "A folder is paused"),
         ] {
             assert_eq!(summary(true, status, findings).1, headline);
         }

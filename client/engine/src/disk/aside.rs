@@ -14,6 +14,8 @@ pub struct Temporary {
     pub stat: Stat,
     /// How long its chunks are, where it is cut otherwise elsewhere than here.
     pub cuts: Option<Vec<u32>>,
+    /// The bytes that were downloaded for it.
+    pub received: u64,
 }
 
 /// Room on the disk for what somebody is writing, as long as it is not written.
@@ -125,7 +127,7 @@ impl Disk {
         if settled || self.is_alone() {
             file.sync()?;
         }
-        Ok(Temporary { name: name.to_vec(), stat: file.stat()?, cuts: None })
+        Ok(Temporary { name: name.to_vec(), stat: file.stat()?, cuts: None, received: 0 })
     }
 
     /// Makes a link aside.
@@ -136,7 +138,7 @@ impl Disk {
         let (tmp, name) = (self.internal(TMP)?, self.unique(b"link"));
         tmp.make_link(target, &name, mtime_ns)?;
         let stat = tmp.stat(&name)?;
-        Ok(Temporary { name, stat, cuts: None })
+        Ok(Temporary { name, stat, cuts: None, received: 0 })
     }
 
     /// Removes what was written aside and is not needed.

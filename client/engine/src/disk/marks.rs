@@ -20,6 +20,9 @@ const AGE: &[u8] = b"age";
 /// Which directories are not selected: of each the server's node, or 0, a slash, its path and a zero.
 const UNSELECTED: &[u8] = b"unselected";
 
+/// A time in 2001, which every file system can store.
+const LONG_AGO_NS: i64 = 1_000_000_000 * 1_000_000_000;
+
 /// Removes a file that may be there.
 fn remove(directory: &dyn Directory, name: &[u8]) -> io::Result<()> {
     match directory.remove_file(name) {
@@ -42,18 +45,30 @@ fn write(directory: &dyn Directory, name: &[u8], text: &[u8]) -> io::Result<()> 
 }
 
 impl Disk {
-    /// Finds out whether the file system keeps which files may be executed.
+    /// Finds out whether the file system keeps which files may be executed, and whether it has change times.
     ///
     /// # Errors
     /// Where the directory's mark cannot be opened.
-    pub fn try_modes(&self) -> io::Result<()> {
+    pub fn probe(&self) -> io::Result<()> {
         // It is there though the disk be full.
         let file = self.system.root().enter(INTERNAL)?.open(MARK)?;
         let keeps = |executable| {
             file.mark(executable).is_ok() && file.stat().is_ok_and(|stat| stat.executable == executable)
         };
-        self.modeless.store(!(keeps(true) && keeps(false)), Ordering::Relaxed);
+        let has_modes = keeps(true) && keeps(false);
+        self.modeless.store(!has_modes, Ordering::Relaxed);
+        // Without a change time, the system reports the modification time in its place. FAT has one only until the file
+        // leaves the cache.
+        let stays_ahead = file.set_modified(LONG_AGO_NS).is_ok()
+            && file.stat().is_ok_and(|stat| stat.ctime_ns > stat.mtime_ns);
+        let is_fat = !has_modes && !self.has_lasting_inodes();
+        self.has_change_times.store(stays_ahead && !is_fat, Ordering::Relaxed);
         Ok(())
+    }
+
+    /// Whether a file that looks unchanged is unchanged. Otherwise a program can hide a write by setting the time back.
+    pub fn has_change_times(&self) -> bool {
+        self.has_change_times.load(Ordering::Relaxed)
     }
 
     /// Whether a file may be executed: where the file system does not say so, what was `known` of it stands.

@@ -19,6 +19,8 @@ pub(super) struct Pass {
     pub looked_ns: u64,
     /// How long it took to count the pending nodes.
     pub counted_ns: u64,
+    /// A file is on its way that shows how fast the line is.
+    pub is_probing: bool,
     /// Changes are being made, so an interruption needs recovery.
     pub is_under_way: bool,
 }

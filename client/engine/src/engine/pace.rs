@@ -21,7 +21,9 @@ pub struct Pace {
     pub pass_ns: u64,
     /// The same where it is known that there is, at least.
     pub slice_ns: u64,
-    /// Files of so many bytes go their way beside all others.
+    /// The bytes of a turn until the speed of the line is known.
+    pub first_turn_bytes: u64,
+    /// Files of so many bytes go their way beside all others, however fast the line is.
     pub large_bytes: u64,
     /// Files of so many bytes are read beside all others.
     pub slow_bytes: u64,
@@ -40,6 +42,7 @@ impl Default for Pace {
             beside_deletions: 16_000,
             pass_ns: 60 * 1_000_000_000,
             slice_ns: 500_000_000,
+            first_turn_bytes: 512 << 10,
             large_bytes: 8 << 20,
             slow_bytes: 256 << 20,
             staged: StagedFrom::default(),

@@ -7,18 +7,20 @@ use std::sync::{
 };
 
 /// Progress within files is reported in steps of at least this many bytes.
-const STEP_BYTES: u64 = 1 << 20;
+const STEP_BYTES: u64 = 256 << 10;
 
 /// The progress of one file's transfer. Clones share it.
 #[derive(Clone, Default)]
 pub(crate) struct FileProgress {
     size: u64,
+    /// The bytes that are expected to travel. Smaller transfers start first.
+    pub weight: u64,
     done: Arc<AtomicU64>,
 }
 
 impl FileProgress {
-    pub fn new(size: u64) -> Self {
-        Self { size, done: Arc::default() }
+    pub fn new(size: u64, weight: u64) -> Self {
+        Self { size, weight, done: Arc::default() }
     }
 
     /// Bytes that need no transfer, such as those of an earlier attempt, count as done.

@@ -2,5 +2,6 @@
 
 pub(super) mod age;
 pub(super) mod dirty;
+mod hidden_writes;
 pub(super) mod ignoring;
-pub(super) mod looking;
+mod looking;

@@ -29,7 +29,56 @@ use std::{
 const AT_ONCE: usize = 4;
 const KNOWN: usize = 64;
 
+/// The part of an edited file that is assumed to travel, until that is known.
+pub(super) const EDIT_WEIGHT_ONE_IN: u64 = 256;
+
 impl Engine {
+    /// Lets go of large files on their way that are other ones by now, or that nobody waits for.
+    pub(super) fn let_go_of_transfers(&self) -> Result<()> {
+        let mut ways = self.transfers.ways();
+        for id in ways.here.ids() {
+            let now = self.store.remote(id)?.and_then(|remote| remote.file);
+            let is_awaited = self.store.is_marked(id)? && !self.store.is_hidden(id)?;
+            let left = ways.here.keep(id, |file| is_awaited && now == Some(*file));
+            left.iter().for_each(|left| self.means.disk.leave(left));
+        }
+        for id in ways.there.ids() {
+            let now = self.store.local(id)?.filter(|local| !local.unread).and_then(|local| local.content);
+            let is_awaited = self.store.is_marked(id)?;
+            ways.there.keep(id, |(content, _)| is_awaited && now == Some(content.0));
+        }
+        drop(ways);
+        self.let_go_of_read()
+    }
+
+    /// The same of what is being read, and of what was.
+    pub(super) fn let_go_of_read(&self) -> Result<()> {
+        let mut ways = self.transfers.ways();
+        for id in ways.read.ids() {
+            let now = self.store.local(id)?.filter(|local| local.unread).map(|local| local.info);
+            let is_awaited = self.store.is_marked(id)?;
+            ways.read.keep(id, |info| is_awaited && now == Some(*info));
+        }
+        let mut kept = BTreeMap::new();
+        for (id, (content, chunks)) in std::mem::take(&mut ways.cut) {
+            let now = self.store.local(id)?.and_then(|local| local.content);
+            if now == Some(content.0) && self.store.is_unsettled(id)? {
+                kept.insert(id, (content, chunks));
+            }
+        }
+        ways.cut = kept;
+        Ok(())
+    }
+
+    /// Whether a file travels to a side beside the passes. One that has started there stays there when the line gets faster.
+    pub(super) fn is_large(&self, to: Side, id: Id, bytes: u64) -> bool {
+        let has_started = match to {
+            Side::Remote => self.transfers.ways().there.get(id).is_some(),
+            Side::Local => self.transfers.ways().here.get(id).is_some(),
+        };
+        has_started || bytes >= self.large_bytes(to)
+    }
+
     /// Whether a file has, or had, changes of a large database beside it that has still to come from `side`: it is late, then.
     /// Whoever opened the one without the other would have neither what it was nor what it is.
     pub(super) fn waits_for_database(&mut self, side: Side, id: Id, place: &Place) -> Result<bool> {
@@ -45,7 +94,8 @@ impl Engine {
                 None => None,
             },
         };
-        let large = database.filter(|(_, bytes)| *bytes >= self.pace.large_bytes);
+        let to = if side == Side::Local { Side::Remote } else { Side::Local };
+        let large = database.filter(|(id, bytes)| self.is_large(to, *id, *bytes));
         let waits = large.map_or(Ok(false), |(database, _)| self.store.is_marked(database))?;
         self.pass.late.extend(waits.then_some(id));
         Ok(waits)
@@ -74,6 +124,14 @@ enum Work<T, E> {
     Goes { begun: bool, work: BoxFuture<'static, Result<T, E>> },
     /// And whether that was before this pass.
     Ended(Result<T, E>, bool),
+}
+
+impl<What, T, E> Transfer<What, T, E> {
+    /// Whether a transfer of so many bytes need not wait for this one.
+    fn is_passed_by(&self, bytes: u64) -> bool {
+        let weight = self.progress.weight;
+        matches!(self.work, Work::Ended(..)) || bytes < weight / 2
+    }
 }
 
 impl<T, E> Work<T, E> {
@@ -119,6 +177,15 @@ impl<What, T, E> OneWay<What, T, E> {
         self.0.len() >= KNOWN
     }
 
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Whether another one is accepted. A backlog leaves room for one that is much smaller than all others.
+    pub fn has_room_for(&self, bytes: u64) -> bool {
+        !self.is_full() || self.0.len() < 2 * KNOWN && self.0.values().all(|other| other.is_passed_by(bytes))
+    }
+
     /// What became of one that has ended.
     pub fn take(&mut self, id: Id) -> Option<Result<T, E>> {
         if self.goes(id) {
@@ -154,18 +221,31 @@ impl<What, T, E> OneWay<What, T, E> {
         self.0.keys().copied().collect()
     }
 
+    /// Starts the smallest that wait, `at_once` at a time. One that is much smaller than all running ones starts in any case.
+    fn begin_smallest(&mut self, at_once: usize) {
+        let has_begun = |one: &&Transfer<What, T, E>| matches!(one.work, Work::Goes { begun: true, .. });
+        let waits =
+            |(_, one): &(&Id, &Transfer<What, T, E>)| matches!(one.work, Work::Goes { begun: false, .. });
+        while let Some((&id, next)) = self.0.iter().filter(waits).min_by_key(|(_, one)| one.progress.weight) {
+            let mut running = self.0.values().filter(has_begun);
+            let count = running.clone().count();
+            if count >= 2 * at_once
+                || count >= at_once && !running.all(|one| one.is_passed_by(next.progress.weight))
+            {
+                return;
+            }
+            if let Some(Transfer { work: Work::Goes { begun, .. }, .. }) = self.0.get_mut(&id) {
+                *begun = true;
+            }
+        }
+    }
+
     /// Has all of them go on. Whether one has ended by that: it may be waited for, and another has its turn.
     fn poll(&mut self, context: &mut Context<'_>, at_once: usize) -> bool {
+        self.begin_smallest(at_once);
         let mut has_ended = false;
-        let has_begun = |one: &&Transfer<What, T, E>| matches!(one.work, Work::Goes { begun: true, .. });
-        let mut free = at_once.saturating_sub(self.0.values().filter(has_begun).count());
         for transfer in self.0.values_mut() {
-            let Work::Goes { begun, work } = &mut transfer.work else { continue };
-            if !*begun && free == 0 {
-                continue;
-            }
-            free -= usize::from(!*begun);
-            *begun = true;
+            let Work::Goes { begun: true, work } = &mut transfer.work else { continue };
             if let Poll::Ready(result) = work.as_mut().poll(context) {
                 transfer.work = Work::Ended(result, false);
                 has_ended = true;

@@ -104,7 +104,7 @@ impl Engine {
         let worked_ns = self.means.disk.now_ns().abs_diff(self.pass.began_ns);
         let allowed_ns =
             self.pace.allowed_ns(self.driver.called(), self.pass.looked_ns, self.pass.counted_ns);
-        !self.guard.confirmed && worked_ns > allowed_ns && !is_aside()
+        !self.guard.confirmed && (self.pass.is_probing || worked_ns > allowed_ns) && !is_aside()
     }
 }
 

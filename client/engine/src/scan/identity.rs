@@ -1,7 +1,7 @@
 //! Which node something on the disk is, whose name none had or another: one that was moved there, one that was written anew, or a
 //! new one.
 
-use super::{Scan, is_same, replaced};
+use super::{Scan, replaced};
 use crate::{
     error::Result,
     state::{Info, Local},
@@ -11,7 +11,6 @@ use crate::{
 use holdfast_client_sync::{Base, Id, Kind, Place};
 use holdfast_core::file_changes::is_save_over;
 use holdfast_core::file_names::{SAVE_WITHIN_MS, is_temporary};
-use std::io;
 
 /// How long a file that was moved to such a name as editors give to what they replace is waited for: another may take its
 /// place yet. A save of a large document takes several seconds.
@@ -29,19 +28,17 @@ pub(super) enum Owner {
 }
 
 impl Scan<'_> {
-    /// The node that was moved to where this is, it seems: it has the same inode, looks the same, and is not where it was.
+    /// The node that was moved to where this is. Its inode number only suggests a node: numbers are reused, and some file
+    /// systems make them up. Shares, links and history follow a node, so the move needs evidence.
     pub(super) fn owner(&mut self, stat: &Stat, path: &[Vec<u8>]) -> Result<Owner> {
         for (id, local) in self.store.by_inode(stat.inode, stat.device)? {
-            // An inode is used again, soon perhaps: only a file that looks the same was moved, and a directory that was made
-            // when that one was.
-            let same = local.class == stat.class
+            let is_alike = local.class == stat.class
                 && match stat.class {
-                    // Where nobody knows when, something must still be in it.
-                    Class::Directory if stat.born_ns == 0 => self.is_around(id, path)?,
-                    Class::Directory => local.info.mtime_ns == stat.born_ns,
+                    Class::Directory => stat.born_ns == 0 || local.info.mtime_ns == stat.born_ns,
                     Class::File | Class::Link | Class::Other => local.info.is_but_moved(stat),
                 };
-            if !same {
+            // Passing a node over loses no data: what is here is uploaded as new, and the node's versions stay in the trash.
+            if !is_alike {
                 continue;
             }
             let before = self.store.disk_names(id)?;
@@ -51,11 +48,14 @@ impl Scan<'_> {
                 Some(there) if (there.inode, there.device) == (stat.inode, stat.device) => true,
                 Some(there) if there.class == local.class && local.info.looks_like(there) => {
                     let holders = self.store.by_inode(there.inode, there.device)?;
-                    !holders.iter().any(|(other, known)| *other != id && known.info.is_but_moved(there))
+                    !self.disk.has_lasting_inodes()
+                        || !holders
+                            .iter()
+                            .any(|(other, known)| *other != id && known.info.is_but_moved(there))
                 }
                 Some(_) | None => false,
             };
-            if stays {
+            if stays || !self.was_moved((id, &local), &before, (path, stat))? {
                 continue;
             }
             let is_replaced = stat.class == Class::File
@@ -75,24 +75,12 @@ impl Scan<'_> {
         Ok(Owner::Nobody)
     }
 
-    /// Whether anything in a directory is what was in a node.
-    fn is_around(&self, id: Id, path: &[Vec<u8>]) -> Result<bool> {
-        for (name, stat) in self.disk.entries(path).into_iter().flatten().map_while(io::Result::ok) {
-            let known = self.store.local_at(&Place { parent: id, name })?;
-            if known.is_some_and(|(_, local)| is_same(&local, &stat)) {
-                return Ok(true);
-            }
-        }
-        Ok(false)
-    }
-
     pub(super) fn moved(&mut self, id: Id, local: Local, place: Place, stat: &Stat) -> Result<()> {
         if self.store.is_in(place.parent, id)? {
             // What is above it was moved as well, and is found where it is now by and by.
             return self.made(place, stat);
         }
-        // The same inode, time and length prove nothing: somebody may have written to it, and file systems without inodes make
-        // them up anew whenever they are mounted. It is read again, but for what is in a directory that was moved.
+        // A rename changes the change time, which could hide a write. So a file is read again, but not what is in a directory.
         let unread = local.unread || stat.class != Class::Directory;
         let (info, executable) = (Info::of(stat), self.disk.executable(stat, local.executable));
         self.store.put_local(id, &Local { place, info, executable, unread, ..local })?;
@@ -213,9 +201,22 @@ impl Scan<'_> {
         Ok(())
     }
 
+    /// Whether a file differs from its record only in the number that a new mount of its disk has given it.
+    fn is_renumbered(&self, local: &Local, stat: &Stat) -> bool {
+        self.is_first
+            && !self.disk.has_lasting_inodes()
+            && !local.unread
+            && Info { inode: stat.inode, ..local.info }.is(stat)
+    }
+
     /// Takes note of something that has a node's place, and is no node that was elsewhere.
     fn written_anew(&mut self, place: Place, stat: &Stat) -> Result<()> {
         match self.store.local_at(&place)? {
+            Some((id, local)) if local.class == Class::File && self.is_renumbered(&local, stat) => {
+                let local = Local { info: Info::of(stat), ..local };
+                self.store.put_local(id, &local)?;
+                self.touched(id, local, stat)
+            }
             // Editors write another file in its place.
             Some((id, local)) if local.class == stat.class => {
                 let unread = stat.class != Class::Directory;

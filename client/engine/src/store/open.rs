@@ -11,6 +11,9 @@ use holdfast_client_sync::{Id, Place};
 /// How often a node is tried that is never what it was a moment before, until it is left for a while.
 const TRIES_MAX: i64 = 30;
 
+/// How many marked nodes are remembered as the newest.
+const RECENT_MAX: usize = 256;
+
 /// What is still to be synced: nodes, and bytes of files that have to come or go, at most.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Left {
@@ -62,6 +65,30 @@ impl Store {
 
     /// Says that something has changed of a node, so that not all trees agree about it, perhaps.
     pub fn mark(&self, id: Id) -> Result<()> {
+        let mut recent = self.recent.borrow_mut();
+        recent.truncate(RECENT_MAX - 1);
+        recent.push_front(id);
+        self.reopen(id)
+    }
+
+    /// The due nodes among those that were marked last, newest first, each with the bytes that it has to move. Deletions are
+    /// left out: a file with the same content may be on its way, and needs the server to keep it.
+    pub fn recently_marked(&self, pass: i64) -> Result<Vec<(Id, u64)>> {
+        let sql = format!(
+            "SELECT coalesce(bytes, 0) FROM ({TO_MOVE} AND open.id = ? AND open.pass < ?
+                AND (synced.id IS NULL OR local.id IS NOT NULL AND remote.id IS NOT NULL))"
+        );
+        let mut due: Vec<(Id, u64)> = Vec::new();
+        for &id in self.recent.borrow().iter() {
+            let bytes = self.database.first(&sql, params![number(id), pass], |row| row.get::<i64>(0))?;
+            let is_new = due.iter().all(|(other, _)| *other != id);
+            due.extend(bytes.filter(|_| is_new).map(|bytes| (id, bytes as u64)));
+        }
+        Ok(due)
+    }
+
+    /// [`Store::mark`] for a node that nobody has changed.
+    pub(super) fn reopen(&self, id: Id) -> Result<()> {
         let sql = "INSERT INTO open VALUES (?, 0, 0, NULL)
             ON CONFLICT (id) DO UPDATE SET pass = 0, tries = 0, why = NULL";
         self.execute(sql, params![number(id)]).map(drop)

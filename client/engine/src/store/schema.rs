@@ -74,6 +74,9 @@ pub const SCHEMA: &str = "
     CREATE TABLE IF NOT EXISTS rules (
         number INTEGER PRIMARY KEY, directory BLOB NOT NULL, line TEXT NOT NULL, is_error INTEGER NOT NULL
     ) STRICT;
+    CREATE TABLE IF NOT EXISTS retired (
+        held BLOB PRIMARY KEY, origin BLOB NOT NULL, size INTEGER NOT NULL, mtime INTEGER NOT NULL
+    ) STRICT;
     PRAGMA user_version = 6;
 ";
 

@@ -2,12 +2,15 @@
 
 use super::{
     FileVersion, Locate, Shared,
+    earlier::CachedVersion,
     manifest::{Page, Paginator, Span, page_key, page_numbers},
 };
 use crate::cache::{ChunkCache, Key, lock};
 use bytes::Bytes;
 use holdfast_client_engine::{
     chunks::ZEROS,
+    delta::{Lacking, Patching},
+    download::Download,
     error::{Error, Result},
     server::Listed,
 };
@@ -190,14 +193,17 @@ impl Source {
     /// Removes each chunk from `claims` once it is verified and cached, so that a retry asks only for the rest.
     async fn request_chunks(&self, claims: &mut VecDeque<(Span, Claim)>, generation: u64) -> Result<()> {
         let (space, path, of) = self.address()?;
-        let mut ranges: Vec<sync::Range> = Vec::new();
-        for (span, _) in claims.iter() {
-            match ranges.last_mut() {
-                Some(last) if last.end == span.offset => last.end = span.end(),
-                Some(_) | None => ranges.push(sync::Range { start: span.offset, end: span.end() }),
-            }
-        }
-        let mut stream = self.shared.server.fetch(&space, &path, of, ranges).await?;
+        let spans: Vec<Span> = claims.iter().map(|(span, _)| *span).collect();
+        let earlier = self.shared.versions.before(self.file);
+        let earlier = CachedVersion { cache: &self.shared.cache, file: earlier.unwrap_or(self.file) };
+        let like = earlier.bases(self.file, &spans).await;
+        let lacking = spans.iter().map(|span| Lacking {
+            id: span.id,
+            range: sync::Range { start: span.offset, end: span.end() },
+            like: like.get(&span.id).copied(),
+        });
+        let from = Download { api: &*self.shared.server, space: &space, key: &path, of };
+        let mut stream = Patching::new(from, &earlier, lacking.collect::<Vec<_>>());
         let mut piece = Bytes::new();
         while let Some((span, claim)) = claims.front() {
             // A copy: a slice of a frame would keep the whole frame in memory.

@@ -45,6 +45,12 @@ impl Store {
         self.all(due, params![bit, clock_ms(), limit])
     }
 
+    /// The entries with new content that became due last.
+    pub fn newest_due(&self, limit: usize) -> Result<Vec<Entry>> {
+        let due = "INDEXED BY changed WHERE changes AND changes & 2 = ? AND due_ms <= ? ORDER BY due_ms DESC LIMIT ?";
+        self.all(due, params![change::CONTENT, clock_ms(), limit])
+    }
+
     /// When the next entry with or without new content is due.
     pub fn next_due(&self, has_content: bool) -> Result<i64> {
         let bit = if has_content { change::CONTENT } else { 0 };

@@ -30,6 +30,9 @@ use std::{collections::HashMap, io, sync::Arc};
 /// How often a file's source must be missing before the file is given up. It may only have been renamed.
 const MISSING_SOURCE_ATTEMPTS: u32 = 4;
 
+/// An edited file up to this size is sent whole. A delta would cost three more round trips.
+const WHOLE_EDIT_BYTES_MAX: u64 = 128 << 10;
+
 const RETRY_MS: i64 = 500;
 
 /// A file whose chunks are all on the server.
@@ -90,7 +93,8 @@ async fn prepare(
     let reader = Reader { tree, space, draft, frozen, source };
     let bytes = reader.frozen.size();
     let chunks = reader.cut().await?;
-    let put = if bytes <= SMALL_BYTES_MAX {
+    let whole_bytes_max = if entry.server.is_some() { WHOLE_EDIT_BYTES_MAX } else { SMALL_BYTES_MAX };
+    let put = if bytes <= whole_bytes_max {
         let mut offset = 0;
         for chunk in &chunks {
             shared.insert(chunk.0, reader.read_chunk(offset, *chunk).await?);

@@ -20,7 +20,7 @@ use std::{
     io::{self, Seek, SeekFrom, Write},
     os::{fd::OwnedFd, unix::fs::FileExt},
     path::{Path, PathBuf},
-    sync::{Arc, atomic::AtomicU64},
+    sync::{Arc, Mutex, PoisonError, atomic::AtomicU64},
 };
 
 const DIRECTORY: OFlags =
@@ -32,6 +32,10 @@ const ATTRIBUTE_BYTES_MAX: usize = 64 << 10;
 /// Extended attributes that vouch for a file's bytes or hold them, and so must not pass to other bytes.
 const ATTRIBUTES_OF_CONTENT: [&[u8]; 5] =
     [b"security.capability", b"security.ima", b"security.evm", b"com.apple.decmpfs", b"com.apple.cs."];
+
+/// The attributes in which Linux keeps a directory's list for new files, and a file's own list.
+const DEFAULT_ACL: &str = "system.posix_acl_default";
+const ACCESS_ACL: &str = "system.posix_acl_access";
 
 fn stat_of(raw: &RawStat) -> Stat {
     let ns = |seconds: i64, nanos: i64| seconds.saturating_mul(1_000_000_000).saturating_add(nanos);
@@ -59,10 +63,20 @@ fn stat_of(raw: &RawStat) -> Stat {
 
 /// A synced folder on this computer.
 pub struct Folder {
-    root: Arc<Opened>,
+    /// The open directory, and whether it is only a placeholder. See [`Folder::release`].
+    root: Mutex<(Arc<Opened>, bool)>,
+    /// The device and the inode of the directory.
+    id: (u64, u64),
     path: PathBuf,
     promised: Arc<AtomicU64>,
     can_sync_all: bool,
+    has_lasting_inodes: bool,
+}
+
+fn open_root(path: &Path) -> io::Result<(OwnedFd, (u64, u64))> {
+    let root = rustix::fs::open(path, DIRECTORY.difference(OFlags::NOFOLLOW), Mode::empty())?;
+    let stat = stat_of(&rustix::fs::fstat(&root)?);
+    Ok((root, (stat.device, stat.inode)))
 }
 
 impl Folder {
@@ -71,22 +85,56 @@ impl Folder {
     /// # Errors
     /// If it is no directory.
     pub fn open(path: &Path) -> io::Result<Self> {
-        let root = rustix::fs::open(path, DIRECTORY.difference(OFlags::NOFOLLOW), Mode::empty())?;
-        let promised = common::reserved_on(stat_of(&rustix::fs::fstat(&root)?).device);
-        let can_sync_all = calls::can_sync_all(&root);
-        Ok(Self { root: Arc::new(Opened(root)), path: path.to_owned(), promised, can_sync_all })
+        let (root, id) = open_root(path)?;
+        Ok(Self {
+            id,
+            path: path.to_owned(),
+            promised: common::reserved_on(id.0),
+            can_sync_all: calls::can_sync_all(&root),
+            has_lasting_inodes: calls::has_lasting_inodes(&root),
+            root: Mutex::new((Arc::new(Opened(root)), false)),
+        })
+    }
+
+    /// The number of its file system.
+    pub fn device(&self) -> u64 {
+        self.id.0
+    }
+
+    /// Closes the directory until its next use, so that its disk can be ejected. If it is gone by then, every operation fails
+    /// and [`System::is_there`] is false.
+    pub fn release(&self) {
+        if let Ok(nothing) = File::open("/dev/null") {
+            *self.root.lock().unwrap_or_else(PoisonError::into_inner) =
+                (Arc::new(Opened(nothing.into())), true);
+        }
+    }
+
+    /// The directory, and whether it could not be opened again.
+    fn opened(&self) -> (Arc<Opened>, bool) {
+        let mut root = self.root.lock().unwrap_or_else(PoisonError::into_inner);
+        if root.1
+            && let Ok((directory, id)) = open_root(&self.path)
+            && id == self.id
+        {
+            *root = (Arc::new(Opened(directory)), false);
+        }
+        root.clone()
     }
 }
 
 impl System for Folder {
     fn root(&self) -> Arc<dyn Directory> {
-        self.root.clone()
+        self.opened().0
     }
 
     fn is_there(&self) -> bool {
-        let found = rustix::fs::stat(&self.path);
-        let same = found.and_then(|found| Ok((found, rustix::fs::fstat(&self.root.0)?)));
-        same.is_ok_and(|(a, b)| (a.st_ino, a.st_dev) == (b.st_ino, b.st_dev))
+        let is_it = |found: Stat| (found.device, found.inode) == self.id;
+        !self.opened().1 && rustix::fs::stat(&self.path).is_ok_and(|found| is_it(stat_of(&found)))
+    }
+
+    fn has_lasting_inodes(&self) -> bool {
+        self.has_lasting_inodes
     }
 
     fn path(&self) -> &Path {
@@ -94,7 +142,7 @@ impl System for Folder {
     }
 
     fn sync(&self) -> io::Result<()> {
-        calls::sync_all(&self.root.0)
+        calls::sync_all(&self.opened().0.0)
     }
 
     fn can_sync_all(&self) -> bool {
@@ -102,7 +150,7 @@ impl System for Folder {
     }
 
     fn free(&self) -> io::Result<u64> {
-        let room = rustix::fs::fstatvfs(&self.root.0)?;
+        let room = rustix::fs::fstatvfs(&self.opened().0.0)?;
         // Some say nothing of it.
         Ok(if room.f_blocks == 0 { u64::MAX } else { room.f_bavail.saturating_mul(room.f_frsize) })
     }
@@ -214,6 +262,10 @@ impl Directory for Opened {
         })
     }
 
+    fn existed_before(&self, name: &[u8], ns: i64) -> bool {
+        calls::existed_before(&self.0, name, ns)
+    }
+
     fn open(&self, name: &[u8]) -> io::Result<Box<dyn system::File>> {
         let flags = OFlags::RDONLY | OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::CLOEXEC;
         Ok(Box::new(OpenFile(File::from(openat(&self.0, name, flags, Mode::empty())?))))
@@ -284,6 +336,30 @@ impl Directory for Opened {
         let runs = rustix::fs::fstat(&file)?.st_mode & 0o100 != 0;
         let mode = if runs { wanted | (wanted & 0o444) >> 2 } else { wanted };
         Ok(fchmod(&file, Mode::from_raw_mode(mode))?)
+    }
+
+    fn inherit_from(&self, name: &[u8], goal: &dyn Directory) -> io::Result<()> {
+        let goal = (goal as &dyn Any).downcast_ref::<Self>().ok_or(Errno::XDEV)?;
+        let directory = rustix::fs::fstat(&goal.0)?;
+        let passes_group = directory.st_mode & 0o2000 != 0;
+        let list_bytes = fgetxattr_query(&goal.0, DEFAULT_ACL).unwrap_or_default();
+        if !passes_group && list_bytes == 0 {
+            return Ok(());
+        }
+        let file = openat(&self.0, name, OFlags::RDONLY | OFlags::NOFOLLOW | OFlags::CLOEXEC, Mode::empty())?;
+        if passes_group {
+            let _not_a_member = fchown(&file, None, Some(Gid::from_raw(directory.st_gid)));
+        }
+        if list_bytes > 0 {
+            let runs = rustix::fs::fstat(&file)?.st_mode & 0o100 != 0;
+            let mut list = vec![0u8; list_bytes];
+            let length = fgetxattr(&goal.0, DEFAULT_ACL, &mut list[..])?;
+            fsetxattr(&file, ACCESS_ACL, &list[..length.min(list_bytes)], XattrFlags::empty())?;
+            // The list has set the mode. As for any new file, only an executable one keeps the execute bits.
+            let mode = rustix::fs::fstat(&file)?.st_mode & 0o777;
+            fchmod(&file, Mode::from_raw_mode(if runs { mode | 0o100 } else { mode & 0o666 }))?;
+        }
+        Ok(())
     }
 
     fn is_read_only(&self, name: &[u8]) -> io::Result<bool> {

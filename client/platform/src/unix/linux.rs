@@ -27,7 +27,9 @@ const CACHED_BYTES: u64 = 8 * WRITEBACK_BYTES;
 const FUSE: u32 = 0x6573_5546;
 const NINE_P: u32 = 0x0102_1997;
 const VIRTUALBOX: u32 = 0x786f_4256;
-const NFS_AND_SMB: [u32; 4] = [0x6969, 0x517b, 0xff53_4d42, 0xfe53_4d42];
+const NFS: u32 = 0x6969;
+const NFS_AND_SMB: [u32; 4] = [NFS, 0x517b, 0xff53_4d42, 0xfe53_4d42];
+const FAT_AND_EXFAT: [u32; 2] = [0x4d44, 0x2011_bab0];
 /// Ceph, two of AFS, Lustre, GFS2 and OCFS2.
 const CLUSTERED: [u32; 6] = [0x00c3_6400, 0x5346_414f, 0x6b41_4653, 0x0bd0_0bd0, 0x0116_1970, 0x7461_636f];
 /// ext4, XFS, Btrfs, F2FS, tmpfs and OverlayFS.
@@ -46,6 +48,17 @@ pub fn is_shared(directory: &Path) -> bool {
 /// On FUSE and on a virtual machine's shared folders, `syncfs` succeeds without reaching the disk.
 pub fn can_sync_all(root: &OwnedFd) -> bool {
     type_of(root).is_some_and(|found| ![FUSE, NINE_P, VIRTUALBOX].contains(&found))
+}
+
+/// These have no inodes of their own, or may number files in the order in which they are first looked at.
+pub fn has_lasting_inodes(root: &OwnedFd) -> bool {
+    let made_up = [&[FUSE, NINE_P, VIRTUALBOX][..], &FAT_AND_EXFAT, &NFS_AND_SMB].concat();
+    type_of(root).is_some_and(|found| found == NFS || !made_up.contains(&found))
+}
+
+pub fn existed_before(directory: &OwnedFd, name: &[u8], ns: i64) -> bool {
+    let (born_ns, _) = origin(directory, name);
+    born_ns != 0 && born_ns < ns
 }
 
 /// Whether holes that the file system reports are trusted. Others, such as ZFS, have reported unflushed data as a hole.
@@ -87,7 +100,7 @@ pub fn start_writeback(mut file: &File, appended: u64) -> io::Result<()> {
     Ok(())
 }
 
-/// When a directory was made, in nanoseconds since 1970, or 0 where the file system does not know; and whether something is
+/// When a file was made, in nanoseconds since 1970, or 0 where the file system does not know; and whether something is
 /// mounted there.
 pub fn origin(directory: impl AsFd, name: &[u8]) -> (i64, bool) {
     let Ok(found) = statx(directory, name, AtFlags::SYMLINK_NOFOLLOW, StatxFlags::BTIME) else {
@@ -120,8 +133,11 @@ pub fn has_writers(file: &File) -> bool {
     }
 }
 
+/// Only a file's owner and root can take a lease.
 pub fn knows_writers(file: &File) -> bool {
-    type_of(file).is_none_or(refusal_means_writers)
+    let user = rustix::process::geteuid();
+    let may_lease = user.is_root() || rustix::fs::fstat(file).is_ok_and(|stat| stat.st_uid == user.as_raw());
+    may_lease && type_of(file).is_none_or(refusal_means_writers)
 }
 
 /// NFS and SMB also refuse a lease when their server has granted no delegation.

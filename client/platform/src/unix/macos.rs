@@ -76,9 +76,18 @@ pub fn start_writeback(_file: &File, _appended: u64) -> io::Result<()> {
 ///
 /// The birth time is of no use, because setting an earlier modification time changes it. APFS and HFS+ do not reuse inodes.
 pub fn origin(directory: impl AsFd, name: &[u8]) -> (i64, bool) {
-    let has_unique_inodes = is_of_type(&directory, c"apfs") || is_of_type(&directory, c"hfs");
-    let found = statat(directory, name, AtFlags::SYMLINK_NOFOLLOW).ok().filter(|_| has_unique_inodes);
+    let found =
+        statat(&directory, name, AtFlags::SYMLINK_NOFOLLOW).ok().filter(|_| has_lasting_inodes(&directory));
     (found.map_or(0, |found| found.st_ino.cast_signed()), false)
+}
+
+pub fn has_lasting_inodes(directory: impl AsFd) -> bool {
+    is_of_type(&directory, c"apfs") || is_of_type(&directory, c"hfs")
+}
+
+/// Where inode numbers last, they are never reused.
+pub fn existed_before(directory: &OwnedFd, _name: &[u8], _ns: i64) -> bool {
+    has_lasting_inodes(directory)
 }
 
 /// macOS has no cheap way to find a file's writers.

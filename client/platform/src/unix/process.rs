@@ -35,3 +35,15 @@ pub fn open(target: &OsStr) -> io::Result<()> {
     let opener = if cfg!(target_os = "macos") { "open" } else { "xdg-open" };
     crate::process::start_quietly(Command::new(opener).arg(target))
 }
+
+/// Allows this process as many open files as the system does. The usual soft limit of 1,024 exists for `select`.
+pub fn raise_file_limit() {
+    use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+    /// macOS reports no hard limit, and refuses more than this.
+    const OPEN_MAX: u64 = 10_240;
+    let limit = getrlimit(Resource::Nofile);
+    let raise = |current| setrlimit(Resource::Nofile, Rlimit { current, ..limit });
+    if raise(limit.maximum).is_err() && limit.current.is_some_and(|current| current < OPEN_MAX) {
+        let _stays_as_it_was = raise(Some(OPEN_MAX));
+    }
+}

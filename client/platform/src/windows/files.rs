@@ -155,6 +155,14 @@ impl Folder {
         let promised = common::reserved_on(stat.device);
         Ok(Self { root, path: path.to_owned(), id: (stat.device, stat.inode), promised })
     }
+
+    /// The number of its volume.
+    pub fn device(&self) -> u64 {
+        self.id.0
+    }
+
+    /// The directory is never held open on Windows.
+    pub fn release(&self) {}
 }
 
 impl System for Folder {
@@ -165,6 +173,11 @@ impl System for Folder {
     fn is_there(&self) -> bool {
         let now = Self::open(&self.path);
         now.is_ok_and(|now| now.id == self.id && now.root.path == self.root.path)
+    }
+
+    /// Folders on FAT are refused.
+    fn has_lasting_inodes(&self) -> bool {
+        true
     }
 
     fn path(&self) -> &Path {
@@ -267,6 +280,10 @@ impl Directory for Opened {
         };
         let is_unique = stat.class == Class::Directory && self.has_unique_ids;
         Ok(Stat { born_ns: if is_unique { stat.inode.cast_signed() } else { 0 }, ..stat })
+    }
+
+    fn existed_before(&self, _name: &[u8], _ns: i64) -> bool {
+        self.has_unique_ids
     }
 
     fn open(&self, name: &[u8]) -> io::Result<Box<dyn system::File>> {

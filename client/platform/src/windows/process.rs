@@ -46,3 +46,6 @@ pub fn register_for_notifications() -> io::Result<&'static str> {
     key.set_string("DisplayName", "Holdfast")?;
     Ok(APP)
 }
+
+/// Windows has no limit on open files.
+pub fn raise_file_limit() {}

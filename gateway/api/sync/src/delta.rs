@@ -31,6 +31,7 @@ const SIGNATURES_MAX: usize = 1024;
 
 impl Session {
     pub(super) async fn read_signatures(&self, stream: &mut Stream, asked: ReadSignatures) -> Answer {
+        let _one = self.one_of_few()?;
         let at = self.at(&asked.space).await?;
         let (version, extra) = at.version_to_read(&asked.path, asked.of.map(version_ref)).await?;
         let seal = at.cipher_of(&extra).await?;
@@ -42,6 +43,7 @@ impl Session {
         if wanted > version.bytes.saturating_mul(2) {
             refuse(Code::Malformed, "the requested byte ranges add up to more than twice the file's size")?;
         }
+        self.admit_download(&at, wanted).await?;
         let recheck = Recheck::default();
         for range in asked.ranges {
             if recheck.is_due(range.end.saturating_sub(range.start)) {

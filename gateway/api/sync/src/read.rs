@@ -1,6 +1,7 @@
 //! What versions hold.
 
-use super::{Answer, Refused, Session, refuse, say, shelf::Named, version_ref};
+use super::{Answer, At, Refused, Session, refuse, say, shelf::Named, version_ref};
+use bytes::Bytes;
 use futures::TryStreamExt;
 use holdfast_client_link::{Stream, failure};
 use holdfast_core::ids::ChunkId;
@@ -12,8 +13,11 @@ use holdfast_gateway_files::{FileInfo, Operation, Properties, no_such_file};
 use holdfast_gateway_pipeline::engine::{EngineError, MIB};
 use holdfast_meta_raft_machine::records::{Content, ENCRYPTION, Extra, FILE, Version};
 use holdfast_proto::sync::{
-    self, Chunk, ChunkRef, Fetch, Manifest, ReadManifest, failure::Code, reply::Reply,
+    self, Chunk, ChunkRef, Fetch, Manifest, Range, ReadManifest, failure::Code, reply::Reply,
 };
+
+/// The bytes between two ranges that are read and dropped. No chunk is smaller.
+const GAP_MAX: u64 = 128 << 10;
 
 /// References in one frame.
 const REFS: usize = 4096;
@@ -81,23 +85,38 @@ impl Session {
         if wanted.is_none_or(|wanted| wanted > version.bytes.saturating_mul(2)) {
             refuse(Code::Malformed, "the requested byte ranges add up to more than twice the file's size")?;
         }
-        let party = Party::User(at.who.user.clone());
-        self.door
-            .gateway()
-            .admit(&party, Work::Download(wanted.unwrap_or(u64::MAX)))
-            .await
-            .map_err(Refused::from)?;
+        if asked.ranges.iter().any(|range| range.start >= range.end || range.end > version.bytes) {
+            refuse(Code::Malformed, "a requested byte range is outside the file")?;
+        }
+        // Ranges that are close together are read as one, because each read decodes whole chunks.
+        let is_close =
+            |first: &Range, next: &Range| next.start.checked_sub(first.end).is_some_and(|gap| gap <= GAP_MAX);
+        let groups = || {
+            asked.ranges.chunk_by(is_close).map(|group| (group[0].start..group[group.len() - 1].end, group))
+        };
+        self.admit_download(
+            &at,
+            groups().map(|(span, _)| span.end - span.start).fold(0, u64::saturating_add),
+        )
+        .await?;
         let (recheck, engine) = (Recheck::default(), &self.door.gateway().engine);
-        for range in asked.ranges {
-            if range.start >= range.end || range.end > version.bytes {
-                refuse(Code::Malformed, "a requested byte range is outside the file")?;
-            }
-            let content =
-                engine.content(at.bucket().bucket.id, &version, range.start..range.end, seal.clone());
-            let mut content = content.await?;
-            while let Some(mut piece) = content.try_next().await? {
-                while !piece.is_empty() {
-                    let data = piece.split_to(piece.len().min(PIECE));
+        for (span, group) in groups() {
+            let mut offset = span.start;
+            let mut content = engine.content(at.bucket().bucket.id, &version, span, seal.clone()).await?;
+            let mut piece = Bytes::new();
+            for range in group {
+                while offset < range.end {
+                    if piece.is_empty() {
+                        let Some(next) = content.try_next().await? else { return Ok(()) };
+                        piece = next;
+                    }
+                    let is_gap = offset < range.start;
+                    let left = if is_gap { range.start } else { range.end } - offset;
+                    let data = piece.split_to(left.min(piece.len().min(PIECE) as u64) as usize);
+                    offset += data.len() as u64;
+                    if is_gap {
+                        continue;
+                    }
                     if recheck.is_due(data.len() as u64) {
                         let again = self.at(&asked.space).await?;
                         again.require(Operation::Read, Some(&again.to_key(&asked.path)))?;
@@ -107,6 +126,12 @@ impl Session {
             }
         }
         Ok(())
+    }
+
+    /// Counts the reading of stored bytes against the caller's share, whether they are sent or only compared.
+    pub(super) async fn admit_download(&self, at: &At, bytes: u64) -> Result<(), Refused> {
+        let party = Party::User(at.who.user.clone());
+        self.door.gateway().admit(&party, Work::Download(bytes)).await.map_err(Refused::from)
     }
 }
 

@@ -240,6 +240,7 @@ impl Session {
             writing: VecDeque::new(),
             untold: None,
         };
+        let mut has_deltas = false;
         loop {
             // While nothing comes, nothing is kept from others.
             let next = {
@@ -266,7 +267,13 @@ impl Session {
                 arrived.batch.since = Instant::now();
             }
             let data = match chunk.base {
-                Some(base) => self.patched(&at, chunk.data, base).await?,
+                Some(base) => {
+                    // A delta makes the server read its base, however few bytes were announced.
+                    if !std::mem::replace(&mut has_deltas, true) {
+                        self.admit_download(&at, u64::MAX).await?;
+                    }
+                    self.patched(&at, chunk.data, base).await?
+                }
                 None => chunk.data,
             };
             let fits = !data.is_empty() && data.len() <= DEVICE_CHUNKER.max();

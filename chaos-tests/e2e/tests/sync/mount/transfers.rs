@@ -74,3 +74,26 @@ fn a_running_mount_obeys_the_pause_and_the_limit() {
     laptop.run(&["unmount", &mount.top]);
     assert_eq!(s3.list("docs", ""), ["film", "last", "note"]);
 }
+
+#[test]
+fn an_ejected_mount_finishes_its_uploads_and_says_so_until_then() {
+    if !has_fuse() {
+        return;
+    }
+    let world = World::new();
+    let laptop = world.device("laptop");
+    laptop.run(&["spaces", "create", "docs"]);
+    let (s3, mount) = (world.client(), Mount::at(&laptop, "cloud"));
+    laptop.run(&["sync", "pause"]);
+    // The second mount takes over from the first, which still has a file to upload.
+    for name in ["first", "second"] {
+        mount.start(&["docs"]);
+        mount.write(name, "text");
+        assert!(crate::common::succeeds("fusermount3", &["-u", &mount.top]));
+        eventually("the status tells", || laptop.run(&["mount"]).contains("finishing its uploads"));
+    }
+    assert!(laptop.refused(&["sync", "wait"]).contains("2 changes not uploaded"));
+    laptop.run(&["sync", "resume"]);
+    laptop.wait();
+    assert_eq!(s3.list("docs", ""), ["first", "second"]);
+}

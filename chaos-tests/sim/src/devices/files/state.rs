@@ -4,7 +4,10 @@
 //! as they were at the last sync of anything or a moment before the cut, as on file systems with a journal, and of bytes those
 //! stay that were synced; others may be gone.
 
-use super::super::people::{People, Story};
+use super::super::{
+    MARK,
+    people::{People, Story},
+};
 use crate::Rng;
 use holdfast_client_engine::system::{Class, Names, Rename, Stat};
 use std::{
@@ -32,7 +35,7 @@ pub enum Body {
 pub(super) struct Inode {
     pub(super) body: Body,
     pub(super) mtime_ns: i64,
-    born_ns: i64,
+    pub(super) born_ns: i64,
     /// Tells it from all others that had its number.
     generation: u64,
     pub(super) ctime_ns: i64,
@@ -41,6 +44,8 @@ pub(super) struct Inode {
     pub(super) read_only: bool,
     pub(super) has_name: bool,
     pub(super) opened: u32,
+    /// The programs that have it open for writing.
+    pub(super) writers: u32,
 }
 
 impl Inode {
@@ -65,6 +70,19 @@ pub struct Weather {
     pub room: Option<u64>,
 }
 
+/// A false claim of a file system. It leads the engine into the mistake that it would make without the check.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Lie {
+    /// A file with a known inode number is the known file.
+    NumbersAreUnique,
+    /// Inode numbers stay the same from one mount to the next.
+    NumbersLast,
+    /// The probe finds change times.
+    HasChangeTimes,
+    /// No file is open for writing.
+    NobodyWrites,
+}
+
 /// What is on a disk.
 pub struct State {
     inodes: BTreeMap<u64, Inode>,
@@ -87,8 +105,15 @@ pub struct State {
     pub changes: u64,
     /// Times of files stay what they were.
     pub times_stand: bool,
-    /// It says of directories when they were made.
+    /// It knows when files and directories were made.
     pub knows_births: bool,
+    /// It can tell whether a file is open for writing.
+    pub knows_writers: bool,
+    /// Without them, it reports the modification time in their place.
+    pub has_change_times: bool,
+    /// If it makes inode numbers up, what they are XORed with since it was last mounted.
+    pub numbering: Option<u64>,
+    pub lie: Option<Lie>,
     /// It does not tell upper from lower case.
     pub folds: bool,
     set_back: Vec<(Names, u64, i64)>,
@@ -130,6 +155,7 @@ impl State {
             read_only: false,
             has_name: true,
             opened: 1,
+            writers: 0,
         };
         Self {
             inodes: BTreeMap::from([(ROOT, root)]),
@@ -149,6 +175,10 @@ impl State {
             changes: 0,
             times_stand: false,
             knows_births: true,
+            knows_writers: true,
+            has_change_times: true,
+            numbering: None,
+            lie: None,
             folds: false,
             set_back: Vec::new(),
             story,
@@ -186,6 +216,7 @@ impl State {
             read_only: false,
             has_name: true,
             opened: 0,
+            writers: 0,
         };
         self.inodes.insert(number, inode);
         number
@@ -282,7 +313,10 @@ impl State {
         };
         let Inode { mtime_ns, ctime_ns, executable, .. } = *inode;
         let born_ns = if class == Class::Directory && self.knows_births { inode.born_ns } else { 0 };
-        Ok(Stat { class, inode: number, device: self.device, size, mtime_ns, born_ns, ctime_ns, executable })
+        let is_probed = self.lie == Some(Lie::HasChangeTimes) && inode.body == Body::File(MARK.into());
+        let ctime_ns = if self.has_change_times || is_probed { ctime_ns } else { mtime_ns };
+        let inode = number ^ self.numbering.unwrap_or_default();
+        Ok(Stat { class, inode, device: self.device, size, mtime_ns, born_ns, ctime_ns, executable })
     }
 
     pub(super) fn rename(&mut self, from: (u64, &[u8]), to: (u64, &[u8]), how: Rename) -> io::Result<()> {
@@ -394,6 +428,37 @@ impl State {
     pub fn modified_ns(&mut self, names: &[Vec<u8>]) -> io::Result<i64> {
         let number = self.resolve(names)?;
         Ok(self.inode(number)?.mtime_ns)
+    }
+
+    /// Gives a file a time of the program's choice, as archives and VeraCrypt do.
+    pub fn set_time_to(&mut self, names: &[Vec<u8>], mtime_ns: i64) -> io::Result<()> {
+        self.set_time(names)?;
+        let number = self.resolve(names)?;
+        self.inode(number).map(|inode| inode.mtime_ns = mtime_ns)
+    }
+
+    /// Opens a file for writing. Returns its handle.
+    pub fn open_to_write(&mut self, names: &[Vec<u8>]) -> io::Result<u64> {
+        let number = self.resolve(names)?;
+        let inode = self.inode(number)?;
+        (inode.opened, inode.writers) = (inode.opened + 1, inode.writers + 1);
+        Ok(number)
+    }
+
+    /// Appends to an open file, wherever it is by now.
+    pub fn append_to(&mut self, handle: u64, bytes: &[u8]) -> io::Result<()> {
+        let (now, inode) = (self.stamp(), self.inode(handle)?);
+        let Body::File(there) = &mut inode.body else { return Err(io::ErrorKind::InvalidInput.into()) };
+        there.extend_from_slice(bytes);
+        (inode.mtime_ns, inode.ctime_ns) = (now, now);
+        Ok(())
+    }
+
+    pub fn close(&mut self, handle: u64) -> io::Result<()> {
+        let inode = self.inode(handle)?;
+        (inode.opened, inode.writers) = (inode.opened - 1, inode.writers - 1);
+        self.free(handle);
+        Ok(())
     }
 
     /// What `touch` does.

@@ -1,10 +1,11 @@
 //! The files that steps need, fetched side by side. What there is of one stays on the disk when the connection breaks or the
 //! daemon is killed: the next attempt asks for the rest.
 
-use crate::engine::{Engine, Means, push::remote::id_of, vain::Goes};
+use crate::engine::{Engine, Means, push::remote::id_of, transfers::EDIT_WEIGHT_ONE_IN, vain::Goes};
 use crate::{
     chunks::{self, ZEROS},
     databases::check_closed,
+    delta::Lacking,
     disk::Temporary,
     download::{Download, Found, write},
     error::{Error, Result, at, plain},
@@ -21,7 +22,10 @@ use holdfast_core::{
     manifest::content_of,
 };
 use holdfast_proto::sync::{NamedVersion, Range, VersionOf, failure::Code};
-use std::{collections::BTreeMap, io};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    io,
+};
 
 /// Files that are fetched at once.
 const FETCHED_AT_ONCE: usize = 16;
@@ -100,6 +104,8 @@ impl Engine {
             let left = self.transfers.ways().here.keep(wanted.id, |_| false);
             left.iter().for_each(|left| self.means.disk.leave(left));
         }
+        let (began_ns, inline) =
+            (means.disk.now_ns(), BTreeSet::from_iter(others.iter().map(|wanted| wanted.id)));
         let mut ended: Vec<_> = large.into_iter().filter_map(|wanted| self.fetch_beside(wanted)).collect();
         let others = means.fetch_small(others, &mut ended).await;
         // An error can end the loop below, which must have taken every written file by then.
@@ -125,26 +131,40 @@ impl Engine {
                 }
             }
         }
+        let received = inline.iter().filter_map(|id| fetched.ready.get(id)).map(|file| file.received).sum();
+        means.down.record(received, began_ns, means.disk.now_ns());
         fetched
     }
 
     /// What became of a large file. One that has not ended is late.
     fn fetch_beside(&mut self, wanted: Wanted) -> Option<(Result<Temporary>, Wanted)> {
-        let mut ways = self.transfers.ways();
+        let transfers = self.transfers.clone();
+        let mut ways = transfers.ways();
         let left = ways.here.keep(wanted.id, |file| *file == wanted.file);
         left.iter().for_each(|left| self.means.disk.leave(left));
         if let Some(result) = ways.here.take(wanted.id) {
             return Some((result, wanted));
         }
         self.pass.late.insert(wanted.id);
-        if !ways.here.goes(wanted.id) && !ways.here.is_full() {
-            let (means, progress) = self.means.for_file(wanted.file.bytes);
-            ways.here.add(
-                wanted.id,
-                wanted.file,
-                progress,
-                async move { means.fetch(&wanted).await }.boxed(),
-            );
+        // Little of an edited file usually travels.
+        let weight = if wanted.replaced.is_some() {
+            wanted.file.bytes / EDIT_WEIGHT_ONE_IN
+        } else {
+            wanted.file.bytes
+        };
+        if !ways.here.goes(wanted.id) && ways.here.has_room_for(weight) {
+            if ways.here.is_empty() {
+                self.start_probe(Side::Local, wanted.file.bytes);
+            }
+            let (id, file, (means, progress)) =
+                (wanted.id, wanted.file, self.means.for_file(wanted.file.bytes, weight));
+            let work = async move {
+                let began_ns = means.disk.now_ns();
+                let fetched = means.fetch(&wanted).await?;
+                means.down.record(fetched.received, began_ns, means.disk.now_ns());
+                Ok(fetched)
+            };
+            ways.here.add(id, file, progress, work.boxed());
         }
         None
     }
@@ -185,7 +205,7 @@ impl Engine {
             // A file that has its place waits for it there; a directory does not.
             let is_taken = matches!(step, Step::Create { node, .. }
                 if local.at(&node.place).is_some_and(|holder| local.is_directory(holder)));
-            let goes_beside = file.bytes >= self.pace.large_bytes && like.is_none() && !is_taken;
+            let goes_beside = self.is_large(Side::Local, id, file.bytes) && like.is_none() && !is_taken;
             wanted.push(Wanted { id, key, of, file, content: *content, replaced, like, goes_beside });
         }
         wanted
@@ -298,7 +318,9 @@ impl Means {
                 data.extend_from_slice(piece);
                 Ok(())
             };
-            self.download(wanted).receive(&[Range { start: 0, end: bytes }], take).await?;
+            // Its id is needed only for a chunk that is patched.
+            let whole = Lacking { id: ZEROS.0, range: Range { start: 0, end: bytes }, like: None };
+            self.download(wanted).receive(&Found::default(), vec![whole], take).await?;
         }
         match wanted.is(&data) {
             // Nobody cuts a link otherwise.
@@ -308,10 +330,12 @@ impl Means {
     }
 
     fn write_single(&self, file: RemoteFile, data: &[u8]) -> io::Result<Temporary> {
-        match file.link {
+        let mut temporary = match file.link {
             true => self.disk.link_aside(data, file.mtime_ns),
             false => self.disk.write_aside(|out| write(out, data), file.mtime_ns, file.executable, false),
-        }
+        }?;
+        temporary.received = file.bytes;
+        Ok(temporary)
     }
 
     /// A file of which some chunks may be here.
@@ -339,11 +363,11 @@ impl Means {
             room.fill(bytes);
             self.progress.advance(bytes);
         };
-        self.download(wanted).append(&*out, (start, chunks), &here, &mut wrote).await?;
+        let received = self.download(wanted).append(&*out, (start, chunks), &here, &mut wrote).await?;
         let (file, alone) = (wanted.file, wanted.goes_beside);
         let mut temporary =
             self.disk.finish(&name, &*out, file.mtime_ns, file.executable, alone).map_err(at(path))?;
-        temporary.cuts = chunks::odd_lengths(&listed.chunks);
+        (temporary.cuts, temporary.received) = (chunks::odd_lengths(&listed.chunks), received);
         Ok(temporary)
     }
 

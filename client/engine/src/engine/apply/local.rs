@@ -33,7 +33,7 @@ const HOLDS_UNSENT: &str = "deleted on the server, but kept here because it cont
 pub(in crate::engine) const HOLDS_IGNORED: &str =
     "deleted on the server, but kept here because of ignored files";
 
-/// Bytes of files that are prepared together.
+/// Bytes of files that are prepared together, on the fastest line.
 const WINDOW_BYTES: u64 = 256 << 20;
 
 /// Whether a step is carried out with bytes that are fetched for it.
@@ -65,12 +65,12 @@ impl Engine {
     }
 
     fn window_at_least(&self, steps: &[Step]) -> usize {
-        let mut bytes = 0;
+        let (most, mut bytes) = (self.turn_bytes(Side::Local).min(WINDOW_BYTES), 0);
         for (at, step) in steps.iter().enumerate().take(self.pace.window) {
             if let Step::Create { id, .. } | Step::Edit { id, .. } = step {
                 bytes += self.state.file(*id).map_or(0, |file| file.bytes);
             }
-            if bytes >= WINDOW_BYTES {
+            if bytes >= most {
                 return at + 1;
             }
         }
@@ -152,10 +152,17 @@ impl Engine {
         Ok(())
     }
 
-    /// Whether a file needs no copy in the local trash.
-    fn is_kept(&self, id: Id) -> bool {
-        let content = self.state.trees.local.get(id).and_then(|node| node.kind.content());
-        self.is_kept_by_server(content.map(|content| content.0))
+    fn local_content(&self, id: Id) -> Option<[u8; 32]> {
+        self.state.trees.local.get(id).and_then(|node| node.kind.content()).map(|content| content.0)
+    }
+
+    /// Whether a file that is about to be replaced needs no copy in the local trash. Fails if it hides a write, which is then
+    /// read and merged like any other.
+    fn is_kept(&self, id: Id, names: &Names) -> Result<bool> {
+        match self.hides_a_write(names, self.local_content(id)) {
+            true => Err(Error::Changed(shown(names))),
+            false => Ok(self.is_kept_by_server(self.local_content(id))),
+        }
     }
 
     /// Whether a file is nothing here that it is not on the server, too.
@@ -394,11 +401,13 @@ impl Engine {
         let expected = self.state.infos.get(&replaced).ok_or_else(changed)?;
         if let Some(here) = &here {
             let known = self.known(id_of(step), here);
-            let moved = disk.move_over(here, goal, expected, self.is_kept(replaced)).map_err(failed)?;
+            let moved =
+                disk.move_over(here, goal, expected, self.is_kept(replaced, goal)?).map_err(failed)?;
             return Ok(as_known(known, &moved.ok_or_else(changed)?, disk.now_ns()));
         }
         let temporary = ready.as_ref().ok_or_else(changed)?;
-        let placed = disk.replace(temporary, goal, expected, self.is_kept(replaced)).map_err(failed)?;
+        let placed =
+            disk.replace(temporary, goal, expected, self.is_kept(replaced, goal)?).map_err(failed)?;
         let info = as_written(&temporary.stat, &placed.ok_or_else(changed)?, disk.now_ns());
         self.remember_cuts(step, ready.take()).map(|()| info)
     }
@@ -463,7 +472,7 @@ impl Engine {
                 let placed = self
                     .means
                     .disk
-                    .replace(temporary, &here, expected()?, self.is_kept(id))
+                    .replace(temporary, &here, expected()?, self.is_kept(id, &here)?)
                     .map_err(failed)?;
                 let placed = placed.ok_or_else(changed)?;
                 let written = temporary.stat;
@@ -482,7 +491,10 @@ impl Engine {
                 if self.hides_files(&here) {
                     return plain(format!("{}: {HOLDS_IGNORED}", shown(&here)));
                 }
-                match self.means.disk.remove_file(&here, expected()?, self.is_kept(id)).map_err(failed)? {
+                // Rather than be read for a hidden write, a very large file goes to the local trash.
+                let is_unchecked = self.needs_reported_writes() && expected()?.size >= self.pace.slow_bytes;
+                let is_kept = !is_unchecked && self.is_kept(id, &here)?;
+                match self.means.disk.remove_file(&here, expected()?, is_kept).map_err(failed)? {
                     true => Ok(None),
                     false => Err(changed()),
                 }

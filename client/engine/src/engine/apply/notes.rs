@@ -101,6 +101,7 @@ impl Engine {
         for id in unsure {
             self.store.leave(id, pass, true, None)?;
         }
+        self.record_retired()?;
         self.store.end()?;
         self.store.keep()
     }

@@ -139,7 +139,7 @@ impl Engine {
     }
 
     /// Where nothing is, and a conflicted copy of something may be.
-    fn place_for_copy(&self, names: &[Vec<u8>], is_directory: bool) -> Result<Names> {
+    pub(in crate::engine) fn place_for_copy(&self, names: &[Vec<u8>], is_directory: bool) -> Result<Names> {
         let Some((name, above)) = names.split_last() else {
             return plain("the synced folder itself cannot have a conflicted copy");
         };

@@ -291,7 +291,7 @@ impl Engine {
         if disk.stat(names)?.is_none() {
             return Ok(true);
         }
-        disk.remove_file(names, &local.info, keeps)
+        disk.remove_file(names, &local.info, keeps && !self.hides_a_write(names, local.content))
     }
 
     /// Takes note that something is off the disk. The directory above it has its turn, where that was all.

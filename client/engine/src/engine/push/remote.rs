@@ -1,7 +1,9 @@
 //! Changes that the server is to make: files are sent, then changes committed, some at a time, each time all or none.
 
+use super::batch::{Batch, apart};
 use crate::engine::{
-    Engine, apply::directory_times::stirred_by, key, node_of, server_name, server_names, vain::Goes,
+    Engine, apply::directory_times::stirred_by, key, node_of, server_name, server_names,
+    transfers::EDIT_WEIGHT_ONE_IN, turns::TURN_NS, vain::Goes,
 };
 use crate::{
     chunks,
@@ -23,11 +25,14 @@ use holdfast_proto::sync::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Bytes of files in one commit.
+/// Bytes of files in one commit, on the fastest line.
 const BATCH_BYTES: u64 = 64 << 20;
 
 /// Bytes that are on their way and not staged: the server remembers no more than 2^20 chunks of a device.
 const UNDER_WAY_MAX: u64 = 240 << 30;
+
+/// Files whose chunks are remembered from one pass to the next.
+const CUTS_KEPT_MAX: usize = 4096;
 
 /// Copies that are made of a file whose changes the server does not take.
 const COPIES_MAX: usize = 5;
@@ -37,48 +42,6 @@ type Planned = (NameChange, u64);
 
 /// What a step failed with, and the local file that it is about.
 type Failed = (Names, Error);
-
-/// Changes that are committed together.
-#[derive(Default)]
-struct Batch {
-    steps: Vec<Step>,
-    changes: Vec<NameChange>,
-    bytes: u64,
-    /// How many names are aside.
-    aside: BTreeSet<Id>,
-}
-
-impl Batch {
-    /// What can be committed part by part, in one commit.
-    fn of(parts: Vec<Self>) -> Self {
-        let mut all = Self::default();
-        for part in parts {
-            all.steps.extend(part.steps);
-            all.changes.extend(part.changes);
-            all.aside.extend(part.aside);
-        }
-        all
-    }
-
-    /// Whether the `rest` of the steps takes on all that is aside in a tree: some that it waits for may have been left out.
-    fn goes_on(&self, tree: &Tree, rest: &[Step]) -> bool {
-        let mut tree = tree.clone();
-        for step in rest {
-            let _left_out = step.carry_out(&mut tree);
-        }
-        self.aside.iter().all(|id| tree.get(*id).is_none_or(|node| !node.place.is_aside()))
-    }
-
-    fn add(&mut self, step: Step, change: NameChange) {
-        match &step {
-            Step::Move { id, to } if to.is_aside() => drop(self.aside.insert(*id)),
-            Step::Move { id, .. } | Step::Remove { id } => drop(self.aside.remove(id)),
-            Step::Create { .. } | Step::Edit { .. } | Step::Mark { .. } => {}
-        }
-        self.steps.push(step);
-        self.changes.push(change);
-    }
-}
 
 /// The server's tree as it becomes.
 struct Becoming {
@@ -156,12 +119,20 @@ impl Engine {
     }
 
     async fn commit_all(&mut self, steps: Vec<Step>, becoming: &mut Becoming) -> Result<()> {
+        let began_ns = self.means.disk.now_ns();
         self.send_ahead(&steps).await?;
-        let mut batch = Batch::default();
+        let (mut batch, mut has_flushed) = (Batch::default(), false);
         // What large files hold that are still on their way: as long as that is so, the server keeps it where it was.
         let (mut coming, mut is_kept) = (BTreeSet::new(), false);
         let mut steps = steps.into_iter();
         while let Some(step) = steps.next() {
+            let has_had_turn =
+                || self.pass.is_probing || self.means.disk.now_ns().abs_diff(began_ns) > TURN_NS;
+            if std::mem::take(&mut has_flushed) && has_had_turn() && self.is_late() {
+                // Every step before this one is committed or on its way. The others stay open for the next pass.
+                self.keep_cuts([step].iter().chain(steps.as_slice()));
+                return Ok(());
+            }
             if self.is_held_by_ignore_file(&step) {
                 continue;
             }
@@ -188,7 +159,8 @@ impl Engine {
                     continue;
                 }
             }
-            let large = self.large(&step).filter(|_| batch.aside.is_empty());
+            let is_there = step.brings().map_or(Ok(true), |(id, _)| self.is_there_already(id))?;
+            let large = self.large(&step, is_there).filter(|_| batch.aside.is_empty());
             if let Some((id, content)) = large {
                 if self.is_on_its_way(id, content) {
                     coming.insert(content);
@@ -214,6 +186,7 @@ impl Engine {
                     }
                     batch.add(step, change);
                     batch.bytes += bytes;
+                    batch.sent_bytes += if is_there { 0 } else { bytes };
                 }
                 Ok(None) => {}
                 Err((names, error)) => self.note(id_of(&step), &names, &error),
@@ -223,9 +196,13 @@ impl Engine {
                 // Others see what it is called meanwhile.
                 batch.aside.clear();
             }
-            let full =
-                batch.changes.len() >= self.pace.commit || batch.bytes >= BATCH_BYTES || large.is_some();
-            if full && batch.aside.is_empty() && !self.flush(&mut batch, becoming).await? {
+            let full = batch.changes.len() >= self.pace.commit
+                || batch.bytes >= BATCH_BYTES
+                || batch.sent_bytes >= self.turn_bytes(Side::Remote)
+                || large.is_some();
+            has_flushed = full && batch.aside.is_empty();
+            if has_flushed && !self.flush(&mut batch, becoming).await? {
+                // The reason has been noted, and the remaining steps stay open.
                 return Ok(());
             }
             coming.extend(large.filter(|(id, _)| self.pass.late.contains(id)).map(|(_, content)| content));
@@ -233,11 +210,23 @@ impl Engine {
         self.flush(&mut batch, becoming).await.map(drop)
     }
 
-    /// The large file that a step brings, and what it holds.
-    fn large(&self, step: &Step) -> Option<(Id, Content)> {
-        let is_large =
-            |id: &Id| self.state.infos.get(id).is_some_and(|info| info.size >= self.pace.large_bytes);
-        step.brings().filter(|(id, _)| is_large(id))
+    /// The large file that a step brings, and what it holds. If the server has its content, the line's speed does not matter.
+    fn large(&self, step: &Step, is_there: bool) -> Option<(Id, Content)> {
+        let counted = |size: u64| if is_there && size < self.pace.large_bytes { 0 } else { size };
+        let is_large = |id: Id| {
+            self.state.infos.get(&id).is_some_and(|info| self.is_large(Side::Remote, id, counted(info.size)))
+        };
+        step.brings().filter(|(id, _)| is_large(*id))
+    }
+
+    /// Keeps the chunks of files whose turn has not come, so that the next pass need not read them again.
+    fn keep_cuts<'a>(&self, steps: impl Iterator<Item = &'a Step>) {
+        let mut ways = self.transfers.ways();
+        let known = steps
+            .filter_map(Step::brings)
+            .filter_map(|(id, content)| Some((id, (content, self.state.cut.get(&id)?.clone()))));
+        let room = CUTS_KEPT_MAX.saturating_sub(ways.cut.len());
+        ways.cut.extend(known.take(room));
     }
 
     /// Whether a large file is being sent, or waits for its turn. Of one that was, the chunks are known.
@@ -250,7 +239,8 @@ impl Engine {
         let is_known = ways.there.get(id).is_some();
         let size = self.state.infos.get(&id).map_or(0, |info| info.size);
         let sizes = ways.there.sizes().chain([size]).map(|size| size.min(self.pace.staged.edited));
-        let is_full = ways.there.is_full() || sizes.sum::<u64>() > UNDER_WAY_MAX;
+        let weight = if self.state.file(id).is_some() { size / EDIT_WEIGHT_ONE_IN } else { size };
+        let is_full = !ways.there.has_room_for(weight) || sizes.sum::<u64>() > UNDER_WAY_MAX;
         let goes = ways.there.goes(id) || !is_known && is_full;
         self.pass.late.extend(goes.then_some(id));
         goes
@@ -621,21 +611,6 @@ fn asked_for(steps: &[Step], marked: &BTreeMap<Id, bool>) -> BTreeMap<Id, Base> 
     asked
 }
 
-/// Changes that can be made one without the other: those that take something aside go with those that take it on.
-fn apart(steps: Vec<Step>, changes: Vec<NameChange>) -> Vec<Batch> {
-    let (mut parts, mut part) = (Vec::new(), Batch::default());
-    for (step, change) in steps.into_iter().zip(changes) {
-        part.add(step, change);
-        if part.aside.is_empty() {
-            parts.push(std::mem::take(&mut part));
-        }
-    }
-    if !part.steps.is_empty() {
-        parts.push(part);
-    }
-    parts
-}
-
 /// The node that a step is about.
 pub(in crate::engine) fn id_of(step: &Step) -> Id {
     match step {
@@ -664,30 +639,5 @@ pub(in crate::engine) fn renamed(step: Step, made: &BTreeMap<Id, Id>) -> Step {
         Step::Edit { id, kind } => Step::Edit { id: now(id), kind },
         Step::Mark { id, executable } => Step::Mark { id: now(id), executable },
         Step::Remove { id } => Step::Remove { id: now(id) },
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn what_is_taken_aside_is_never_left_there() {
-        let place = |name: &str| Place { parent: Id::Root, name: name.as_bytes().to_vec() };
-        let moved = |id, name: &str| Step::Move { id: Id::Known(NodeId(id)), to: place(name) };
-        let removed = |id| Step::Remove { id: Id::Known(NodeId(id)) };
-        let steps = [
-            moved(1, "a"),
-            moved(2, "\0-1-b"),
-            moved(3, "b"),
-            moved(2, "c"),
-            moved(4, "\0-2-d"),
-            removed(4),
-            removed(5),
-        ];
-        assert!(place("\0-1-b").is_aside());
-        let changes = steps.iter().map(|_| NameChange::default()).collect();
-        let parts: Vec<usize> = apart(steps.to_vec(), changes).iter().map(|part| part.steps.len()).collect();
-        assert_eq!(parts, [1, 3, 2, 1]);
     }
 }

@@ -1,9 +1,10 @@
 //! Sending what the server does not have of files: chunks, as deltas where that is less, and lists of chunks as runs of those
 //! that it has.
 
-use crate::engine::{Engine, Means, key, push::remote::id_of, vain::Goes};
+use crate::engine::{Engine, Means, key, push::remote::id_of, turns::TURN_NS, vain::Goes};
 use crate::{
     chunks,
+    delta::{Base, Encoder, bases, may_be_of_delta, same_offsets},
     error::{Error, Result},
     runs::runs,
     staging::{Lacking, Staging},
@@ -11,7 +12,6 @@ use crate::{
     system::{Names, read_exact_at, yield_now},
 };
 use bytes::Bytes;
-use fast_rsync::{Signature, diff};
 use futures::{
     FutureExt, StreamExt, TryStreamExt,
     future::{join, ready},
@@ -20,7 +20,7 @@ use futures::{
 use holdfast_client_sync::{Content, Id, Kind, Node, Side, Step};
 use holdfast_core::ids::{ChunkId, NodeId};
 use holdfast_proto::sync::{
-    NameChange, NamedVersion, Piece, Put, Range, Run, VersionOf, failure::Code, name_change::Change,
+    NameChange, NamedVersion, Put, Run, VersionOf, failure::Code, name_change::Change,
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -36,12 +36,6 @@ const LONG: usize = 32;
 /// Files of which the server is asked something at once.
 const ASKED_AT_ONCE: usize = 16;
 
-/// Signatures that are asked for at once. Of what changed in more places all is sent.
-const SIGNATURES_MAX: usize = 256;
-
-/// Where deltas save nothing of so many chunks, the file is taken to be written anew.
-const TRIED: usize = 4;
-
 /// Versions that are named at once.
 const VERSIONS_MAX: usize = 64;
 
@@ -53,13 +47,6 @@ pub(in crate::engine) struct Told {
     pub change: NameChange,
     /// The version that its runs and deltas build on.
     base: Option<Base>,
-}
-
-struct Base {
-    path: Vec<u8>,
-    of: VersionOf,
-    /// Of new chunks: what of the version each may be like.
-    like: BTreeMap<ChunkId, Range>,
 }
 
 /// A file or link that chunks are read from.
@@ -85,8 +72,6 @@ enum Rehash {
     IfChanged,
     Always,
 }
-
-type Deltas = BTreeMap<ChunkId, (Bytes, Piece)>;
 
 impl Engine {
     /// Tells of files that were edited what the server does not know of them.
@@ -124,7 +109,7 @@ impl Engine {
         for step in steps {
             let Step::Create { id, .. } = step else { continue };
             let Some(&[(chunk, bytes)]) = self.state.cut.get(id).map(|cut| cut.as_slice()) else { continue };
-            if u64::from(bytes) >= self.pace.large_bytes
+            if u64::from(bytes) >= self.large_bytes(Side::Remote)
                 || places.contains_key(&chunk)
                 || self.is_held_by_ignore_file(step)
                 || self.is_in_vain(Goes::There, step)
@@ -142,13 +127,36 @@ impl Engine {
         if wanted.is_empty() || !self.patterns_hold() {
             return Ok(());
         }
-        match self.means.send_missing(wanted, &places).await {
-            Ok(()) => self.state.sent_ahead = places.into_keys().collect(),
-            Err(error) if error.is_broken_link() => return Err(error),
-            // The commits find out which files are the cause.
-            Err(error) => tracing::debug!(%error, "cannot upload files ahead of their commits"),
+        let (began_ns, mut wanted) = (self.means.disk.now_ns(), wanted.as_slice());
+        // What is not sent ahead goes with its commit.
+        while !wanted.is_empty() && self.means.disk.now_ns().abs_diff(began_ns) < TURN_NS / 2 {
+            let mut room = self.turn_bytes(Side::Remote);
+            let fits = |id: &&ChunkId| {
+                let before = room;
+                room = room.saturating_sub(bytes_of(&[**id], &places));
+                before > 0
+            };
+            let (turn, later) = wanted.split_at(wanted.iter().take_while(fits).count().max(1));
+            match self.means.send_missing(turn.to_vec(), &places).await {
+                Ok(()) => self.state.sent_ahead.extend(turn),
+                Err(error) if error.is_broken_link() => return Err(error),
+                // The commits find out which files are the cause.
+                Err(error) => {
+                    tracing::debug!(%error, "cannot upload files ahead of their commits");
+                    break;
+                }
+            }
+            wanted = later;
         }
         Ok(())
+    }
+
+    /// Whether the server is known to have the content that a step brings, so that it takes no part of a turn.
+    pub(in crate::engine) fn is_there_already(&self, id: Id) -> Result<bool> {
+        Ok(match self.state.cut.get(&id).map(|cut| cut.as_slice()) {
+            Some([(chunk, _)]) => self.state.sent_ahead.contains(chunk),
+            Some(_) | None => self.holder(id)?.is_some(),
+        })
     }
 
     fn source(&self, id: Id) -> Arc<Source> {
@@ -204,15 +212,14 @@ impl Engine {
         if missing.is_empty() {
             return Ok(true);
         }
-        let bases: Vec<&Base> = told.iter().filter_map(|told| told.base.as_ref()).collect();
-        let deltas = self.means.deltas(&bases, &missing, &places).await?;
+        let bases: Vec<Base> = told.iter().filter_map(|told| told.base.clone()).collect();
         if let Some(brought) = alone.and_then(Step::brings)
-            && bytes_of(&missing, &places, &deltas) >= self.pace.large_bytes
+            && bytes_of(&missing, &places) >= self.large_bytes(Side::Remote)
         {
-            self.send_beside(brought, &changes[0], (missing, places, deltas));
+            self.send_beside(brought, &changes[0], (missing, places, bases));
             return Ok(false);
         }
-        self.means.send(&missing, &places, deltas, 0).await.map(|()| true)
+        self.means.send(&missing, &places, &bases, 0).await.map(|()| true)
     }
 
     /// Stages a file's segments, `beside` what comes after it or now. Whether the server has them by then.
@@ -227,7 +234,7 @@ impl Engine {
         let before = put.on.and(self.state.file(id)).map_or(0, |file| file.bytes);
         let what = kind.content().filter(|_| beside).map(|content| (content, chunks.clone()));
         let path = put.path.clone();
-        let (means, progress) = self.means.for_file(chunks::size(&chunks));
+        let (means, progress) = self.means.for_file(chunks::size(&chunks), chunks::size(&chunks));
         let work = async move { means.stage(source, &path, &chunks, &alike, before).await }.boxed();
         let Some(what) = what else { return work.await.map(|()| true) };
         self.transfers.ways().there.add(id, what, progress, work);
@@ -246,7 +253,7 @@ impl Engine {
         &mut self,
         (id, content): (Id, Content),
         change: &NameChange,
-        (missing, places, deltas): (Vec<ChunkId>, BTreeMap<ChunkId, Place>, Deltas),
+        (missing, places, bases): (Vec<ChunkId>, BTreeMap<ChunkId, Place>, Vec<Base>),
     ) {
         let Some(Change::Put(put)) = &change.change else { return };
         let chunks: Vec<_> = put
@@ -254,8 +261,13 @@ impl Engine {
             .iter()
             .filter_map(|chunk| Some((ChunkId::from_slice(&chunk.id)?, chunk.bytes)))
             .collect();
-        let (means, progress) = self.means.for_file(chunks::size(&chunks));
-        let work = async move { means.send(&missing, &places, deltas, 0).await }.boxed();
+        let weight = bytes_of(&missing, &places);
+        let is_first = self.transfers.ways().there.is_empty();
+        if is_first {
+            self.start_probe(Side::Remote, weight);
+        }
+        let (means, progress) = self.means.for_file(chunks::size(&chunks), weight);
+        let work = async move { means.send(&missing, &places, &bases, 0).await }.boxed();
         self.transfers.ways().there.add(id, (content, Chunks::new(chunks)), progress, work);
         self.pass.late.insert(id);
     }
@@ -275,10 +287,8 @@ impl Engine {
     }
 }
 
-/// Bytes that are to be sent of chunks.
-fn bytes_of(missing: &[ChunkId], places: &BTreeMap<ChunkId, Place>, deltas: &Deltas) -> u64 {
-    let whole = missing.iter().filter(|id| !deltas.contains_key(*id));
-    whole.filter_map(|id| places.get(id)).map(|place| u64::from(place.bytes)).sum()
+fn bytes_of(chunks: &[ChunkId], places: &BTreeMap<ChunkId, Place>) -> u64 {
+    chunks.iter().filter_map(|id| places.get(id)).map(|place| u64::from(place.bytes)).sum()
 }
 
 impl Means {
@@ -297,15 +307,8 @@ impl Means {
             .iter()
             .filter_map(|chunk| Some((ChunkId::from_slice(&chunk.id)?, chunk.bytes)))
             .collect();
-        let (found, like) = runs(&old, &new);
-        let (mut starts, mut start) = (Vec::with_capacity(old.len()), 0u64);
-        for (_, bytes) in &old {
-            starts.push(start);
-            start += u64::from(*bytes);
-        }
-        let range = |at: usize| Range { start: starts[at], end: starts[at] + u64::from(old[at].1) };
-        let like = like.into_iter().map(|(id, at)| (id, range(at))).collect();
-        let base = Some(Base { path: put.path.clone(), of, like });
+        let (found, like) = (runs(&old, &new), bases((0, &old), (0, &new)));
+        let base = Some(Base { path: put.path.clone(), of, bytes: chunks::size(&old), like });
         let told = |put| Told { change: NameChange { change: Some(Change::Put(put)), within: None }, base };
         if new.len() < LONG || found.iter().all(|run| run.first.is_none()) {
             return Ok(Some(told(put.clone())));
@@ -361,82 +364,22 @@ impl Means {
         alike: &[NamedVersion],
         before: u64,
     ) -> Result<()> {
-        let (mut wanted, mut places, mut like) = (Vec::new(), BTreeMap::new(), BTreeMap::new());
-        let mut offset = segment.range.start;
+        let (mut wanted, mut places, mut offset) = (Vec::new(), BTreeMap::new(), segment.range.start);
         for &(id, bytes) in segment.chunks {
-            let end = offset + u64::from(bytes);
             if places.insert(id, Place { file: file.clone(), offset, bytes }).is_none() {
                 wanted.push(id);
-                // Files so large are written to in place: disk images, databases.
-                like.extend((offset < before).then_some((id, Range { start: offset, end: end.min(before) })));
             }
-            offset = end;
+            offset += u64::from(bytes);
         }
         let missing = self.missing(wanted, &segment.near(alike)).await?;
-        let base = alike.first().and_then(|old| Some(Base { path: old.path.clone(), of: old.of?, like }));
-        let deltas = self.deltas(base.as_ref().as_slice(), &missing, &places).await?;
-        self.send(&missing, &places, deltas, segment.behind).await
-    }
-
-    /// What chunks differ in from those that they are made of, where that is less.
-    async fn deltas(
-        &self,
-        bases: &[&Base],
-        missing: &[ChunkId],
-        places: &BTreeMap<ChunkId, Place>,
-    ) -> Result<Deltas> {
-        let each: Vec<_> = bases.iter().map(|base| self.deltas_from(base, missing, places).boxed()).collect();
-        stream::iter(each).buffered(ASKED_AT_ONCE).try_concat().await
-    }
-
-    async fn deltas_from(
-        &self,
-        base: &Base,
-        missing: &[ChunkId],
-        places: &BTreeMap<ChunkId, Place>,
-    ) -> Result<Deltas> {
-        let like = missing.iter().filter_map(|id| Some((*id, *base.like.get(id)?)));
-        let like: Vec<(ChunkId, Range)> = like.collect();
-        if like.len() > SIGNATURES_MAX {
-            return Ok(Deltas::new());
-        }
-        let (tried, rest) = like.split_at(like.len().min(TRIED));
-        let mut deltas = self.deltas_of(base, tried, places).await?;
-        if !deltas.is_empty() {
-            deltas.extend(self.deltas_of(base, rest, places).await?);
-        }
-        Ok(deltas)
-    }
-
-    async fn deltas_of(
-        &self,
-        base: &Base,
-        like: &[(ChunkId, Range)],
-        places: &BTreeMap<ChunkId, Place>,
-    ) -> Result<Deltas> {
-        let mut deltas = Deltas::new();
-        if like.is_empty() {
-            return Ok(deltas);
-        }
-        let ranges = like.iter().map(|(_, range)| *range).collect();
-        let signatures = match self.api.signatures(&self.space, &base.path, base.of, ranges).await {
-            Ok(signatures) => signatures,
-            Err(error) if error.code().is_some() => return Ok(deltas),
-            Err(error) => return Err(error),
-        };
-        for (&(id, range), signature) in like.iter().zip(signatures) {
-            let Some(place) = places.get(&id) else { continue };
-            let data = self.read_chunk(id, place)?;
-            let piece = Piece { path: base.path.clone(), of: Some(base.of), range: Some(range) };
-            deltas.extend(delta_of(signature, &data).map(|delta| (id, (delta, piece))));
-        }
-        Ok(deltas)
+        let base = Base::of(alike, before, same_offsets(before, (segment.range.start, segment.chunks)));
+        self.send(&missing, &places, base.as_slice(), segment.behind).await
     }
 
     /// Sends those of the `wanted` chunks that the server does not have.
     async fn send_missing(&self, wanted: Vec<ChunkId>, places: &BTreeMap<ChunkId, Place>) -> Result<()> {
         let missing = self.missing(wanted, &[]).await?;
-        if missing.is_empty() { Ok(()) } else { self.send(&missing, places, Deltas::new(), 0).await }
+        if missing.is_empty() { Ok(()) } else { self.send(&missing, places, &[], 0).await }
     }
 
     /// Sends chunks; when this returns, the server has them. It refuses at once where it has no room for them and `coming` further bytes.
@@ -444,25 +387,22 @@ impl Means {
         &self,
         missing: &[ChunkId],
         places: &BTreeMap<ChunkId, Place>,
-        deltas: Deltas,
+        bases: &[Base],
         coming: u64,
     ) -> Result<()> {
-        let with_deltas = !deltas.is_empty();
-        let mut sent = self.upload(missing, places, deltas.clone(), coming, Rehash::IfChanged).await;
+        let mut sent = self.upload(missing, places, bases, coming, Rehash::IfChanged).await;
         // What broke over TCP goes on over QUIC: a pass that fails gives up all other transfers, too.
         if sent.as_ref().is_err_and(Error::is_broken_link) {
             let left = self.missing(missing.to_vec(), &[]).await?;
-            sent = self.upload(&left, places, deltas, coming, Rehash::Always).await;
+            sent = self.upload(&left, places, bases, coming, Rehash::Always).await;
         }
         match sent {
-            // What came out of a delta was something else: that can be, and is seen. Or what it builds on was moved.
-            // Or a file was changed through a memory mapping, and looks as before: hashing it finds out which.
+            // A file may also have been changed through a memory mapping, and look as before: hashing it finds out which.
             Err(error)
-                if error.code() == Some(Code::Malformed)
-                    || with_deltas && error.code() == Some(Code::NotFound) =>
+                if error.code() == Some(Code::Malformed) || !bases.is_empty() && may_be_of_delta(&error) =>
             {
                 let left = self.missing(missing.to_vec(), &[]).await?;
-                self.upload(&left, places, Deltas::new(), coming, Rehash::Always).await
+                self.upload(&left, places, &[], coming, Rehash::Always).await
             }
             other => other,
         }
@@ -472,31 +412,25 @@ impl Means {
         &self,
         missing: &[ChunkId],
         places: &BTreeMap<ChunkId, Place>,
-        mut deltas: Deltas,
+        bases: &[Base],
         coming: u64,
         rehash: Rehash,
     ) -> Result<()> {
-        let remaining = bytes_of(missing, places, &deltas) + coming;
+        let (remaining, began_ns) = (bytes_of(missing, places) + coming, self.disk.now_ns());
         self.progress.set_remaining(remaining);
         let mut sending = self.api.upload(&self.space, remaining).await?;
-        for id in missing {
-            match (deltas.remove(id), places.get(id)) {
-                (Some((delta, base)), _) => {
-                    self.progress.advance(delta.len() as u64);
-                    sending.delta(*id, delta, base).await?;
-                }
-                (None, Some(place)) => {
-                    let unchanged =
-                        if rehash == Rehash::IfChanged { self.read_unchanged(place) } else { None };
-                    let data = unchanged.map_or_else(|| self.read_chunk(*id, place), Ok)?;
-                    sending.chunk(*id, data).await?;
-                    self.progress.advance(place.bytes.into());
-                }
-                (None, None) => {}
-            }
+        let (mut encoder, mut sent) = (Encoder::new(&*self.api, &self.space, bases), 0);
+        for (at, id) in missing.iter().enumerate() {
+            let Some(place) = places.get(id) else { continue };
+            let unchanged = if rehash == Rehash::IfChanged { self.read_unchanged(place) } else { None };
+            let data = unchanged.map_or_else(|| self.read_chunk(*id, place), Ok)?;
+            sent += encoder.send(&mut *sending, &missing[at..], data).await?;
+            self.progress.advance(place.bytes.into());
             yield_now().await;
         }
-        sending.finish().await
+        sending.finish().await?;
+        self.up.record(sent, began_ns, self.disk.now_ns());
+        Ok(())
     }
 
     /// A chunk that is not hashed again, if its file still has the size and times that it had then.
@@ -534,12 +468,4 @@ impl Means {
             }
         }
     }
-}
-
-/// A delta, where it is much less than all.
-fn delta_of(signature: Bytes, data: &[u8]) -> Option<Bytes> {
-    let signature = Signature::deserialize(signature.to_vec()).ok()?;
-    let mut delta = Vec::new();
-    diff(&signature.index(), data, &mut delta).ok()?;
-    (delta.len() < data.len() / 4 * 3).then(|| delta.into())
 }

@@ -53,6 +53,11 @@ impl InForce {
 }
 
 impl Engine {
+    /// The ignore rules that are in force.
+    pub fn ignore_rules(&self) -> &[Rule] {
+        &self.in_force.ignored.rules
+    }
+
     /// Reads the patterns anew. Whether they count yet: nothing is to be looked at until they do.
     pub(in crate::engine) fn follow_patterns(&mut self) -> Result<bool> {
         let disk = &self.means.disk;

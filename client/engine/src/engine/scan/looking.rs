@@ -3,6 +3,7 @@
 
 use crate::engine::{Dirty, Engine, ITSELF};
 use crate::{
+    disk::UNTIL_CLOSED,
     error::Result,
     ignored::has_patterns,
     scan::{Scanned, scan},
@@ -19,6 +20,11 @@ impl Engine {
         if may_touch_patterns(&self.dirty) && !self.follow_patterns()? {
             return Ok(false);
         }
+        if self.dirty == Dirty::All {
+            self.rescue_retired()?;
+        }
+        // Before the scan a written file is known by its old name, and after it by its new one.
+        self.distrust_written()?;
         self.store.keep()?;
         if self.retries.taken_back > 0 {
             // Renames that happened while the server was asked would take this look back too.
@@ -27,7 +33,16 @@ impl Engine {
         let dirty = std::mem::take(&mut self.dirty);
         let looked = self.look_at(&dirty, can_wait);
         match &looked {
-            Ok(true) => self.store.keep()?,
+            Ok(true) => {
+                self.distrust_written()?;
+                if dirty != Dirty::Nothing {
+                    // The event may have been the closing of a file.
+                    self.store.retry_for(UNTIL_CLOSED)?;
+                }
+                self.store.keep()?;
+                self.written.clear();
+                self.has_scanned = true;
+            }
             Ok(false) => {
                 self.dirty.join(dirty);
                 self.store.undo()?;
@@ -41,8 +56,14 @@ impl Engine {
         let disk = &self.means.disk;
         disk.look_anew();
         self.recently_deleted.expire(disk.now_ns());
-        let Scanned { again, gone, deleted, ignore_files, git_copies } =
-            scan(disk, &self.in_force.ignored, &self.recently_deleted, &self.store, dirty)?;
+        let Scanned { again, gone, deleted, ignore_files, git_copies } = scan(
+            disk,
+            &self.in_force.ignored,
+            &self.recently_deleted,
+            &self.store,
+            dirty,
+            !self.has_scanned,
+        )?;
         ignore_files.iter().for_each(|path| self.in_force.files.add(path));
         if self.in_force.others(disk)?.is_some() {
             self.dirty = Dirty::All;

@@ -1,0 +1,97 @@
+//! No file is taken for another, and no write is lost, whatever the disk and other programs do.
+
+use crate::common::{
+    devices::{Device, World, agree},
+    eventually,
+    mounted::{Image, Mounted},
+    possible, succeeds,
+};
+use std::{fs::File, io::Write};
+
+/// A device whose folder is on a disk of its own. It ends before that is unmounted.
+struct OnDisk {
+    device: Device,
+    mounted: Option<Mounted>,
+    image: Image,
+}
+
+fn on_disk(world: &World, make: fn(std::path::PathBuf, u64) -> Option<Image>) -> Option<OnDisk> {
+    let image = possible("making a disk", make(world.dir.path().join("disk"), 64))?;
+    let mounted = Some(possible("mounting a disk", image.mount())?);
+    let mut device = world.device("laptop");
+    device.root = image.path.join("docs");
+    device.run(&["sync", "add", "docs", &device.path("")]);
+    device.start();
+    Some(OnDisk { device, mounted, image })
+}
+
+#[test]
+fn a_link_follows_a_rename_but_not_a_reused_inode_and_an_idle_disk_can_be_ejected() {
+    let world = World::new();
+    let [desk] = world.devices(["desk"]);
+    let Some(mut disk) = on_disk(&world, Image::ext4) else { return };
+    let laptop = &mut disk.device;
+    laptop.shell("echo Bob earns 3000 > draft; touch -d @1700000000 draft");
+    laptop.wait();
+    laptop.run(&["link", "create", "docs/draft"]);
+    laptop.kill();
+    let inode = laptop.shell("mv draft bob; stat -c %i bob");
+    laptop.start();
+    laptop.wait();
+    assert!(laptop.run(&["link", "list"]).contains("bob"));
+    laptop.kill();
+    assert_eq!(
+        laptop.shell("rm bob; echo Eve earns 9000 > eve; touch -d @1700000000 eve; stat -c %i eve"),
+        inode
+    );
+    laptop.start();
+    agree(&[laptop, &desk]);
+    assert!(!laptop.run(&["link", "list"]).contains("docs/eve"));
+
+    let path = disk.image.path.display().to_string();
+    eventually("the disk is ejected", || succeeds("umount", &[&path]));
+    disk.mounted = None;
+    desk.shell("rm eve; echo text > new");
+    desk.wait();
+    disk.mounted = disk.image.mount();
+    agree(&[&disk.device, &desk]);
+    assert_eq!(desk.tree(), ["new=text\n"]);
+    disk.device.write("watched", "text");
+    eventually("the disk is watched again", || desk.has("watched"));
+}
+
+#[test]
+fn an_edit_that_keeps_size_and_time_is_found_without_change_times() {
+    let world = World::new();
+    let [desk] = world.devices(["desk"]);
+    let Some(disk) = on_disk(&world, Image::exfat) else { return };
+    for text in ["first", "later"] {
+        disk.device.shell(&format!("printf {text} 1<> vault; touch -d @1700000000 vault"));
+        eventually("the edit arrives", || desk.has("vault") && desk.read("vault") == text);
+        disk.device.wait();
+    }
+}
+
+#[test]
+fn a_file_that_is_open_for_writing_is_neither_replaced_nor_deleted() {
+    let world = World::new();
+    let [laptop, desk] = world.devices(["laptop", "desk"]);
+    let names = ["corrected", "deleted", "idle"];
+    names.iter().for_each(|name| laptop.write(name, "head\n"));
+    agree(&[&laptop, &desk]);
+    let mut logs = names.map(|name| File::options().append(true).open(laptop.path(name)).expect("it opens"));
+    desk.shell("echo HEAD > corrected; echo HEAD > idle; rm deleted");
+    desk.wait();
+    assert!(laptop.refused(&["sync", "wait"]).contains("3 files are not synced"));
+    assert_eq!(laptop.run(&["sync", "status"]).matches("has it open for writing").count(), 3);
+    logs[..2].iter_mut().for_each(|log| log.write_all(b"row\n").expect("it is written"));
+    drop(logs);
+    eventually("the closing is noticed", || laptop.read("idle") == "HEAD\n");
+    agree(&[&laptop, &desk]);
+    assert_eq!(
+        desk.tree().iter().filter(|line| line.ends_with("head\nrow\n")).count(),
+        2,
+        "{:?}",
+        desk.tree()
+    );
+}
