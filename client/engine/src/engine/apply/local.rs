@@ -156,7 +156,7 @@ impl Engine {
         self.state.trees.local.get(id).and_then(|node| node.kind.content()).map(|content| content.0)
     }
 
-    /// Whether a file that is about to be replaced needs no copy in the local trash. Fails if it hides a write, which is then
+    /// Whether a file that is about to be replaced or removed needs no copy in the local trash. Fails if it hides a write, which is then
     /// read and merged like any other.
     fn is_kept(&self, id: Id, names: &Names) -> Result<bool> {
         match self.hides_a_write(names, self.local_content(id)) {
@@ -491,9 +491,7 @@ impl Engine {
                 if self.hides_files(&here) {
                     return plain(format!("{}: {HOLDS_IGNORED}", shown(&here)));
                 }
-                // Rather than be read for a hidden write, a very large file goes to the local trash.
-                let is_unchecked = self.needs_reported_writes() && expected()?.size >= self.pace.slow_bytes;
-                let is_kept = !is_unchecked && self.is_kept(id, &here)?;
+                let is_kept = self.is_kept(id, &here)?;
                 match self.means.disk.remove_file(&here, expected()?, is_kept).map_err(failed)? {
                     true => Ok(None),
                     false => Err(changed()),
