@@ -7,7 +7,7 @@ use crate::{
     saying::{confirm, say},
     spaces, times,
 };
-use holdfast_client_api::{Api, Secret, fingerprint_of};
+use holdfast_client_api::{Account, Api, Secret, fingerprint_of};
 use holdfast_client_daemon::{accounts, control, home::Home, mounts};
 use holdfast_client_desktop::{
     browser,
@@ -39,21 +39,16 @@ pub fn given_network(options: &LoginOptions) -> Result<GivenNetwork> {
     Ok(GivenNetwork { proxy, certificate })
 }
 
-/// Stores the network options for an account that is logged in already. A running daemon uses them after a reload.
-pub fn store_network(home: &Home, options: &LoginOptions) -> Result<()> {
-    let (Network { proxy, certificate }, Ok(account)) =
-        (given_network(options)?.or_stored(home), home.account())
-    else {
-        return Ok(());
-    };
-    let changed = account.clone().with_proxy(&proxy).with_certificate(certificate);
-    if changed == account { Ok(()) } else { home.keep(&changed) }
+/// An account that is logged in already, with the given network options.
+pub fn with_network(home: &Home, account: Account, options: &LoginOptions) -> Result<Account> {
+    let Network { proxy, certificate } = given_network(options)?.or_stored(&home.alone(), &account.server);
+    Ok(account.with_proxy(&proxy).with_certificate(certificate))
 }
 
 /// Returns the account's state directory. For `beside`, see [`login::log_in`].
 pub async fn login(home: &Home, server: &str, options: LoginOptions, beside: bool) -> Result<Home> {
     let device = options.device.clone().unwrap_or_else(process::host_name);
-    let network = given_network(&options)?.or_stored(home);
+    let network = given_network(&options)?.or_stored(home, server);
     let (mut endpoint, user, secret) = match (&options.user, login::is_sync_address(server)) {
         (Some(user), is_sync_address) => {
             let mut endpoint = match is_sync_address {

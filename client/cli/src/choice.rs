@@ -5,11 +5,11 @@ use crate::{
     place::is_local,
 };
 use holdfast_client_daemon::{accounts, home::Home};
-use holdfast_client_engine::error::Result;
+use holdfast_client_engine::error::{Result, plain};
 use std::path::Path;
 
 /// The state directory for a command: that of the `named` account, or of the one that has the command's local path. Otherwise
-/// commands about this computer cover all accounts, and the others use the first that is logged in.
+/// commands about this computer cover all accounts, and the others use the first.
 pub fn home_for(home: &Home, named: Option<&str>, command: &Command) -> Result<Home> {
     if matches!(command, Command::Daemon { command: Some(_) } | Command::Autostart { .. } | Command::Tray(_))
     {
@@ -27,7 +27,12 @@ pub fn home_for(home: &Home, named: Option<&str>, command: &Command) -> Result<H
             | Command::Log { .. }
             | Command::Daemon { .. }
             | Command::Conflicts { .. }
-            | Command::Mounts(MountCommand::Mount { directory: None, .. })
+            | Command::Mounts(
+                MountCommand::Mount { directory: None, .. }
+                    | MountCommand::Pin { .. }
+                    | MountCommand::Unpin { .. }
+                    | MountCommand::State { .. }
+            )
             | Command::Sync(
                 SyncCommand::Status { .. }
                     | SyncCommand::Wait { .. }
@@ -37,8 +42,14 @@ pub fn home_for(home: &Home, named: Option<&str>, command: &Command) -> Result<H
                     | SyncCommand::Confirm { .. }
             )
     );
-    let first = accounts::logged_in(home).into_iter().next().filter(|_| !covers_all);
-    Ok(first.map_or_else(|| home.clone(), |(first, _)| first))
+    // After a logout, a command must not silently go to another server.
+    match accounts::logged_in(home).first() {
+        Some((_, other)) if !covers_all && home.account().is_err() => plain(format!(
+            "the first account is logged out: choose another, as in \"hf --account {} COMMAND\"",
+            accounts::name(other)
+        )),
+        Some(_) | None => Ok(home.clone()),
+    }
 }
 
 fn local_path(command: &Command) -> Option<&Path> {

@@ -194,7 +194,7 @@ async fn unsent_after_waiting(state: &Path, until: Instant) -> Result<Option<(u6
             }
             Some(running) => {
                 if running.pending_changes > 0 && !std::mem::replace(&mut is_hurried, true) {
-                    os::upload_now(state)?;
+                    os::hurry(state);
                 }
                 let is_stuck =
                     running.refused_changes >= running.pending_changes && started.elapsed() > RETRY_TIMEOUT;

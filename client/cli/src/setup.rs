@@ -21,12 +21,14 @@ use holdfast_client_desktop::{
 use holdfast_client_engine::error::{Result, plain};
 use holdfast_client_platform::process;
 use holdfast_proto::sync::Space;
-use std::io::IsTerminal;
+use std::{io::IsTerminal, path::PathBuf};
 
 pub async fn run(home: &Home, options: SetupOptions) -> Result<()> {
     let (autostart, tray) = (!options.no_autostart, !options.no_tray);
     let Some(server) = &options.server else {
-        account::store_network(home, &options.login)?;
+        if let Ok(known) = home.account() {
+            home.keep(&account::with_network(home, known, &options.login)?)?;
+        }
         let network = account::given_network(&options.login)?;
         let device = options.login.device.unwrap_or_else(process::host_name);
         let show = |url: &str| say!("Continue in a browser on this computer:\n  {url}");
@@ -59,11 +61,15 @@ pub async fn run(home: &Home, options: SetupOptions) -> Result<()> {
 /// The account with a working login for this server and user, so that repeating the set-up adds no device.
 async fn working_login(home: &Home, server: &str, options: &SetupOptions) -> Result<Option<Home>> {
     for (home, account) in accounts::logged_in(home) {
-        let is_same = account.server == server
-            || account.web.as_deref().is_some_and(|web| login::is_page_of(web, server));
-        if is_same && options.login.user.as_ref().is_none_or(|user| *user == account.user) {
-            account::store_network(&home, &options.login)?;
-            return Ok(Api::new(home.account()?).spaces().await.is_ok().then_some(home));
+        if login::is_server_of(&account, server)
+            && options.login.user.as_ref().is_none_or(|user| *user == account.user)
+        {
+            let changed = account::with_network(&home, account, &options.login)?;
+            // Settings that do not work must not replace those that do.
+            if Api::new(changed.clone()).spaces().await.is_err() {
+                return Ok(None);
+            }
+            return home.keep(&changed).map(|()| Some(home));
         }
     }
     Ok(None)
@@ -88,7 +94,7 @@ async fn add_folder(home: &Home, options: &SetupOptions) -> Result<()> {
         Some(directory) => directory,
         None => setup::typed_folder(&asking::with_default(
             "Folder on this computer",
-            &setup::default_folder(&space).to_string_lossy(),
+            &free_default_folder(home, &space, &account.server)?.to_string_lossy(),
         )?),
     };
     let new = NewFolder { space, directory, conflicts: None, without: options.without.clone() };
@@ -99,6 +105,17 @@ async fn add_folder(home: &Home, options: &SetupOptions) -> Result<()> {
         confirm_upload(&api, &new, options.space.is_some()).await?;
     }
     folders::add(home, &api, &new).await.map(drop)
+}
+
+/// Another account may have a space of the same name.
+fn free_default_folder(home: &Home, space: &str, server: &str) -> Result<PathBuf> {
+    let mut folder = setup::default_folder(space);
+    for other in home.all().iter().filter(|other| other.path() != home.path()) {
+        if folders::find(other, &folder)?.is_some() {
+            folder.as_mut_os_string().push(format!(" on {}", server.replace(':', "_")));
+        }
+    }
+    Ok(folder)
 }
 
 fn choose_space(spaces: &[Space], user: &str) -> Result<String> {

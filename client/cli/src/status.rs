@@ -28,8 +28,7 @@ const NO_FOLDERS: &str = "No folder is synced. Add one with \"hf sync add SPACE 
 
 /// The account, the daemon, and all folders and mounts.
 pub async fn overview(home: &Home, json: bool) -> Result<ExitCode> {
-    // A damaged account is an error, and not a logout.
-    home.last_account()?;
+    accounts::check(home)?;
     let accounts: Vec<_> = accounts::logged_in(home).into_iter().map(|(_, account)| account).collect();
     let Status { is_running, mut folders } = control::status(home).await?;
     let conflicts = tokio::time::timeout(CONFLICTS_TIMEOUT, control::demand(home, &Order::Conflicts)).await;

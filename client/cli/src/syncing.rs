@@ -13,7 +13,7 @@ use holdfast_client_api::{
     limits::{Rate, Rates},
 };
 use holdfast_client_daemon::{
-    Order, Shown,
+    Order, Shown, accounts,
     control::{self, NO_DAEMON},
     database::Database,
     folders::{self, NewFolder},
@@ -65,7 +65,7 @@ pub async fn run(home: &Home, command: SyncCommand) -> Result<()> {
         SyncCommand::Limit { up, down } => limit(home, up, down).await?,
         SyncCommand::Pause { directory: Some(directory) } => {
             let shown = folders::pause(home, &directory, true).await?.0.directory;
-            confirm!("{} is paused until \"hf sync resume\"", shown.display());
+            confirm!("{0} is paused until \"hf sync resume '{0}'\"", shown.display());
         }
         SyncCommand::Pause { directory: None } => {
             control::pause(home, true).await?;
@@ -172,6 +172,7 @@ fn ignored(home: &Home, directory: &Path, json: bool) -> Result<()> {
 /// Waits until everything is synced that is there now.
 async fn wait(home: &Home, patience: Duration) -> Result<()> {
     let until = Instant::now() + patience;
+    accounts::check(home)?;
     let has_mounts = crate::mount::wait_for_uploads(home, until).await?;
     // Mounts need no daemon.
     if !has_mounts || !control::status(home).await?.folders.is_empty() {

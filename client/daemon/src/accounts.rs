@@ -19,6 +19,12 @@ pub fn logged_in(home: &Home) -> Vec<(Home, Account)> {
 }
 
 /// # Errors
+/// If a covered account's file is damaged, which must not pass for a logout.
+pub fn check(home: &Home) -> Result<()> {
+    home.covered().iter().try_for_each(|home| home.last_account().map(drop))
+}
+
+/// # Errors
 /// If no covered account is logged in.
 pub fn require_login(home: &Home) -> Result<()> {
     if logged_in(home).is_empty() { home.account().map(drop) } else { Ok(()) }
@@ -42,7 +48,8 @@ pub fn named(home: &Home, text: &str) -> Result<Home> {
     if found.iter().any(|(_, account)| account.has_secret()) {
         found.retain(|(_, account)| account.has_secret());
     }
-    let names = known.iter().map(|(_, account)| name(account)).collect::<Vec<_>>().join(", ");
+    let listed = if found.is_empty() { known.iter().collect() } else { found.clone() };
+    let names = listed.iter().map(|(_, account)| name(account)).collect::<Vec<_>>().join(", ");
     match found.as_slice() {
         [(home, _)] => Ok(home.alone()),
         [] if known.is_empty() => home.account().map(|_| home.clone()),
@@ -62,12 +69,12 @@ pub fn of_path(home: &Home, path: &Path) -> Option<Home> {
     homes.iter().filter(|_| homes.len() > 1).find(has).map(Home::alone)
 }
 
-/// The state directory for a new login. It is the one that this user has had on this server. Otherwise it is `home`, unless
-/// another account is at work there: then it is a new one.
+/// The state directory for a new login. It is the one that this user has had on this server. Otherwise it is `home`, or with
+/// `beside` a new one if another account is at work there.
 ///
 /// # Errors
 /// If a database cannot be read, or the directory cannot be created.
-pub fn home_for(home: &Home, account: &Account) -> Result<Home> {
+pub fn home_for(home: &Home, account: &Account, beside: bool) -> Result<Home> {
     let is_same = |last: Account| {
         last.user == account.user
             && (last.server == account.server || last.fingerprint().ok() == account.fingerprint().ok())
@@ -78,7 +85,9 @@ pub fn home_for(home: &Home, account: &Account) -> Result<Home> {
         return Ok(known);
     }
     let is_used = !Database::open(home)?.roots()?.is_empty() || !mounts::list(home)?.is_empty();
-    if is_used && home.account().is_ok() && !home.is_alone() { home.add_account() } else { Ok(home.clone()) }
+    // The only account is replaced after its logout, as when a user moves to another server.
+    let stays = home.account().is_ok() || home.all().len() > 1;
+    if beside && is_used && stays && !home.is_alone() { home.add_account() } else { Ok(home.clone()) }
 }
 
 pub(crate) async fn start_daemons(home: &Home) {

@@ -72,15 +72,19 @@ pub async fn start(home: &Home) -> Result<bool> {
     Ok(true)
 }
 
-/// Stops the daemon, and waits until it has ended. Returns false if none was running.
+/// Stops the daemons of the covered accounts, and waits until they have ended. Returns false if none was running.
 ///
 /// # Errors
-/// If it does not end.
+/// If one does not end.
 pub async fn stop(home: &Home) -> Result<bool> {
-    if order(home, &Order::Stop).await?.is_none() {
-        return Ok(false);
+    let mut was_running = false;
+    for home in home.covered() {
+        if order(&home, &Order::Stop).await?.is_some() {
+            wait_for_end(&home, "daemon").await?;
+            was_running = true;
+        }
     }
-    wait_for_end(home, "daemon").await.map(|()| true)
+    Ok(was_running)
 }
 
 /// Waits until the `daemon` or the `tray` has released its lock.

@@ -121,9 +121,9 @@ pub async fn add(home: &Home, api: &Api, new: &NewFolder) -> Result<PathBuf> {
     let directory = resolve(&new.directory)?;
     let database = Database::open(home)?;
     database.refuse_known(&directory, "")?;
+    refuse_state_inside(home, &directory)?;
     ownership::refuse_foreign(home, &directory)?;
     fs::create_dir_all(&directory).map_err(at(&directory))?;
-    refuse_state_inside(home, &directory)?;
     let without: Vec<&str> = new.without.iter().map(|folder| folder.trim_matches('/')).collect();
     if let Some(folder) = without.iter().find(|folder| directory.join(folder).exists()) {
         return plain(format!(
@@ -241,7 +241,6 @@ pub async fn remove(home: &Home, path: &Path) -> Result<Root> {
 pub async fn relocate(home: &Home, from: &Path, to: &Path) -> Result<PathBuf> {
     let (root, to) = (root_at(home, from)?, resolve(to)?);
     Database::open(home)?.refuse_known(&to, &root.synced.mark)?;
-    ownership::refuse_foreign(home, &to)?;
     refuse_state_inside(home, &to)?;
     let is_marked = |path: &Path| open_disk(path).is_ok_and(|disk| disk.is_marked(&root.synced.mark));
     let (is_moved, source) = (is_marked(&to), root.real_directory());
@@ -265,6 +264,7 @@ pub async fn relocate(home: &Home, from: &Path, to: &Path) -> Result<PathBuf> {
             ));
         }
     }
+    ownership::refuse_foreign(home, &to)?;
     Database::open(home)?.pause_one(&root, true)?;
     let moved = match reload(home).await {
         Ok(_) if is_moved => Ok(()),

@@ -17,6 +17,9 @@ use tokio::sync::{Notify, mpsc, oneshot, watch};
 /// Written files that are remembered between two passes. More are a bulk copy, whose files are new.
 const WRITTEN_MAX: usize = 100_000;
 
+/// The same for renames. Beyond them, the contents are the evidence.
+const RENAMES_MAX: usize = 10_000;
+
 /// What an engine is asked between two passes, and whom it tells what came of it.
 pub struct Task {
     work: Work,
@@ -70,6 +73,8 @@ pub struct Hub {
     dirty: Mutex<Dirty>,
     /// See [`Engine::written`].
     written: Mutex<BTreeSet<Names>>,
+    /// See [`Engine::renames`].
+    renames: Mutex<Vec<(Names, Names)>>,
     pub asked: AtomicU64,
     /// Something happened.
     pub wake: Notify,
@@ -88,6 +93,7 @@ impl Hub {
         let hub = Self {
             dirty: Mutex::default(),
             written: Mutex::default(),
+            renames: Mutex::default(),
             asked: AtomicU64::default(),
             wake,
             hears,
@@ -123,8 +129,17 @@ impl Hub {
         }
     }
 
-    pub fn take_written(&self) -> BTreeSet<Names> {
-        std::mem::take(&mut self.written.lock().unwrap_or_else(PoisonError::into_inner))
+    pub fn note_renamed(&self, from: Names, to: Names) {
+        let mut renames = self.renames.lock().unwrap_or_else(PoisonError::into_inner);
+        if renames.len() < RENAMES_MAX {
+            renames.push((from, to));
+        }
+    }
+
+    /// Passes the reported writes and renames to the engine.
+    pub fn report_to(&self, engine: &mut Engine) {
+        engine.written.append(&mut self.written.lock().unwrap_or_else(PoisonError::into_inner));
+        engine.renames.append(&mut self.renames.lock().unwrap_or_else(PoisonError::into_inner));
     }
 
     /// Has more be looked at.

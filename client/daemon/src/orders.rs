@@ -157,6 +157,7 @@ impl Daemon {
             }
             Order::Reload => {
                 let ended = self.reload()?;
+                crate::accounts::start_daemons(&self.home).await;
                 tokio::spawn(async move {
                     ended.await;
                     say(&mut stream, &Said::Shown(Vec::new())).await

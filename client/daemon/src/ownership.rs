@@ -3,7 +3,7 @@
 //! A lock keeps out a second daemon while one is at work. The file `.holdfast/owner` also covers the time in between. It holds
 //! the state directory and the folder's path, separated by a zero byte.
 
-use crate::home::Home;
+use crate::{database::Database, home::Home, mounts::overlap};
 use holdfast_client_engine::error::{Result, at, plain};
 use holdfast_client_platform::{Folder, paths};
 use std::{
@@ -65,6 +65,13 @@ fn owner(directory: &Path) -> Option<PathBuf> {
 /// # Errors
 /// If another account or state directory syncs `directory`, a folder above it, or one inside it.
 pub(crate) fn refuse_foreign(home: &Home, directory: &Path) -> Result<()> {
+    let mut owned = Vec::new();
+    for account in home.all() {
+        let folders = Database::open(&account)?.roots()?.into_iter().map(|root| root.real_directory());
+        let near = folders.filter(|folder| overlap(folder, directory).is_some());
+        owned.extend(near.map(|folder| (folder, account.path().to_owned())));
+    }
+    // The folders of other state directories are known only by what they say themselves.
     let mut candidates: Vec<PathBuf> = directory.ancestors().map(Path::to_owned).collect();
     let (mut queue, mut entries) = (VecDeque::from([directory.to_owned()]), 0);
     while let Some(inside) = queue.pop_front() {
@@ -77,12 +84,9 @@ pub(crate) fn refuse_foreign(home: &Home, directory: &Path) -> Result<()> {
             }
         }
     }
+    owned.extend(candidates.into_iter().filter_map(|folder| owner(&folder).map(|state| (folder, state))));
     let is_other = |state: &PathBuf| paths::canonical(state).ok() != paths::canonical(home.path()).ok();
-    let Some((folder, state)) =
-        candidates.iter().find_map(|folder| Some((folder, owner(folder).filter(is_other)?)))
-    else {
-        return Ok(());
-    };
+    let Some((folder, state)) = owned.iter().find(|(_, state)| is_other(state)) else { return Ok(()) };
     plain(format!(
         "cannot sync {}: another account already syncs {}. Choose another folder, or first run \"hf --home '{}' sync remove '{1}'\"",
         directory.display(),

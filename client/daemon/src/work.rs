@@ -238,6 +238,7 @@ async fn keep_in_sync(
     let mut watching = Watching::new(engine.path(), engine.ignore_rules(), move |what| match what {
         Heard::Written(names) if needs_writes => heard.note_written(names),
         Heard::Written(_) => {}
+        Heard::Renamed(from, to) => heard.note_renamed(from, to),
         Heard::Changed(names) => heard.touch(names),
         Heard::Anything => heard.all(),
         Heard::Echo => echo.hear(),
@@ -256,7 +257,7 @@ async fn keep_in_sync(
         }
         grip.take()?;
         let (dirty, asked) = hub.take();
-        engine.written.append(&mut hub.take_written());
+        hub.report_to(&mut engine);
         let is_periodic_scan = std::mem::take(&mut woke_for_scan)
             && asked == answered
             && tasks.is_empty()

@@ -42,12 +42,15 @@ pub struct GivenNetwork {
 }
 
 impl GivenNetwork {
-    /// The settings for a login: the given ones, or the stored ones.
-    pub fn or_stored(&self, home: &Home) -> Network {
-        let last = home.last_account().ok().flatten();
+    /// The settings for a login at `server`: the given ones, or the stored ones. The proxy belongs to this computer, but a
+    /// certificate is shown only to the server that it was given for.
+    pub fn or_stored(&self, home: &Home, server: &str) -> Network {
+        let mut known = home.covered().into_iter().filter_map(|home| home.last_account().ok()?);
+        let there = known.find(|account| is_server_of(account, server));
+        let last = there.clone().or_else(|| home.last_account().ok()?);
         Network {
             proxy: self.proxy.clone().or_else(|| last.as_ref()?.proxy().ok()).unwrap_or_default(),
-            certificate: self.certificate.clone().unwrap_or_else(|| last?.certificate()),
+            certificate: self.certificate.clone().unwrap_or_else(|| there?.certificate()),
         }
     }
 }
@@ -89,8 +92,13 @@ pub async fn find_web_app(text: &str, network: &Network) -> Result<String> {
     Ok(format!("{origin}{base}"))
 }
 
+/// Whether `server` is an account's sync address, or a page of its web app.
+pub fn is_server_of(account: &Account, server: &str) -> bool {
+    account.server == server || account.web.as_deref().is_some_and(|web| is_page_of(web, server))
+}
+
 /// Whether `text` is the address of the web app at `web`, or of one of its pages.
-pub fn is_page_of(web: &str, text: &str) -> bool {
+fn is_page_of(web: &str, text: &str) -> bool {
     web_url(text).is_ok_and(|url| {
         format!("{}{}/", url.origin().ascii_serialization(), url.path()).starts_with(&format!("{web}/"))
     })
@@ -226,7 +234,7 @@ pub async fn log_in(
             Err(error) if error.is_broken_link() => return plain(unreachable(&error, endpoint)),
             paired => paired?,
         };
-    let home = &if beside { accounts::home_for(home, &account)? } else { home.clone() };
+    let home = &accounts::home_for(home, &account, beside)?;
     let last = home.last_account().ok().flatten();
     let last = last.filter(|last| last.fingerprint().ok() == account.fingerprint().ok());
     account.web = endpoint.web.clone().or_else(|| last.as_ref()?.web.clone());
@@ -240,6 +248,10 @@ pub async fn log_in(
     mounts::remove_all(home, Some(&account), &mut notices).await?;
     home.keep(&account)?;
     let _none_runs = control::reload(home).await;
+    if home.first().path() != home.path() {
+        // The first daemon starts the new account's.
+        let _none_runs = control::reload(&home.first()).await;
+    }
     let earlier = last.filter(|last| last.has_secret() && last.user == account.user);
     Ok(LoggedIn { home: home.clone(), account, is_paused, earlier, notices })
 }

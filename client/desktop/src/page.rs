@@ -163,11 +163,11 @@ impl Page {
     }
 
     fn server_form(&self, address: &str, error: Option<String>) -> Response {
-        html(views::server(&self.session, address, &self.network().proxy.to_string(), error))
+        html(views::server(&self.session, address, &self.network(address).proxy.to_string(), error))
     }
 
-    fn network(&self) -> login::Network {
-        self.network.lock().unwrap_or_else(PoisonError::into_inner).or_stored(&self.home)
+    fn network(&self, server: &str) -> login::Network {
+        self.network.lock().unwrap_or_else(PoisonError::into_inner).or_stored(&self.home, server)
     }
 
     /// The form for the folders, with the user's `earlier` entries.
@@ -233,7 +233,7 @@ async fn choose_server(State(page): Shared, body: String) -> Response {
             let proxy = typed_proxy.parse::<login::Proxy>().or_else(plain)?;
             page.network.lock().unwrap_or_else(PoisonError::into_inner).proxy = Some(proxy);
         }
-        let network = page.network();
+        let network = page.network(&address);
         let web = login::find_web_app(&address, &network).await?;
         login::discover(&web, &network).await.map(|_| web)
     };
@@ -256,7 +256,7 @@ async fn return_from_sign_in(State(page): Shared, RawQuery(query): RawQuery) -> 
         grant
     };
     let Some(Grant { mut endpoint, user, code }) = grant else { return refusal() };
-    endpoint.network = page.network();
+    endpoint.network = page.network(endpoint.web.as_deref().unwrap_or(&endpoint.address));
     match login::log_in(&page.home, &endpoint, &user, Secret::Code(code), (&page.options.device, false)).await
     {
         Ok(logged_in) => {

@@ -138,9 +138,9 @@ impl Disk {
         self.system.has_lasting_inodes()
     }
 
-    /// See [`Directory::existed_before`].
-    pub fn existed_before(&self, names: &[Vec<u8>], ns: i64) -> bool {
-        self.parent(names).is_ok_and(|(parent, name)| parent.existed_before(name, ns))
+    /// See [`Directory::born_ns`].
+    pub fn birth_of(&self, names: &[Vec<u8>]) -> Option<i64> {
+        self.parent(names).ok().and_then(|(parent, name)| parent.born_ns(name))
     }
 
     /// When this returns, all that was changed is durable.

@@ -117,6 +117,8 @@ pub struct Engine {
     pub dirty: Dirty,
     /// Files that were closed after writing. See [`Engine::needs_reported_writes`].
     pub written: BTreeSet<Names>,
+    /// The renames that the system has reported since the last scan, in order.
+    pub renames: Vec<(Names, Names)>,
     has_scanned: bool,
     pub pace: Pace,
     driver: Arc<dyn Driver>,
@@ -179,6 +181,7 @@ impl Engine {
         bring_back(&disk, &store)?;
         plan::selection::reconcile(&disk, &store)?;
         store.retry()?;
+        store.prune_ends()?;
         let disk = Arc::new(disk);
         let prefetch = Arc::new(Prefetch::new(api.clone(), disk.clone()));
         let (progress, up, down) = Default::default();
@@ -195,6 +198,7 @@ impl Engine {
             is_young: false,
             dirty: Dirty::All,
             written: BTreeSet::new(),
+            renames: Vec::new(),
             has_scanned: false,
             pace: Pace::default(),
             driver,

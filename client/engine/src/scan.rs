@@ -13,7 +13,7 @@ use crate::{
     store::{Look, Scratch, Store},
     system::{Class, Names, Stat},
 };
-pub(crate) use evidence::has_content;
+pub(crate) use evidence::{ends_of, has_content};
 use holdfast_client_sync::{Id, Place, Side, is_marked, with_suffix};
 use identity::Owner;
 use known::Known;
@@ -52,8 +52,16 @@ struct Scan<'a> {
     /// The file system that is looked at. What is mounted in it is another: nothing can be moved there in one step, and what
     /// it covers is not gone.
     device: Option<u64>,
-    /// The disk may have been mounted again since the last scan.
-    is_first: bool,
+    seen: Seen<'a>,
+}
+
+/// What is known of the time since the last scan.
+#[derive(Clone, Copy, Default)]
+pub struct Seen<'a> {
+    /// It is the first scan since the folder was opened, so the disk may have been mounted again.
+    pub is_first: bool,
+    /// The renames that the system has reported, in order.
+    pub renames: &'a [(Names, Names)],
 }
 
 /// What a scan leaves to others.
@@ -71,7 +79,7 @@ pub struct Scanned {
     pub git_copies: BTreeSet<Names>,
 }
 
-/// Looks at what is `dirty`. `is_first` says that it is the first scan since the folder was opened.
+/// Looks at what is `dirty`.
 ///
 /// # Errors
 /// Where the root cannot be read, or the store.
@@ -81,10 +89,10 @@ pub fn scan(
     recently_deleted: &RecentlyDeleted,
     store: &Store,
     dirty: &Dirty,
-    is_first: bool,
+    seen: Seen<'_>,
 ) -> Result<Scanned> {
     let scratch = store.scratch()?;
-    let scan = Scan { is_first, ..Scan::new(disk, ignored, recently_deleted, store, &scratch)? };
+    let scan = Scan { seen, ..Scan::new(disk, ignored, recently_deleted, store, &scratch)? };
     match dirty {
         Dirty::Nothing => {}
         Dirty::Some { names, directories } => {
@@ -113,7 +121,7 @@ impl<'a> Scan<'a> {
             recently_deleted,
             store,
             device: own.map(|stat| stat.device),
-            is_first: false,
+            seen: Seen::default(),
             scratch,
             waited_for: BTreeSet::new(),
             scanned: Scanned::default(),
@@ -285,6 +293,11 @@ impl<'a> Scan<'a> {
             self.note_special(&path());
         }
         match before {
+            Some((id, local)) if self.may_be_swapped(&local, path)? => {
+                self.store.put_local(id, &Local { unread: true, ..local })?;
+                self.store.mark(id)?;
+                self.found(place.clone(), &path(), stat, deep)
+            }
             // Most of them, for which this is all.
             Some((id, local)) if self.is_as_known(&local, &stat) && !self.is_elsewhere(&stat) => {
                 let goes_on = deep && stat.class == Class::Directory && !self.ignored.has(&path(), true);

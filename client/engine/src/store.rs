@@ -5,6 +5,7 @@
 mod deleted;
 mod directory_times;
 mod doing;
+mod ends;
 mod invariants;
 mod open;
 mod patterns;

@@ -105,9 +105,8 @@ pub trait Directory: Any + Send + Sync {
 
     fn stat(&self, name: &[u8]) -> io::Result<Stat>;
 
-    /// Whether the file at `name` provably has had its inode number since before `ns`. A later file that reuses the number
-    /// has not.
-    fn existed_before(&self, name: &[u8], ns: i64) -> bool;
+    /// When the file at `name` got its inode number, if that is known. It is `i64::MIN` where numbers are never reused.
+    fn born_ns(&self, name: &[u8]) -> Option<i64>;
 
     /// Opens what is there, whatever it is, to be read.
     fn open(&self, name: &[u8]) -> io::Result<Box<dyn File>>;

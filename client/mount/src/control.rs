@@ -100,6 +100,7 @@ impl fmt::Display for FileState {
 enum Request {
     Status,
     UploadNow,
+    Hurry,
     HandOver,
     SetPinned { inode: u64, pinned: bool },
 }
@@ -115,6 +116,11 @@ pub fn status(state: &Path) -> Result<Option<Status>> {
 /// It overrides a pause for five seconds.
 pub fn upload_now(state: &Path) -> Result<Option<Status>> {
     status_after(state, &Request::UploadNow)
+}
+
+/// Like [`upload_now`], but a pause holds.
+pub fn hurry(state: &Path) {
+    let _stopped_or_older = call(state, &Request::Hurry);
 }
 
 /// Ends a process that only finishes its uploads, so that a new mount can take them over.
@@ -206,6 +212,7 @@ async fn answer(tree: &Tree, mut stream: UnixStream) -> io::Result<()> {
     let done = match serde_json::from_slice::<Request>(&request)? {
         Request::Status => Ok(()),
         Request::UploadNow => tree.uploads.hurry_all(&tree.store),
+        Request::Hurry => tree.uploads.end_delays(&tree.store),
         Request::HandOver => {
             tree.is_handed_over.fetch_or(tree.is_unmounted.load(Ordering::Relaxed), Ordering::Relaxed);
             Ok(())

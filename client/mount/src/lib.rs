@@ -28,7 +28,9 @@ mod tree;
 mod unsent;
 mod upload;
 
-pub use control::{FileState, PendingChange, Status, hand_over, set_pinned, state_of, status, upload_now};
+pub use control::{
+    FileState, PendingChange, Status, hand_over, hurry, set_pinned, state_of, status, upload_now,
+};
 pub use mount_point::{is_mounted, unmount};
 pub use pause::Pause;
 pub use state::{pending_changes, save_unsent};

@@ -169,7 +169,7 @@ impl Tree {
             pending_pins: self.pins.pending(),
             problem: problem.or_else(|| self.uploads.problem()).or_else(|| self.pins.problem()),
             pending_changes,
-            pending_bytes,
+            pending_bytes: pending_bytes.saturating_sub(self.uploads.sent_bytes()),
             pending,
             refused_changes,
         })

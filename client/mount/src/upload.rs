@@ -83,6 +83,7 @@ pub async fn run(tree: Arc<Tree>) {
     };
     loop {
         let round = uploader.round().await;
+        tree.uploads.keep_sent(|id| uploader.preparing.contains(id) || uploader.prepared.contains_key(id));
         let freed = block(|| tree.drafts.remove_dropped_layers());
         let result = round.and_then(|has_more| freed.map(|()| has_more));
         let fault = result.as_ref().err().filter(|error| !error.is_broken_link());

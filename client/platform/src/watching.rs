@@ -37,6 +37,8 @@ pub enum Heard {
     Changed(Names),
     /// The file was written to, whatever it looks like. `Changed` follows.
     Written(Names),
+    /// Something was renamed within the directory. `Changed` follows for both paths.
+    Renamed(Names, Names),
     /// Something has, and nobody knows what.
     Anything,
     /// What an [`Echo`] waits for.
@@ -294,6 +296,12 @@ fn hear(root: &Path, event: &Event, unwatched: &Unwatched, tell: &dyn Fn(Heard))
             | EventKind::Modify(ModifyKind::Name(RenameMode::To))
             | EventKind::Remove(_)
     );
+    if let (EventKind::Modify(ModifyKind::Name(RenameMode::Both)), [from, to]) =
+        (event.kind, event.paths.as_slice())
+        && let (Ok(from), Ok(to)) = (from.strip_prefix(root), to.strip_prefix(root))
+    {
+        tell(Heard::Renamed(paths::names(from), paths::names(to)));
+    }
     for path in &event.paths {
         let Ok(inside) = path.strip_prefix(root) else { continue };
         let mut names = paths::names(inside);
@@ -368,7 +376,7 @@ mod tests {
         let answer = echo.clone();
         let _watching = Watching::new(root.path(), &[], move |what| match what {
             Heard::Changed(names) => drop(tell.send(names)),
-            Heard::Written(_) | Heard::Anything => {}
+            Heard::Written(_) | Heard::Renamed(..) | Heard::Anything => {}
             Heard::Echo => answer.hear(),
         });
         for round in 0..200 {

@@ -58,7 +58,10 @@ impl ClientCertificate {
             failed(&self.key, "it holds no private key without a passphrase. Give one with --client-key")
         })?;
         let pair = CertifiedKey::from_der(chain, secret, &aws_lc_rs::default_provider()).map_err(|_| {
-            failed(&self.key, "the key does not belong to the certificate, or is of an unsupported kind")
+            failed(
+                &self.key,
+                "the key does not belong to the certificate, or the certificate is not X.509 version 3",
+            )
         })?;
         Ok((if self.key == self.certificate { key } else { format!("{certificates}\n{key}") }, pair))
     }

@@ -33,6 +33,8 @@ fn two_servers_sync_side_by_side_and_never_share_a_folder() {
         let output = set_up(laptop, world, folder);
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     }
+    // A new login of the second account leaves the first alone.
+    laptop.login(&private.sync, "alice", "again");
     laptop.write("work/plan", "for work");
     laptop.write("private/diary", "for me");
     laptop.wait();
@@ -64,7 +66,10 @@ fn two_servers_sync_side_by_side_and_never_share_a_folder() {
     laptop.write("private/last", "text");
     laptop.run(&["daemon", "start"]);
     laptop.wait();
-    assert_eq!(laptop.run(&["cat", "docs/last"]), "text", "the second account outlasts the first");
+    assert_eq!(private.client().get("/docs/last"), b"text", "the second account outlasts the first");
+    assert!(laptop.refused(&["rm", "docs/last"]).contains("--account"));
+    fs::write(laptop.home.join("accounts/2/account.json"), "{").expect("it is written");
+    assert!(laptop.refused(&["sync", "wait"]).contains("is damaged"));
 }
 
 #[test]

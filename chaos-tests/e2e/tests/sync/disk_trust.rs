@@ -35,15 +35,12 @@ fn a_link_follows_a_rename_but_not_a_reused_inode_and_an_idle_disk_can_be_ejecte
     laptop.wait();
     laptop.run(&["link", "create", "docs/draft"]);
     laptop.kill();
-    let inode = laptop.shell("mv draft bob; stat -c %i bob");
+    let inode = laptop.shell("echo edited >> draft; mv draft bob; stat -c %i bob");
     laptop.start();
     laptop.wait();
     assert!(laptop.run(&["link", "list"]).contains("bob"));
     laptop.kill();
-    assert_eq!(
-        laptop.shell("rm bob; echo Eve earns 9000 > eve; touch -d @1700000000 eve; stat -c %i eve"),
-        inode
-    );
+    assert_eq!(laptop.shell("cp -p bob ../form; rm bob; cp -p ../form eve; stat -c %i eve"), inode);
     laptop.start();
     agree(&[laptop, &desk]);
     assert!(!laptop.run(&["link", "list"]).contains("docs/eve"));
@@ -73,21 +70,55 @@ fn an_edit_that_keeps_size_and_time_is_found_without_change_times() {
 }
 
 #[test]
+fn without_lasting_inodes_a_renamed_folder_keeps_its_link_and_swapped_twins_are_noticed() {
+    let world = World::new();
+    let [desk] = world.devices(["desk"]);
+    let Some(mut disk) = on_disk(&world, Image::exfat) else { return };
+    let laptop = &mut disk.device;
+    laptop.shell("mkdir hr; for n in a b c; do echo $n$n > hr/$n; done; echo A > a; echo B > b; touch -d @1700000000 a b");
+    laptop.wait();
+    laptop.run(&["link", "create", "docs/hr"]);
+    laptop.run(&["sync", "pause"]);
+    laptop.shell("rm hr/a; mv hr people");
+    laptop.run(&["sync", "resume"]);
+    laptop.wait();
+    assert!(laptop.run(&["link", "list"]).contains("docs/people"), "most of its files are the evidence");
+    let pid = laptop.daemon.as_ref().expect("it runs").id();
+    laptop.shell(&format!(
+        "kill -STOP {pid}; rm people/b; echo other > people/c; mv people staff; kill -CONT {pid}"
+    ));
+    eventually("the observed rename is the evidence", || {
+        laptop.run(&["link", "list"]).contains("docs/staff")
+    });
+    laptop.wait();
+
+    laptop.kill();
+    laptop.shell("mv a c; mv b a; mv c b");
+    disk.mounted = None;
+    disk.mounted = disk.image.mount();
+    disk.device.start();
+    disk.device.wait();
+    desk.wait();
+    assert_eq!([desk.read("a"), desk.read("b")], ["B\n", "A\n"]);
+}
+
+#[test]
 fn a_file_that_is_open_for_writing_is_neither_replaced_nor_deleted() {
     let world = World::new();
     let [laptop, desk] = world.devices(["laptop", "desk"]);
-    let names = ["corrected", "deleted", "idle"];
+    let names = ["corrected", "old/deleted", "idle"];
     names.iter().for_each(|name| laptop.write(name, "head\n"));
     agree(&[&laptop, &desk]);
     let mut logs = names.map(|name| File::options().append(true).open(laptop.path(name)).expect("it opens"));
-    desk.shell("echo HEAD > corrected; echo HEAD > idle; rm deleted");
+    desk.shell("echo HEAD > corrected; echo HEAD > idle; rm -r old");
     desk.wait();
-    assert!(laptop.refused(&["sync", "wait"]).contains("3 files are not synced"));
-    assert_eq!(laptop.run(&["sync", "status"]).matches("has it open for writing").count(), 3);
+    assert!(laptop.refused(&["sync", "wait"]).contains("4 files are not synced"));
+    assert_eq!(laptop.run(&["sync", "status"]).matches("open for writing").count(), 4);
     logs[..2].iter_mut().for_each(|log| log.write_all(b"row\n").expect("it is written"));
     drop(logs);
     eventually("the closing is noticed", || laptop.read("idle") == "HEAD\n");
     agree(&[&laptop, &desk]);
+    assert_eq!(laptop.shell("find .holdfast/trash -type f"), "", "the server has every version");
     assert_eq!(
         desk.tree().iter().filter(|line| line.ends_with("head\nrow\n")).count(),
         2,

@@ -335,7 +335,8 @@ fn a_directory_is_renamed_while_a_large_file_in_it_is_on_its_way() {
     assert!(a.refused(&["sync", "wait", "--timeout", "1"]).contains("not synced in time"));
     fs::rename(b.root.join("dir"), b.root.join("there")).expect("it is renamed");
     b.wait();
-    fs::rename(a.root.join("dir"), a.root.join("here")).expect("it is renamed");
+    common::eventually("the rename passes the upload", || a.has("there"));
+    fs::rename(a.root.join("there"), a.root.join("here")).expect("it is renamed");
     a.run(&["sync", "limit", "--up", "none"]);
     agree(&[&a, &b]);
     let found: Vec<String> = a.tree().into_iter().filter(|line| line.contains("large=")).collect();

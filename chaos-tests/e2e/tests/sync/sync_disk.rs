@@ -19,31 +19,6 @@ use std::{
     time::Duration,
 };
 
-/// What is in the local trash, all of it.
-fn trash(device: &Device) -> Vec<String> {
-    let days = fs::read_dir(device.root.join(".holdfast/trash")).expect("there is a trash");
-    let of = |day: &Path| fs::read_dir(day).expect("it is read").collect::<Vec<_>>();
-    let files = days.flat_map(|day| of(&day.expect("it is read").path()));
-    files.map(|file| fs::read_to_string(file.expect("it is read").path()).expect("it is text")).collect()
-}
-
-#[test]
-fn what_is_written_to_a_file_after_another_took_its_place_is_not_lost() {
-    let world = World::new();
-    let [a, b] = world.devices(["laptop", "desk"]);
-    a.write("log", "first\n");
-    a.write("plain", "first");
-    agree(&[&a, &b]);
-    let mut open = fs::OpenOptions::new().append(true).open(b.root.join("log")).expect("it is there");
-    a.write("log", "another\n");
-    a.write("plain", "another");
-    agree(&[&a, &b]);
-    open.write_all(b"and what came late\n").expect("it is written");
-    assert_eq!((b.read("log"), b.read("plain")), ("another\n".to_owned(), "another".to_owned()));
-    // The one that nobody had open is a version on the server, and needs no copy here.
-    assert_eq!(trash(&b), ["first\nand what came late\n"]);
-}
-
 #[test]
 fn who_may_read_a_file_is_who_may_read_the_next() {
     let world = World::new();
@@ -236,7 +211,7 @@ fn two_daemons_on_one_directory_are_refused() {
     a.wait();
     let other = world.device("desk");
     let root = a.root.display().to_string();
-    assert!(other.refused(&["sync", "add", "docs", &root]).contains("another hf daemon is syncing"));
+    assert!(other.refused(&["sync", "add", "docs", &root]).contains("another account already syncs"));
     // The first goes on as if nothing had been.
     a.write("file", "more");
     a.wait();

@@ -163,12 +163,16 @@ impl Directory for Opened {
         state.stat(number)
     }
 
-    fn existed_before(&self, name: &[u8], ns: i64) -> bool {
+    fn born_ns(&self, name: &[u8]) -> Option<i64> {
         self.files.step();
         let mut state = self.files.state();
-        let born_ns = state.find(self.number, name).and_then(|number| Ok(state.inode(number)?.born_ns));
-        state.lie == Some(Lie::NumbersAreUnique)
-            || state.knows_births && born_ns.is_ok_and(|born_ns| born_ns < ns)
+        let born_ns =
+            state.find(self.number, name).and_then(|number| Ok(state.inode(number)?.born_ns)).ok()?;
+        if state.lie == Some(Lie::NumbersAreUnique) {
+            Some(i64::MIN)
+        } else {
+            state.knows_births.then_some(born_ns)
+        }
     }
 
     fn open(&self, name: &[u8]) -> io::Result<Box<dyn File>> {

@@ -68,6 +68,13 @@ impl Run {
         let client = self.number();
         self.folders.push((format!("folder{client}"), client));
         self.laptop.state().add_directory(&names(&format!("folder{client}"))).expect("a disk writes");
+        // Every client's folder begins as a copy of the same template.
+        let template = names(&format!("folder{client}/template"));
+        let has_change_times = self.laptop.state().has_change_times;
+        if has_change_times {
+            self.laptop.state().write_over(&template, b"template").expect("a disk writes");
+            self.laptop.state().set_time_to(&template, UNPACKED_NS).expect("a disk writes");
+        }
         self.write(self.folders.len() - 1, true);
     }
 

@@ -14,7 +14,7 @@ use holdfast_client_daemon::{
 };
 use holdfast_client_engine::error::{Result, at, plain};
 use holdfast_client_mount as fuse;
-pub use holdfast_client_mount::set_pinned;
+pub use holdfast_client_mount::{hurry, set_pinned};
 use holdfast_client_platform::{fs as private, process};
 pub use removal::{remove_leftover, stopped_changes, unmount};
 use std::{
@@ -326,10 +326,6 @@ async fn lock(state: &Path, limit: Duration) -> Result<Option<File>> {
 
 pub fn state_of(path: &Path) -> Result<String> {
     fuse::state_of(path).map(|state| state.to_string())
-}
-
-pub(super) fn upload_now(state: &Path) -> Result<()> {
-    fuse::upload_now(state).map(drop)
 }
 
 pub(super) fn status(state: &Path) -> Result<Option<Running>> {

@@ -34,9 +34,7 @@ pub fn state_of(_: &Path) -> Result<String> {
     plain(NEEDS_LINUX)
 }
 
-pub(super) fn upload_now(_: &Path) -> Result<()> {
-    plain(NEEDS_LINUX)
-}
+pub fn hurry(_: &Path) {}
 
 pub(super) fn status(_: &Path) -> Result<Option<Running>> {
     plain(NEEDS_LINUX)

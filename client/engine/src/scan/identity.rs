@@ -33,10 +33,9 @@ impl Scan<'_> {
     pub(super) fn owner(&mut self, stat: &Stat, path: &[Vec<u8>]) -> Result<Owner> {
         for (id, local) in self.store.by_inode(stat.inode, stat.device)? {
             let is_alike = local.class == stat.class
-                && match stat.class {
-                    Class::Directory => stat.born_ns == 0 || local.info.mtime_ns == stat.born_ns,
-                    Class::File | Class::Link | Class::Other => local.info.is_but_moved(stat),
-                };
+                && (stat.class != Class::Directory
+                    || stat.born_ns == 0
+                    || local.info.mtime_ns == stat.born_ns);
             // Passing a node over loses no data: what is here is uploaded as new, and the node's versions stay in the trash.
             if !is_alike {
                 continue;
@@ -203,7 +202,7 @@ impl Scan<'_> {
 
     /// Whether a file differs from its record only in the number that a new mount of its disk has given it.
     fn is_renumbered(&self, local: &Local, stat: &Stat) -> bool {
-        self.is_first
+        self.seen.is_first
             && !self.disk.has_lasting_inodes()
             && !local.unread
             && Info { inode: stat.inode, ..local.info }.is(stat)

@@ -46,10 +46,14 @@ pub struct Prepared {
     pub draft: Arc<Draft>,
 }
 
+/// The chunks of small files, each with the id of its entry.
+type Shared = HashMap<ChunkId, (i64, Bytes)>;
+
 /// A frozen file with the means to read it.
 struct Reader<'a> {
     tree: &'a Tree,
     space: u64,
+    id: i64,
     draft: Arc<Draft>,
     frozen: Frozen,
     source: Option<OpenContent>,
@@ -65,7 +69,7 @@ pub async fn run(tree: &Tree, entries: Vec<Entry>) -> Vec<(i64, Result<Option<Pr
 
 async fn prepare_all(tree: &Tree, entries: &[Entry]) -> Vec<(i64, Result<Option<Prepared>>)> {
     // The chunks of small files go in one upload, without asking first whether the server has them.
-    let mut shared = HashMap::new();
+    let mut shared = Shared::new();
     let mut results = Vec::with_capacity(entries.len());
     for entry in entries {
         results.push((entry.id, tree.while_online(prepare(tree, entry, &mut shared)).await));
@@ -81,23 +85,19 @@ async fn prepare_all(tree: &Tree, entries: &[Entry]) -> Vec<(i64, Result<Option<
     results
 }
 
-async fn prepare(
-    tree: &Tree,
-    entry: &Entry,
-    shared: &mut HashMap<ChunkId, Bytes>,
-) -> Result<Option<Prepared>> {
+async fn prepare(tree: &Tree, entry: &Entry, shared: &mut Shared) -> Result<Option<Prepared>> {
     let draft = tree.drafts.get(entry)?;
     let Some((frozen, space)) = draft.freeze(&tree.drafts).await?.zip(entry.space) else { return Ok(None) };
     let source = frozen.source.filter(|_| frozen.kept() > 0);
     let source = source.map(|file| tree.contents.open(file, tree.locator(entry.id, file)));
-    let reader = Reader { tree, space, draft, frozen, source };
+    let reader = Reader { tree, space, id: entry.id, draft, frozen, source };
     let bytes = reader.frozen.size();
     let chunks = reader.cut().await?;
     let whole_bytes_max = if entry.server.is_some() { WHOLE_EDIT_BYTES_MAX } else { SMALL_BYTES_MAX };
     let put = if bytes <= whole_bytes_max {
         let mut offset = 0;
         for chunk in &chunks {
-            shared.insert(chunk.0, reader.read_chunk(offset, *chunk).await?);
+            shared.insert(chunk.0, (entry.id, reader.verified(offset, *chunk).await?));
             offset += u64::from(chunk.1);
         }
         Put { chunks: chunks.iter().map(reference).collect(), ..Put::default() }
@@ -110,10 +110,11 @@ async fn prepare(
     Ok(Some(Prepared { space, snapshot, put, chunks, draft: reader.draft }))
 }
 
-async fn send_shared(tree: &Tree, space: u64, chunks: HashMap<ChunkId, Bytes>) -> Result<()> {
-    let bytes = chunks.values().map(|data| data.len() as u64).sum();
+async fn send_shared(tree: &Tree, space: u64, chunks: Shared) -> Result<()> {
+    let bytes = chunks.values().map(|(_, data)| data.len() as u64).sum();
     let mut sending = tree.api.upload(&remote_name(tree, space)?, bytes).await?;
-    for (id, data) in chunks {
+    for (id, (entry, data)) in chunks {
+        tree.uploads.count_sent(entry, data.len());
         sending.chunk(id, data).await?;
     }
     sending.finish().await
@@ -179,6 +180,12 @@ impl Below for Reader<'_> {
 
 impl ChunkSource for Reader<'_> {
     async fn read_chunk(&self, offset: u64, chunk: Chunk) -> Result<Bytes> {
+        self.verified(offset, chunk).await.inspect(|data| self.tree.uploads.count_sent(self.id, data.len()))
+    }
+}
+
+impl Reader<'_> {
+    async fn verified(&self, offset: u64, chunk: Chunk) -> Result<Bytes> {
         // Deleting a file cancels its upload.
         if offset > 0 && !self.draft.entry(&self.tree.drafts)?.1 {
             return refuse(libc::ENOENT);

@@ -46,6 +46,8 @@ pub struct Uploads {
     failures: Mutex<HashMap<i64, Failure>>,
     /// Consecutive setbacks of entries that may pass by themselves.
     attempts: Mutex<HashMap<i64, u32>>,
+    /// The bytes that were sent of the entries that are being uploaded.
+    sent: Mutex<HashMap<i64, u64>>,
     /// What keeps the uploader from working at all.
     fault: Mutex<Option<String>>,
     /// The time and the text of the last notice, and how many came shortly before it.
@@ -59,11 +61,16 @@ pub struct Uploads {
 }
 
 impl Uploads {
-    /// Uploads every change now, also the refused ones.
+    /// Uploads every change now, also the refused ones, and during a pause.
     pub fn hurry_all(&self, store: &SharedStore) -> Result<()> {
+        self.demanded_until_ms.store(clock_ms() + DEMAND_MS, SeqCst);
+        self.end_delays(store)
+    }
+
+    /// Makes every change due, also the refused ones.
+    pub fn end_delays(&self, store: &SharedStore) -> Result<()> {
         lock(&self.failures).values_mut().for_each(|failure| failure.retry_ms = 0);
         self.hurried_ns.store(now_ns(), SeqCst);
-        self.demanded_until_ms.store(clock_ms() + DEMAND_MS, SeqCst);
         store.write(|store| store.make_all_due())?;
         self.hurry.notify_one();
         Ok(())
@@ -86,6 +93,18 @@ impl Uploads {
 
     pub(super) fn hurried_ns(&self) -> i64 {
         self.hurried_ns.load(SeqCst)
+    }
+
+    pub(super) fn count_sent(&self, id: i64, bytes: usize) {
+        *lock(&self.sent).entry(id).or_default() += bytes as u64;
+    }
+
+    pub(super) fn keep_sent(&self, is_under_way: impl Fn(&i64) -> bool) {
+        lock(&self.sent).retain(|id, _| is_under_way(id));
+    }
+
+    pub fn sent_bytes(&self) -> u64 {
+        lock(&self.sent).values().sum()
     }
 
     pub fn is_demanded(&self) -> bool {

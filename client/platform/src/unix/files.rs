@@ -262,8 +262,8 @@ impl Directory for Opened {
         })
     }
 
-    fn existed_before(&self, name: &[u8], ns: i64) -> bool {
-        calls::existed_before(&self.0, name, ns)
+    fn born_ns(&self, name: &[u8]) -> Option<i64> {
+        calls::born_ns(&self.0, name)
     }
 
     fn open(&self, name: &[u8]) -> io::Result<Box<dyn system::File>> {

@@ -56,9 +56,8 @@ pub fn has_lasting_inodes(root: &OwnedFd) -> bool {
     type_of(root).is_some_and(|found| found == NFS || !made_up.contains(&found))
 }
 
-pub fn existed_before(directory: &OwnedFd, name: &[u8], ns: i64) -> bool {
-    let (born_ns, _) = origin(directory, name);
-    born_ns != 0 && born_ns < ns
+pub fn born_ns(directory: &OwnedFd, name: &[u8]) -> Option<i64> {
+    Some(origin(directory, name).0).filter(|born_ns| *born_ns != 0)
 }
 
 /// Whether holes that the file system reports are trusted. Others, such as ZFS, have reported unflushed data as a hole.

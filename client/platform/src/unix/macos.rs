@@ -86,8 +86,8 @@ pub fn has_lasting_inodes(directory: impl AsFd) -> bool {
 }
 
 /// Where inode numbers last, they are never reused.
-pub fn existed_before(directory: &OwnedFd, _name: &[u8], _ns: i64) -> bool {
-    has_lasting_inodes(directory)
+pub fn born_ns(directory: &OwnedFd, _name: &[u8]) -> Option<i64> {
+    has_lasting_inodes(directory).then_some(i64::MIN)
 }
 
 /// macOS has no cheap way to find a file's writers.

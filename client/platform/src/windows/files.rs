@@ -282,8 +282,8 @@ impl Directory for Opened {
         Ok(Stat { born_ns: if is_unique { stat.inode.cast_signed() } else { 0 }, ..stat })
     }
 
-    fn existed_before(&self, _name: &[u8], _ns: i64) -> bool {
-        self.has_unique_ids
+    fn born_ns(&self, _name: &[u8]) -> Option<i64> {
+        self.has_unique_ids.then_some(i64::MIN)
     }
 
     fn open(&self, name: &[u8]) -> io::Result<Box<dyn system::File>> {

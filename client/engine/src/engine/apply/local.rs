@@ -3,7 +3,7 @@
 use crate::engine::{Engine, apply::fetch::Fetched, apply::heirs::close_up, push::remote::id_of, vain::Goes};
 use crate::{
     databases::check_closed,
-    disk::{ALONE, Temporary},
+    disk::{ALONE, Temporary, UNTIL_CLOSED},
     error::{Error, Result, plain},
     git,
     names::{Rules, TOO_LONG},
@@ -152,6 +152,11 @@ impl Engine {
         Ok(())
     }
 
+    fn waits_for_close(&self, id: Id) -> bool {
+        let why = self.state.problems.get(&id).cloned().or_else(|| self.store.why(id).ok()?);
+        why.is_some_and(|why| why.ends_with(UNTIL_CLOSED))
+    }
+
     fn local_content(&self, id: Id) -> Option<[u8; 32]> {
         self.state.trees.local.get(id).and_then(|node| node.kind.content()).map(|content| content.0)
     }
@@ -233,7 +238,9 @@ impl Engine {
         let is_nowhere = |place: &Place| goal.is_none() && self.state.problems.contains_key(&place.parent);
         let stays = |other: &Id| self.state.problems.contains_key(other);
         let done = if let Some(other) = taken.filter(|other| *other != id && Some(*other) != replaced) {
-            if stays(&other) {
+            if self.waits_for_close(other) {
+                plain(format!("the file that it replaces is open for writing: {UNTIL_CLOSED}"))
+            } else if stays(&other) {
                 plain(format!("{}: {OCCUPIED}", shown(&about)))
             } else {
                 Err(Error::Changed(shown(&about)))
@@ -327,7 +334,18 @@ impl Engine {
         if removed.as_ref().is_err_and(is_occupied) && self.discard_litter(here) {
             removed = disk.remove_directory(here);
         }
+        let has_open_file = || {
+            Ok::<_, Error>(
+                self.store
+                    .inside(Side::Local, id, b"")?
+                    .into_iter()
+                    .any(|inside| self.waits_for_close(inside)),
+            )
+        };
         match removed {
+            Err(error) if is_occupied(&error) && has_open_file()? => {
+                plain(format!("deleted on the server, but a file in it is open for writing: {UNTIL_CLOSED}"))
+            }
             Err(error) if is_occupied(&error) && self.has_leftovers(id)? => {
                 plain(format!("{}: {HOLDS_UNSENT}", shown(here)))
             }

@@ -3,11 +3,12 @@
 use crate::engine::{Engine, apply::times::Timing};
 use crate::{
     error::Result,
-    state::{Local, State},
+    scan::ends_of,
+    state::{Local, State, disk_names},
     store::Agreed,
     system::Class,
 };
-use holdfast_client_sync::{Id, Side};
+use holdfast_client_sync::{Id, Kind, Side};
 use holdfast_core::ids::NodeId;
 use std::collections::BTreeSet;
 
@@ -46,6 +47,12 @@ impl Engine {
                 self.dirty.add(self.store.path(&node.place)?);
             }
             self.store.put_local(id, &Local::of(node, info.unwrap_or_default(), unread))?;
+            if let (Kind::File { content }, Some(info), false) =
+                (&node.kind, info, unread || self.means.disk.has_lasting_inodes())
+                && let Some(hash) = ends_of(&self.means.disk, &disk_names(&trees.local, id), &info)
+            {
+                self.store.put_ends(content.0, hash)?;
+            }
             if node.kind.is_directory() {
                 self.store.notice_directory_time(id, None)?;
             }

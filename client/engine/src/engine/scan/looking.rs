@@ -6,7 +6,7 @@ use crate::{
     disk::UNTIL_CLOSED,
     error::Result,
     ignored::has_patterns,
-    scan::{Scanned, scan},
+    scan::{Scanned, Seen, scan},
     system::{Class, Names},
 };
 use std::collections::BTreeSet;
@@ -41,6 +41,7 @@ impl Engine {
                 }
                 self.store.keep()?;
                 self.written.clear();
+                self.renames.clear();
                 self.has_scanned = true;
             }
             Ok(false) => {
@@ -62,7 +63,7 @@ impl Engine {
             &self.recently_deleted,
             &self.store,
             dirty,
-            !self.has_scanned,
+            Seen { is_first: !self.has_scanned, renames: &self.renames },
         )?;
         ignore_files.iter().for_each(|path| self.in_force.files.add(path));
         if self.in_force.others(disk)?.is_some() {
