@@ -4,7 +4,7 @@
 use crate::common;
 use common::{
     can,
-    devices::{Device, World, agree, hf},
+    devices::{World, agree, hf},
     eventually,
     mounted::{Image, Mounted},
     possible, succeeds,

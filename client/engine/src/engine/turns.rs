@@ -88,7 +88,10 @@ impl Engine {
 
     /// The newest changes, if they would otherwise wait for a backlog. They are merged first.
     pub(super) fn newest_changes(&self, pass: i64) -> Result<Vec<Id>> {
-        let turn = self.turn_bytes(Side::Remote).min(self.turn_bytes(Side::Local));
+        // A direction that was not used lately has no backlog.
+        let measured = [Side::Remote, Side::Local]
+            .map(|side| self.line_to(side).turn_bytes(self.means.disk.now_ns(), &self.pace));
+        let turn = measured.into_iter().flatten().min().unwrap_or(self.pace.first_turn_bytes);
         let (left, mut newest, mut total) = (self.left(), Vec::new(), 0);
         if left.nodes < 2 || left.bytes <= turn {
             // One turn does everything.
