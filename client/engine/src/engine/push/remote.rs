@@ -119,8 +119,8 @@ impl Engine {
     }
 
     async fn commit_all(&mut self, steps: Vec<Step>, becoming: &mut Becoming) -> Result<()> {
-        let began_ns = self.means.disk.now_ns();
         self.send_ahead(&steps).await?;
+        let began_ns = self.means.disk.now_ns();
         let (mut batch, mut has_flushed) = (Batch::default(), false);
         // What large files hold that are still on their way: as long as that is so, the server keeps it where it was.
         let (mut coming, mut is_kept) = (BTreeSet::new(), false);

@@ -129,8 +129,14 @@ impl Engine {
         }
         let (began_ns, mut wanted) = (self.means.disk.now_ns(), wanted.as_slice());
         // What is not sent ahead goes with its commit.
-        while !wanted.is_empty() && self.means.disk.now_ns().abs_diff(began_ns) < TURN_NS / 2 {
+        while !wanted.is_empty() {
             let mut room = self.turn_bytes(Side::Remote);
+            // The first short uploads on a long path are slow only because of its round trips, so a last turn is always allowed.
+            if self.means.disk.now_ns().abs_diff(began_ns) > TURN_NS / 2
+                && bytes_of(wanted, &places) > 2 * room
+            {
+                break;
+            }
             let fits = |id: &&ChunkId| {
                 let before = room;
                 room = room.saturating_sub(bytes_of(&[**id], &places));
