@@ -61,7 +61,9 @@ impl Disk {
         (origin, checked): (&[Vec<u8>], &Stat),
         is_kept: bool,
     ) -> io::Result<()> {
-        let is_recent = self.heard_ns.load(Ordering::Relaxed).abs_diff(checked.mtime_ns) < IN_USE_NS;
+        // A local write has this computer's time, which may be far from the server's.
+        let clocks = [self.now_ns(), self.heard_ns.load(Ordering::Relaxed)];
+        let is_recent = clocks.iter().any(|now_ns| now_ns.abs_diff(checked.mtime_ns) < IN_USE_NS);
         let is_open = |file: Box<dyn File>| file.has_writers() || is_recent && !file.knows_writers();
         let may_be_open = checked.class == Class::File && today.open(name).map_or(is_recent, is_open);
         if !may_be_open && today.stat(name)? == *checked {
