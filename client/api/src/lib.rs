@@ -25,7 +25,7 @@ use holdfast_client_link::{Connection, Fingerprint, LinkError, PATIENCE, Stream,
 use holdfast_core::ids::ChunkId;
 use holdfast_proto::sync::{
     Call, ChangePassword, Changes, ChunkRef, Commit, CommitChunks, Device, Emptied, EmptyTrash, Fetch,
-    FilePart, FindVersions, FoundVersion, Have, IncomingFile, KeepSegments, Link, ListDevices, ListDirectory,
+    FilePart, FindRestricted, FindVersions, FoundVersion, Have, IncomingFile, KeepSegments, Link, ListDevices, ListDirectory,
     ListLinks, ListNames, ListShares, ListSpaces, ListTrash, ListVersions, MadeLink, MakeCode, MakeLink,
     MakeSpace, Manifest, NameChange, NameVersion, NamedVersion, Names, Outcome, Pair, Paired, PairingCode,
     Range, ReadChanges, ReadManifest, ReadSignatures, RemoveLink, RemoveSpace, Restore, RestoreTo, Restored,
@@ -594,6 +594,16 @@ impl Server for Api {
             Ok(Reply::FoundVersions(versions)) => Ok(versions.found),
             Ok(_) => unexpected(),
             // An older server does not know the call.
+            Err(error) if error.code() == Some(Code::Malformed) => Ok(Vec::new()),
+            Err(error) => Err(error),
+        }
+    }
+
+    async fn find_restricted(&self, space: &str, paths: Vec<Vec<u8>>) -> Result<Vec<bool>> {
+        match self.call(Asked::FindRestricted(FindRestricted { space: space.to_owned(), paths })).await {
+            Ok(Reply::Had(found)) => Ok(found.known),
+            Ok(_) => unexpected(),
+            // An older server does not know the call, and has no restricted folders.
             Err(error) if error.code() == Some(Code::Malformed) => Ok(Vec::new()),
             Err(error) => Err(error),
         }

@@ -98,7 +98,7 @@ async fn answer(home: &Home, directory: Option<&Path>, undo: bool) -> Result<()>
             && directory.as_ref().is_none_or(|wanted| folder.directory == wanted.display().to_string())
     });
     let is_space_replaced = matches!(asking.as_slice(), [only] if only.is_space_replaced());
-    let is_access_restored = matches!(asking.as_slice(), [only] if only.is_access_restored());
+    let asks_before_sending = matches!(asking.as_slice(), [only] if only.asks_before_sending());
     if is_space_replaced && undo {
         return plain(
             "there is no deletion to undo. To keep this folder out of the new space, run \"hf sync remove\"",
@@ -107,12 +107,12 @@ async fn answer(home: &Home, directory: Option<&Path>, undo: bool) -> Result<()>
     control::demand(home, &Order::Confirm { directory, undo }).await?;
     match is_space_replaced {
         true => confirm!("The folder is being merged with the new space"),
-        false if is_access_restored && undo => {
+        false if asks_before_sending && undo => {
             confirm!(
                 "The server's files are being restored. Your new and edited files are in .holdfast/unsent"
             );
         }
-        false if is_access_restored => confirm!("Your changes are being sent"),
+        false if asks_before_sending => confirm!("Your changes are being sent"),
         false => confirm!("The files are being {}", if undo { "restored" } else { "deleted" }),
     }
     Ok(())

@@ -88,9 +88,9 @@ impl Shown {
         self.question.as_ref().is_some_and(|question| question.kind == QuestionKind::SpaceReplaced)
     }
 
-    /// Whether the folder asks before it sends the changes that were made without access.
-    pub fn is_access_restored(&self) -> bool {
-        self.question.as_ref().is_some_and(|question| question.kind == QuestionKind::AccessRestored)
+    /// Whether the folder asks before it sends its changes.
+    pub fn asks_before_sending(&self) -> bool {
+        self.question.as_ref().is_some_and(|question| question.kind.is_about_sending())
     }
 
     pub(crate) fn set_question(&mut self, question: Option<&Question>) {

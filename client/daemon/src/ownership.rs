@@ -87,11 +87,13 @@ pub(crate) fn refuse_foreign(home: &Home, directory: &Path) -> Result<()> {
     owned.extend(candidates.into_iter().filter_map(|folder| owner(&folder).map(|state| (folder, state))));
     let is_other = |state: &PathBuf| paths::canonical(state).ok() != paths::canonical(home.path()).ok();
     let Some((folder, state)) = owned.iter().find(|(_, state)| is_other(state)) else { return Ok(()) };
+    // Among the accounts of one state directory, the folder's path chooses the account.
+    let is_near = home.all().iter().any(|account| account.path() == state);
+    let option = if is_near { String::new() } else { format!(" --home '{}'", state.display()) };
     plain(format!(
-        "cannot sync {}: another account already syncs {}. Choose another folder, or first run \"hf --home '{}' sync remove '{1}'\"",
+        "cannot sync {}: another account already syncs {}. Choose another folder, or first run \"hf{option} sync remove '{1}'\"",
         directory.display(),
-        folder.display(),
-        state.display()
+        folder.display()
     ))
 }
 

@@ -9,7 +9,7 @@ use crate::{
     error::{Error, Result, at, plain},
     ignored::IGNORE_FILE,
     prefetch::Prefetch,
-    question::{Question, QuestionKind},
+    question::Question,
     scan::RecentlyDeleted,
     server::Server,
     sql::Database,
@@ -297,7 +297,7 @@ impl Engine {
         self.store.retry()
     }
 
-    /// Answers the question with yes: sends the changes made without access, or else allows the pending deletions.
+    /// Answers the question with yes: sends the local changes, or else allows the pending deletions.
     pub fn confirm(&mut self) {
         match self.guard.asks_about_access {
             true => self.guard.may_send = true,
@@ -305,7 +305,7 @@ impl Engine {
         }
     }
 
-    /// Answers the question with no: takes back the changes made without access, or else the pending deletions.
+    /// Answers the question with no: takes back the local changes, or else the pending deletions.
     ///
     /// # Errors
     /// If the database fails, or a file cannot be moved.
@@ -370,7 +370,7 @@ impl Engine {
         match &passed {
             Ok(passed) => self.check(*passed, false)?,
             Err(Error::Unconfirmed(question)) => {
-                self.guard.asks_about_access = question.kind == QuestionKind::AccessRestored;
+                self.guard.asks_about_access = question.kind.is_about_sending();
             }
             Err(_) => {}
         }
@@ -440,7 +440,7 @@ impl Engine {
             self.waits = false;
             return Ok(Passed::Again);
         }
-        self.ask_about_lost_access().await?;
+        self.ask_before_sending().await?;
         self.withdraw()?;
         let (there, here) = self.brake()?;
         if let Some(question) = self.guard.question.clone() {
@@ -491,6 +491,7 @@ impl Engine {
             return Ok(Passed::Again);
         }
         (self.retries.whole, self.pass.is_under_way) = (false, false);
+        self.guard.cleared.clear();
         self.apply_role()?;
         self.set_left(Left::default());
         self.change_directory_times().await

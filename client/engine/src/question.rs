@@ -12,6 +12,15 @@ pub enum QuestionKind {
     SpaceReplaced,
     /// Access was lost and has returned, and the folder has local changes.
     AccessRestored,
+    /// A restricted folder is gone, and its files may be among the new ones.
+    RestrictedFolderGone,
+}
+
+impl QuestionKind {
+    /// Whether the answer is to send all local changes, or to take them back.
+    pub fn is_about_sending(self) -> bool {
+        matches!(self, Self::AccessRestored | Self::RestrictedFolderGone)
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

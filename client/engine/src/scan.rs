@@ -20,6 +20,7 @@ use known::Known;
 pub use replaced::RecentlyDeleted;
 use std::{collections::BTreeSet, io};
 
+mod candidates;
 mod evidence;
 mod identity;
 mod known;
@@ -55,7 +56,7 @@ struct Scan<'a> {
     seen: Seen<'a>,
 }
 
-/// What is known of the time since the last scan.
+/// The events since the last scan.
 #[derive(Clone, Copy, Default)]
 pub struct Seen<'a> {
     /// It is the first scan since the folder was opened, so the disk may have been mounted again.
@@ -380,7 +381,13 @@ impl<'a> Scan<'a> {
                     self.scratch.note_missing(id, None)?;
                     self.made(place, &stat)
                 }
-                Owner::Moved(id, local) => self.moved(id, local, place, &stat),
+                Owner::Moved(id, local) => {
+                    // Something else may have its old name, and by chance its made-up number too.
+                    if !self.disk.has_lasting_inodes() {
+                        self.scratch.ask_again(local.place.clone())?;
+                    }
+                    self.moved(id, local, place, &stat)
+                }
                 Owner::Nobody if self.is_link_to_deleted_directory(&place, path, &stat) => {
                     self.store.skip(&place, replaced::LINK_AFTER_DELETION)
                 }

@@ -52,12 +52,13 @@ fn two_servers_sync_side_by_side_and_never_share_a_folder() {
     laptop.run(&["sync", "pause", &laptop.path("work")]);
     for folder in ["work", "work/inside", ""] {
         let said = laptop.refused(&["--account", &private.sync, "sync", "add", "docs", &laptop.path(folder)]);
-        assert!(said.contains("already sync"), "{folder}: {said}");
+        assert!(said.contains("already sync") && !said.contains("--home"), "{folder}: {said}");
     }
     laptop.write("work/later", "text");
     laptop.write("private/later", "text");
     eventually("the folder that is not paused syncs", || private.client().list("docs", "").len() == 2);
     assert_eq!(work.client().list("docs", ""), ["plan"]);
+    assert!(laptop.refused(&["sync", "wait"]).contains("paused"));
     laptop.run(&["sync", "resume", &laptop.path("work")]);
     laptop.wait();
 

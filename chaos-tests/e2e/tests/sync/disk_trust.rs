@@ -103,6 +103,38 @@ fn without_lasting_inodes_a_renamed_folder_keeps_its_link_and_swapped_twins_are_
 }
 
 #[test]
+fn links_follow_their_files_through_renames_on_another_computer() {
+    let world = World::new();
+    let [_desk] = world.devices(["desk"]);
+    let Some(mut disk) = on_disk(&world, Image::exfat) else { return };
+    disk.device.shell(
+        "mkdir -p public private/2026 plan; echo menu > public/menu; echo salaries > private/2026/pay; echo draft > plan/text
+        echo Bob earns 3000 > bob; echo Eve earns 50000 > eve",
+    );
+    disk.device.wait();
+    for path in ["public", "plan", "bob"] {
+        disk.device.run(&["link", "create", &format!("docs/{path}")]);
+    }
+    disk.device.kill();
+    disk.device.shell(
+        "mv public old; mv private public; mv bob swap; mv eve bob; mv swap eve
+        mkdir copy; cp -p plan/text copy; echo the final text > plan/text",
+    );
+    disk.mounted = None;
+    disk.mounted = disk.image.mount();
+    // The disk numbers its files in the order in which they are first seen.
+    disk.device.shell("touch ../{1..20}; ls -lR");
+    disk.device.start();
+    disk.device.wait();
+    let links = disk.device.run(&["link", "list"]);
+    for (path, has_link) in
+        [("old", true), ("public", false), ("eve", true), ("bob", false), ("plan", true), ("copy", false)]
+    {
+        assert_eq!(links.contains(&format!("docs/{path}")), has_link, "{path}: {links}");
+    }
+}
+
+#[test]
 fn a_file_that_is_open_for_writing_is_neither_replaced_nor_deleted() {
     let world = World::new();
     let [laptop, desk] = world.devices(["laptop", "desk"]);

@@ -16,7 +16,7 @@ const CLIENTS: usize = 4;
 /// All documents are unpacked from archives, with the same size and this time.
 const UNPACKED_NS: i64 = 1_700_000_000_000_000_000;
 
-/// What is wrong with the laptop's disk.
+/// The flaw of the laptop's disk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fault {
     ReusedNumbers,
@@ -32,7 +32,7 @@ struct Run {
     folders: Vec<(String, u32)>,
     /// The client to whom each node belongs.
     owners: BTreeMap<NodeId, u32>,
-    /// What was written last to each document, and every row of a log.
+    /// The last text of each document, and every row of a log.
     owed: BTreeMap<String, String>,
     next: u32,
 }

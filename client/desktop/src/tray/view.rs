@@ -198,7 +198,7 @@ fn troubles(folder: &Shown) -> Vec<Item> {
         let answer = |undo| Action::Confirm { directory: directory.clone(), undo };
         let answers = match folder.is_space_replaced() {
             true => vec![button("Upload this folder's files to the new space", answer(false))],
-            false if folder.is_access_restored() => {
+            false if folder.asks_before_sending() => {
                 vec![
                     button("Keep the server's files", answer(true)),
                     button("Send my changes", answer(false)),
@@ -328,7 +328,7 @@ impl Notifier {
                 let body = format!("{}. Answer in the Holdfast menu.", question(folder));
                 let title = if folder.is_space_replaced() {
                     "Sync with a different space?"
-                } else if folder.is_access_restored() {
+                } else if folder.asks_before_sending() {
                     "Send your changes?"
                 } else {
                     "Delete these files?"

@@ -53,8 +53,10 @@ pub(super) struct DeleteGuard {
     pub confirmed: bool,
     /// The question about a mass deletion that waits for an answer.
     pub question: Option<Question>,
-    /// The last question was about changes made without access.
+    /// The last question was whether to send the local changes.
     pub asks_about_access: bool,
     /// The user has allowed those changes to be sent.
     pub may_send: bool,
+    /// Locally deleted directories that are not restricted, or whose deletion the user has confirmed.
+    pub cleared: BTreeSet<Id>,
 }

@@ -47,7 +47,7 @@ pub(crate) fn ends_of(disk: &Disk, names: &[Vec<u8>], info: &Info) -> Option<[u8
 }
 
 impl Scan<'_> {
-    /// Whether a node has gone from `before` to `path`, where something with its inode number looks like it.
+    /// Whether a node has gone from `before` to `path`, where something looks like it.
     pub(super) fn was_moved(
         &self,
         (id, local): (Id, &Local),
@@ -145,7 +145,7 @@ impl Scan<'_> {
         Ok(known.is_none() || known != ends_of(self.disk, &path(), &local.info))
     }
 
-    /// What is at a path, if it has a node's size and time.
+    /// The entry at a path, if it has a node's size and time.
     fn like(&self, local: &Local, path: &[Vec<u8>]) -> Option<Stat> {
         let known = (local.class, local.info.size, local.info.mtime_ns);
         self.disk.stat(path).ok()?.filter(|stat| (stat.class, stat.size, stat.mtime_ns) == known)

@@ -1,5 +1,4 @@
-//! Which node something on the disk is, whose name none had or another: one that was moved there, one that was written anew, or a
-//! new one.
+//! Decides whether an unexpected file or directory is a node that was moved there, one that was written anew, or a new one.
 
 use super::{Scan, replaced};
 use crate::{
@@ -31,7 +30,7 @@ impl Scan<'_> {
     /// The node that was moved to where this is. Its inode number only suggests a node: numbers are reused, and some file
     /// systems make them up. Shares, links and history follow a node, so the move needs evidence.
     pub(super) fn owner(&mut self, stat: &Stat, path: &[Vec<u8>]) -> Result<Owner> {
-        for (id, local) in self.store.by_inode(stat.inode, stat.device)? {
+        for (id, local) in self.candidates(stat, path)? {
             let is_alike = local.class == stat.class
                 && (stat.class != Class::Directory
                     || stat.born_ns == 0

@@ -204,6 +204,20 @@ impl Store {
         Ok((count("remote", "local")?, count("local", "remote")?))
     }
 
+    /// A [`PAGE`] of the synced directories that the server has, and that are gone here.
+    pub fn directories_deleted_here(&self, after: Id) -> Result<Vec<Id>> {
+        let sql = "SELECT open.id FROM open CROSS JOIN synced USING (id) CROSS JOIN remote USING (id)
+            WHERE open.id > ? AND synced.class = 0 AND NOT EXISTS (SELECT 1 FROM local WHERE local.id = open.id)
+            ORDER BY open.id LIMIT ?";
+        self.ids(sql, params![number(after), PAGE])
+    }
+
+    /// Whether a local node waits that the server does not know yet.
+    pub fn has_new_nodes(&self) -> Result<bool> {
+        let sql = "SELECT EXISTS (SELECT 1 FROM open CROSS JOIN local USING (id) WHERE open.id & 1 = 1)";
+        self.database.value(sql, &[])
+    }
+
     /// Open directories that are here, and that the server has moved.
     pub fn moved_there(&self) -> Result<Vec<Id>> {
         let sql = "SELECT id FROM open CROSS JOIN synced USING (id) CROSS JOIN remote USING (id) CROSS JOIN local USING (id)

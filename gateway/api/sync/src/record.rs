@@ -12,7 +12,7 @@ macro_rules! name_of {
 
 pub fn operation(call: &Call) -> &'static str {
     name_of!(call,
-        ChangePassword Commit CommitStaged EmptyTrash Fetch FetchFiles FindVersions
+        ChangePassword Commit CommitStaged EmptyTrash Fetch FetchFiles FindRestricted FindVersions
         Have KeepSegments ListDevices ListDirectory ListLinks ListNames ListShares
         ListSpaces ListTrash ListTrashItems ListVersions MakeCode MakeLink MakeSpace
         NameVersion Pair PurgeTrashItem ReadChanges ReadManifest ReadSignatures RemoveLink

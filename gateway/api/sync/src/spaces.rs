@@ -4,7 +4,7 @@ use crate::{Answer, Session, say, say_done};
 use holdfast_client_link::Stream;
 use holdfast_gateway_files::{NewSpace, SpaceInfo, SpaceLabel, SpaceList};
 use holdfast_proto::sync::{
-    ListSpaces, MakeSpace, RemoveSpace, RenameSpace, ResolvePath, ResolvedPath, Space, Spaces, reply::Reply,
+    FindRestricted, Had, ListSpaces, MakeSpace, RemoveSpace, RenameSpace, ResolvePath, ResolvedPath, Space, Spaces, reply::Reply,
 };
 
 impl Session {
@@ -36,6 +36,12 @@ impl Session {
     pub(super) async fn resolve_path(&self, stream: &mut Stream, call: ResolvePath) -> Answer {
         let path = self.at(&call.space).await?.resolve(&call.path).await?;
         say(stream, Reply::ResolvedPath(ResolvedPath { path })).await
+    }
+
+    pub(super) async fn find_restricted(&self, stream: &mut Stream, call: FindRestricted) -> Answer {
+        let at = self.at(&call.space).await?;
+        let known = call.paths.iter().map(|path| at.is_writable_restricted_folder(path)).collect();
+        say(stream, Reply::Had(Had { known })).await
     }
 
     pub(super) async fn make_space(&self, stream: &mut Stream, call: MakeSpace) -> Answer {

@@ -305,6 +305,39 @@ fn a_device_follows_its_access_and_keeps_unsent_work() {
 }
 
 #[test]
+fn a_device_asks_before_it_uploads_what_may_be_a_renamed_restricted_folder() {
+    let company = Company::new();
+    let mut device = company.world.device("laptop");
+    device.run(&["sync", "add", "plans", &device.root.display().to_string()]);
+    device.start();
+    device.wait();
+    let mut change = |script: &str| {
+        device.kill();
+        device.shell(script);
+        device.start();
+        String::from_utf8_lossy(&device.output(&["sync", "wait"]).stderr).into_owned()
+    };
+    // A copy and a deletion are what hf sees of a rename for which it has no evidence.
+    let rename = "cp -r office/HR office/people; rm -r office/HR";
+    assert!(change(rename).contains("the restricted folder \"office/HR\" is gone"));
+    assert!(change("true").contains("is gone"), "the question outlasts a restart");
+    company.assert_closed();
+    device.run(&["sync", "confirm", "--undo"]);
+    device.wait();
+    assert_eq!(device.shell("cat office/HR/secret-pay .holdfast/unsent/*/office/people/secret-pay"), "secret!secret!");
+    company.assert_closed();
+
+    device.kill();
+    device.shell(rename);
+    device.start();
+    device.refused(&["sync", "wait"]);
+    device.run(&["sync", "confirm"]);
+    device.wait();
+    let present = files(&company.alice, "plans", "");
+    assert!(present.contains_key("office/people/secret-pay") && !present.contains_key("office/HR/secret-pay"));
+}
+
+#[test]
 fn the_shares_and_links_of_a_team_outlast_who_made_them() {
     let Company { world, admin, alice, bob, .. } = &Company::new();
     let (kim, stranger, bob) = (Web::new_user(world, "kim"), Web::stranger(world.web()), &bob.web);

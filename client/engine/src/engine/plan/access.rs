@@ -1,11 +1,12 @@
-//! Holds back what was changed locally while the server refused access, until the user has said what to do with it.
+//! Holds back local changes until the user has said what to do with them: those made while the server refused access, and those
+//! that may take files out of a restricted folder.
 
 use crate::{
     disk::INTERNAL,
     engine::{Dirty, Engine},
     error::{Error, Result, at},
     question::{Question, QuestionKind},
-    state::shown,
+    state::{key_of, shown},
     system::Names,
 };
 use holdfast_client_sync::{Base, Id};
@@ -21,6 +22,20 @@ enum LocalChange {
     /// Its place or its executable bit has changed.
     Moved,
     Deleted,
+}
+
+fn restricted_folder_gone(names: &Names) -> Question {
+    Question {
+        kind: QuestionKind::RestrictedFolderGone,
+        summary: format!(
+            "the restricted folder {:?} is gone from this computer, and its files may be among the new ones",
+            shown(names)
+        ),
+        advice: "if you renamed it, run \"hf sync confirm --undo\" to get it back, and rename it in the web app. Your new and \
+                 edited files then move to .holdfast/unsent in this folder. Otherwise run \"hf sync confirm\" to delete it \
+                 and upload the new files, which do not get its restriction"
+            .to_owned(),
+    }
 }
 
 impl Engine {
@@ -55,20 +70,51 @@ impl Engine {
         self.store.keep_durably()
     }
 
-    /// Ends the pass with a question if access has returned and there are local changes.
-    pub(in crate::engine) async fn ask_about_lost_access(&mut self) -> Result<()> {
-        let may_send = std::mem::take(&mut self.guard.may_send);
+    /// Ends the pass with a question if the local changes need the user's consent.
+    pub(in crate::engine) async fn ask_before_sending(&mut self) -> Result<()> {
+        let mut may_send = std::mem::take(&mut self.guard.may_send);
+        let mut question = None;
         if self.store.was_access_lost()? {
-            let question = if may_send { None } else { self.access_question().await? };
+            // An answer covers one question.
+            question = if std::mem::take(&mut may_send) { None } else { self.access_question().await? };
             self.store.set_access_lost(question.is_some())?;
             self.store.keep()?;
-            if let Some(question) = question {
-                self.guard.question = None;
-                return Err(Error::Unconfirmed(question));
-            }
+        }
+        if question.is_none() {
+            question = self.restriction_question(may_send).await?;
+        }
+        if let Some(question) = question {
+            self.guard.question = None;
+            return self.store.keep().and(Err(Error::Unconfirmed(question)));
         }
         self.guard.asks_about_access = false;
         Ok(())
+    }
+
+    /// A rename without evidence looks like a deletion and a new folder, which would be open to the whole space.
+    async fn restriction_question(&mut self, is_confirmed: bool) -> Result<Option<Question>> {
+        let mut page = self.store.directories_deleted_here(Id::Root)?;
+        // Without a new file or folder, nothing of a deleted one is uploaded.
+        if page.is_empty() || !self.store.has_new_nodes()? {
+            return Ok(None);
+        }
+        while let Some(&last) = page.last() {
+            let mut asked = Vec::new();
+            for id in page.iter().filter(|id| !is_confirmed && !self.guard.cleared.contains(id)) {
+                // A directory without a path is no longer in the space.
+                asked.extend(self.store.remote_names(*id)?);
+            }
+            if !asked.is_empty() {
+                let paths = asked.iter().map(|names| key_of(names, true)).collect();
+                let found = self.means.api.find_restricted(&self.means.space, paths).await?;
+                if let Some((names, _)) = asked.iter().zip(found).find(|(_, is_restricted)| *is_restricted) {
+                    return Ok(Some(restricted_folder_gone(names)));
+                }
+            }
+            self.guard.cleared.extend(page);
+            page = self.store.directories_deleted_here(last)?;
+        }
+        Ok(None)
     }
 
     async fn access_question(&mut self) -> Result<Option<Question>> {
@@ -122,8 +168,8 @@ impl Engine {
         })
     }
 
-    /// Takes back all local changes. The loss of access stays recorded until a pass finds no change left, so an
-    /// interruption here leads to the question again.
+    /// Takes back all local changes. Nothing is recorded before the end, and a loss of access stays recorded until a pass finds no
+    /// change left. So no interruption sends a change that the question was about.
     pub(in crate::engine) fn keep_server_state(&mut self) -> Result<()> {
         self.dirty = Dirty::All;
         let (unsent, mut after) = (self.unsent_directory()?, Id::Root);
