@@ -74,6 +74,12 @@ stage() { # program, directory, the prefix that it will be installed in
         install -D -m 644 -t "$dir/share/applications" "$repo/deploy/hf.desktop"
         install -D -m 644 "$repo/web/public/favicon.svg" "$dir/share/icons/hicolor/scalable/apps/holdfast.svg"
     else
+        # The standby gets the server's confinement.
+        # shellcheck disable=SC2016 # systemd expands these variables.
+        sed -e 's|^Description=.*|Description=Holdfast standby, which follows a backup|' -e 's|^RestartSec=.*|RestartSec=10|' \
+            -e '/^ExecStart=/{s| server | recover --follow --from-backup ${BACKUP_URL} --key /etc/holdfast/recovery.key $OPTIONS |' \
+            -e 'a EnvironmentFile=/etc/holdfast/standby.env' -e '}' \
+            "$dir/lib/systemd/system/holdfast.service" >"$dir/lib/systemd/system/holdfast-standby.service"
         add_manual "$dir"
     fi
     chmod -R u=rwX,go=rX "$dir"

@@ -404,6 +404,20 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: 'holdfast_standby_ready{job="holdfast-west", instance="h1"}'
+        values: 1x9 0x90
+    alert_rule_test:
+      - {alertname: HoldfastStandbyBehind, eval_time: 14m}
+      - alertname: HoldfastStandbyBehind
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast-west}
+            exp_annotations:
+              summary: A standby is behind or failing.
+              runbook_url: docs/operations/runbook.md#holdfaststandbybehind
+
+  - interval: 1m
+    input_series:
       - series: 'holdfast_health_reasons{job="holdfast", instance="h1", code="backup_failing"}'
         values: 0x9 1x90
     alert_rule_test:

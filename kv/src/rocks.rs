@@ -177,6 +177,16 @@ impl Database {
         Ok(())
     }
 
+    /// Makes an independent copy at `path`, which must not exist. On one file system, the copies share their table files.
+    ///
+    /// # Errors
+    /// If the disk fails.
+    pub fn checkpoint(&self, path: &Path) -> Result<(), KvError> {
+        let copied =
+            rocksdb::checkpoint::Checkpoint::new(&self.db).and_then(|copy| copy.create_checkpoint(path));
+        copied.map_err(failed(&format!("copying the metadata to {}", path.display())))
+    }
+
     /// Bytes in the database's table files.
     pub fn table_bytes(&self) -> u64 {
         self.db.live_files().map_or(0, |files| files.iter().map(|file| file.size as u64).sum())

@@ -1,15 +1,15 @@
 //! The backup of a single host: its commands, restores from it, and the files of a directory target.
 
 use super::{
-    ACCESS_KEY, SECRET_KEY, SOON, Server, eventually, files, holdfast, hosts::operate, resource_settings,
-    wait::until_output,
+    ACCESS_KEY, SECRET_KEY, SOON, Server, client::exchange, eventually, files, holdfast, hosts::operate,
+    resource_settings, wait::until_output,
 };
 use serde_json::Value;
 use std::{
     ffi::OsStr,
     fs,
     path::{Path, PathBuf},
-    process::Command,
+    process::{Child, Command, Stdio},
     time::{Duration, UNIX_EPOCH},
 };
 
@@ -84,14 +84,28 @@ impl Offsite {
         Self { url: url.as_ref().to_string_lossy().into_owned(), key: server.data.join("recovery.key") }
     }
 
-    /// Runs `holdfast recover --from-backup`. Returns whether it succeeded, and its output.
-    pub fn run(&self, data: &Path, args: &[&str]) -> (bool, String) {
+    /// `holdfast recover --from-backup`, still without a destination.
+    pub fn command(&self) -> Command {
         let mut command = Command::new(holdfast());
-        command.args(["recover", "--from-backup", &self.url, "--key"]).arg(&self.key);
-        command.arg("--data").arg(data).args(args).envs(resource_settings());
+        command
+            .args(["recover", "--from-backup", &self.url, "--key"])
+            .arg(&self.key)
+            .envs(resource_settings());
         command.env("AWS_ACCESS_KEY_ID", ACCESS_KEY).env("AWS_SECRET_ACCESS_KEY", SECRET_KEY);
         command.env("AWS_REGION", "us-east-1").env_remove("AWS_SESSION_TOKEN");
-        let output = command.output().expect("holdfast runs");
+        command
+    }
+
+    /// Starts a standby in `data`.
+    pub fn follow(&self, data: &Path, args: &[&str]) -> Standby {
+        let (mut command, metrics) = (self.command(), super::free_address());
+        command.args(["--follow", "--metrics", &metrics, "--data"]).arg(data).args(args);
+        Standby { process: command.stdout(Stdio::null()).spawn().expect("holdfast runs"), metrics }
+    }
+
+    /// Runs `holdfast recover --from-backup`. Returns whether it succeeded, and its output.
+    pub fn run(&self, data: &Path, args: &[&str]) -> (bool, String) {
+        let output = self.command().arg("--data").arg(data).args(args).output().expect("holdfast runs");
         let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
         (output.status.success(), text)
     }
@@ -109,6 +123,43 @@ impl Offsite {
     pub fn refused(&self, data: &Path, args: &[&str], cause: &str) {
         let (succeeded, text) = self.run(data, args);
         assert!(!succeeded && text.contains(cause), "recover {args:?} must fail with {cause:?}: {text}");
+    }
+}
+
+/// A running `holdfast recover --follow`. Dropping it kills the process.
+pub struct Standby {
+    process: Child,
+    metrics: String,
+}
+
+impl Standby {
+    fn get(&self, path: &str) -> Option<String> {
+        let head = format!("GET {path} HTTP/1.1\r\nHost: standby\r\nConnection: close\r\n\r\n");
+        exchange(&self.metrics, head.as_bytes(), b"", false).ok().map(|response| response.text())
+    }
+
+    /// Its answer at `/health/ready`; null until it listens.
+    pub fn readiness(&self) -> Value {
+        self.get("/health/ready").and_then(|text| serde_json::from_str(&text).ok()).unwrap_or_default()
+    }
+
+    pub fn metric(&self, name: &str) -> f64 {
+        let page = self.get("/metrics").expect("the standby answers");
+        page.lines().find_map(|line| line.strip_prefix(name)?.trim().parse().ok()).expect("it has the metric")
+    }
+
+    /// Whether it is ready, and has the recovery point of a backup's status.
+    pub fn has(&self, status: &Value) -> bool {
+        let answer = self.readiness();
+        answer["ready"] == true
+            && answer["standby"]["time_ms"].as_u64() >= status["recovery_point_ms"].as_u64()
+    }
+}
+
+impl Drop for Standby {
+    fn drop(&mut self) {
+        let _ended_before = self.process.kill();
+        let _reaped = self.process.wait();
     }
 }
 

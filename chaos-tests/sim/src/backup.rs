@@ -1,9 +1,12 @@
 //! The backup to a second site: the production state machine, tracker, retention and format, against a faulty target.
 //!
 //! The work of the leader and the shippers is cut into steps, between which anything may happen. At random steps the site is
-//! destroyed, and the run continues on a site that is restored from the target's bytes. When the faults end, everything that
+//! destroyed, and the run continues on a site that is restored from the target's bytes. A standby follows, and
+//! hand-overs race with their cancellations. When the faults end, everything that
 //! has expired must leave the target.
 
+mod follower;
+mod hand_over;
 mod leader;
 mod prune;
 mod restore;
@@ -12,6 +15,8 @@ mod site;
 mod target;
 
 use crate::Rng;
+use follower::Follower;
+use hand_over::Takeover;
 use holdfast_meta_raft_archive::backup::{CHECKPOINTS, CheckpointName, GENERATIONS, METADATA, Name, PACKS};
 use holdfast_meta_raft_machine::{
     command::{BackupChange, BackupStep},
@@ -38,7 +43,7 @@ const CALM_STEP_MS: u64 = 1000;
 const AUDIT_EVERY: u64 = 20;
 
 /// The events that a set of seeds must reach.
-pub const EVENTS: [&str; 19] = [
+pub const EVENTS: [&str; 25] = [
     "object written",
     "pack compacted",
     "pack held",
@@ -58,6 +63,12 @@ pub const EVENTS: [&str; 19] = [
     "superseded",
     "orphans",
     "packs expired",
+    "followed",
+    "follower loaded",
+    "hand-over cancelled",
+    "hand-over taken",
+    "takeover crashed",
+    "takeover refused",
 ];
 
 /// A bug that a run plants, to show that the checks would find it.
@@ -70,6 +81,10 @@ pub enum Planted {
     EarlyRemoteDeletion,
     /// A queued pack is deleted before its upload.
     DeletedQueuedPack,
+    /// A cancelled hand-over ends without a look at the generations.
+    UncheckedCancellation,
+    /// A standby takes its log index into another generation.
+    FollowedAcrossGenerations,
 }
 
 /// The result of a run. Equal seeds give equal reports.
@@ -172,6 +187,8 @@ struct World {
     cluster: Cluster,
     /// A site that was given up, and when it returns.
     old: Option<(Cluster, u64)>,
+    follower: Option<Follower>,
+    takeover: Option<Takeover>,
 }
 
 fn backup_target() -> BackupTarget {
@@ -192,7 +209,13 @@ pub fn run(seed: u64, planted: Planted) -> Report {
         wiped: None,
         report: Report::default(),
     };
-    let mut world = World { cluster: Cluster::new(Site::found(env.now_ms)), env, old: None };
+    let mut world = World {
+        cluster: Cluster::new(Site::found(env.now_ms)),
+        env,
+        old: None,
+        follower: None,
+        takeover: None,
+    };
     if let Err(text) = world.run() {
         world.env.violate(text);
     }
@@ -214,10 +237,14 @@ impl World {
     }
 
     fn step(&mut self, elapsed_ms: u64) -> Result<(), String> {
+        self.env.now_ms += elapsed_ms;
+        self.env.land_late_writes();
+        self.cluster.step(&mut self.env);
+        self.step_hand_over()?;
         let env = &mut self.env;
-        env.now_ms += elapsed_ms;
-        env.land_late_writes();
-        self.cluster.step(env);
+        if env.rng.chance(5) {
+            self.follower = Follower::step(self.follower.take(), env)?;
+        }
         if let Some((old, _)) = self.old.as_mut().filter(|(_, at_ms)| *at_ms <= env.now_ms) {
             old.step(env);
         }
@@ -229,7 +256,9 @@ impl World {
             env.count("superseded");
         }
         match self.cluster.site.phase() {
-            BackupPhase::Superseded => return Err("the newest site was superseded".to_owned()),
+            BackupPhase::Superseded if self.takeover.is_none() => {
+                return Err("the newest site was superseded".to_owned());
+            }
             BackupPhase::Off if env.rng.chance(3) => {
                 let (target, site) = (backup_target(), env.rng.bits());
                 let limits = BackupLimits { retention_ms: RETENTION_MS, bytes_per_s: 0 };
@@ -241,6 +270,7 @@ impl World {
             | BackupPhase::Seeding
             | BackupPhase::Following { .. }
             | BackupPhase::Diverged
+            | BackupPhase::Superseded
             | BackupPhase::ReadOnly => {}
         }
         env.report.violation.clone().map_or(Ok(()), Err)
@@ -251,7 +281,16 @@ impl World {
         let (env, cluster) = (&mut self.env, &mut self.cluster);
         let Some(state) = cluster.site.backup() else { return Ok(()) };
         let reported = env.reported(&cluster.site);
+        // These faults need an operator's decision during a hand-over, which accepts that changes are lost.
+        let is_moving = self.takeover.is_some() || cluster.site.hand_over().is_some();
         match env.rng.below(2000) {
+            51..=55 if is_moving => {}
+            56..=61 if self.takeover.is_some() => {}
+            62..=73
+                if reported.is_some() && !is_moving && cluster.archive.is_none() && self.old.is_none() =>
+            {
+                cluster.site.command(env.now_ms, BackupChange::HandOver { id: env.rng.bits() }.into());
+            }
             0..=3 => env.target.down_until_ms = env.within(20_000),
             4..=19 => env.target.flaky_until_ms = env.within(8_000),
             20..=31 => {
@@ -302,19 +341,28 @@ impl World {
         env.target.supersede(generation);
         let back_ms = env.rng.below(RETENTION_MS);
         let at = env.rng.chance(50).then_some(reported.mark.time_ms - back_ms);
-        let mut site = env.restore_site(&self.cluster.site, at)?;
-        site.take_over(env.now_ms);
-        let target = backup_target();
-        let restored =
-            BackupChange::Restored { target, access: None, key: KEY, generation, read_only: false };
-        site.command(env.now_ms, restored.into());
-        let mut old = std::mem::replace(&mut self.cluster, Cluster::new(site));
-        (old.deposed, old.archive) = (None, None);
+        let site = env.restore_site(&self.cluster.site, at)?;
+        let old = self.switch_to(site, generation);
+        let env = &mut self.env;
         // If two sites write a marker at the same time, either may win.
         let returns = env.rng.chance(50) && !old.leader.is_claiming();
         let away_ms = if env.rng.chance(50) { 1 } else { 2 * RETENTION_MS };
         self.old = returns.then_some((old, env.within(away_ms)));
         Ok(())
+    }
+
+    /// Starts a restored site whose marker is on the target, and returns the old one.
+    fn switch_to(&mut self, mut site: Site, generation: Generation) -> Cluster {
+        let (now_ms, target) = (self.env.now_ms, backup_target());
+        if let Some(hand_over) = site.hand_over() {
+            site.command(now_ms, BackupChange::EndHandOver { id: hand_over.id }.into());
+        }
+        site.take_over(now_ms);
+        site.command(
+            now_ms,
+            BackupChange::Restored { target, access: None, key: KEY, generation, read_only: false }.into(),
+        );
+        Cluster { deposed: None, archive: None, ..std::mem::replace(&mut self.cluster, Cluster::new(site)) }
     }
 
     /// Ends the faults, and waits until all that is on the target now has expired, except the site's packs.
@@ -332,7 +380,7 @@ impl World {
             left.retain(|name| self.env.target.object(*name).is_some());
             let reported = self.env.reported(&self.cluster.site);
             let is_current = reported.is_some_and(|last| last.mark.time_ms + RETENTION_MS > self.env.now_ms);
-            if left.is_empty() && is_current && self.old.is_none() {
+            if left.is_empty() && is_current && self.old.is_none() && self.takeover.is_none() {
                 return Ok(());
             }
         }

@@ -351,6 +351,8 @@ fn planted_bugs_in_backup_are_caught() {
         (Planted::EarlyCheckpoint, 0, "is missing for"),
         (Planted::EarlyRemoteDeletion, 0, "is missing for"),
         (Planted::DeletedQueuedPack, 0, "is missing for"),
+        (Planted::UncheckedCancellation, 0, "both sites accept writes"),
+        (Planted::FollowedAcrossGenerations, 0, "the follower fails"),
     ];
     assert_caught(&cases, |seed, planted| backup::run(seed, planted).violation);
 }

@@ -25,12 +25,12 @@ use holdfast_client_link::{Connection, Fingerprint, LinkError, PATIENCE, Stream,
 use holdfast_core::ids::ChunkId;
 use holdfast_proto::sync::{
     Call, ChangePassword, Changes, ChunkRef, Commit, CommitChunks, Device, Emptied, EmptyTrash, Fetch,
-    FilePart, FindRestricted, FindVersions, FoundVersion, Have, IncomingFile, KeepSegments, Link, ListDevices, ListDirectory,
-    ListLinks, ListNames, ListShares, ListSpaces, ListTrash, ListVersions, MadeLink, MakeCode, MakeLink,
-    MakeSpace, Manifest, NameChange, NameVersion, NamedVersion, Names, Outcome, Pair, Paired, PairingCode,
-    Range, ReadChanges, ReadManifest, ReadSignatures, RemoveLink, RemoveSpace, Restore, RestoreTo, Restored,
-    RevokeDevice, Share, ShareFolder, SignIn, SignedIn, SoughtFile, Spaces, Stage, Trash, Version, VersionOf,
-    call::Call as Asked, failure::Code, name_change, reply::Reply,
+    FilePart, FindRestricted, FindVersions, FoundVersion, Have, IncomingFile, KeepSegments, Link,
+    ListDevices, ListDirectory, ListLinks, ListNames, ListShares, ListSpaces, ListTrash, ListVersions,
+    MadeLink, MakeCode, MakeLink, MakeSpace, Manifest, NameChange, NameVersion, NamedVersion, Names, Outcome,
+    Pair, Paired, PairingCode, Range, ReadChanges, ReadManifest, ReadSignatures, RemoveLink, RemoveSpace,
+    Restore, RestoreTo, Restored, RevokeDevice, Share, ShareFolder, SignIn, SignedIn, SoughtFile, Spaces,
+    Stage, Trash, Version, VersionOf, call::Call as Asked, failure::Code, name_change, reply::Reply,
 };
 use limits::Limits;
 pub use outgoing::{ChunkSource, Outgoing};

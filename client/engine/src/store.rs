@@ -355,7 +355,10 @@ impl Store {
     /// A few of the synced files that had this size and time. Only disks without lasting inodes pay for the index.
     pub fn by_size_and_time(&self, size: u64, mtime_ns: i64) -> Result<Vec<(Id, Local)>> {
         self.execute("CREATE INDEX IF NOT EXISTS local_likeness ON local (size, mtime)", &[])?;
-        self.locals("size = ? AND mtime = ? AND id & 1 = 0 AND class = 1 LIMIT 8", params![size as i64, mtime_ns])
+        self.locals(
+            "size = ? AND mtime = ? AND id & 1 = 0 AND class = 1 LIMIT 8",
+            params![size as i64, mtime_ns],
+        )
     }
 
     pub fn put_local(&self, id: Id, local: &Local) -> Result<()> {

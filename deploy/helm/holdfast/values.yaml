@@ -148,6 +148,14 @@ securityContext:
   capabilities:
     drop: [ALL]
 
+# With the URL of a backup, only the first pod runs, as a standby of the site that writes the backup.
+standby:
+  url: ""
+  # Has recovery.key, and the AWS_ variables for the backup's store.
+  secret: holdfast-restore
+  # The name under which the main site shows the standby's lag.
+  report: ""
+
 extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []

@@ -30,6 +30,7 @@ from support.sync_devices import PASSWORD, SERVER, SPACE, USER, Device, settle
 pytestmark = [pytest.mark.long, pytest.mark.needs("boto3", "mc", "minio")]
 
 MANUAL = ROOT / "docs/operations/backup.md"
+SITES = ROOT / "docs/operations/sites.md"
 BUCKET = "holdfast-backup"
 KEY = ("backup", minio.SECRET)
 WEB = "127.0.0.1:9003"
@@ -41,9 +42,9 @@ def holdfast_with(operator: Path) -> Holdfast:
     return partial(run, BINARY, "--operator", operator)
 
 
-def printed(beginning: str, values: dict[str, str | Path] | None = None, ending: str = "") -> list[str]:
+def printed(beginning: str, values: dict[str, str | Path] | None = None, ending: str = "", page: Path = MANUAL) -> list[str]:
     """The arguments of the manual's first such command, with MinIO's address and `values` in place of its examples."""
-    lines = (line.strip().replace("https://s3.example.org", minio.URL) for line in MANUAL.read_text().splitlines())
+    lines = (line.strip().replace("https://s3.example.org", minio.URL) for line in page.read_text().splitlines())
     found = [line for line in lines if line.startswith(f"holdfast {beginning}") and line.endswith(ending)]
     expect(found, f"the manual has the command holdfast {beginning} ... {ending}")
     return [str((values or {}).get(word, word)) for word in found[0].split()[1:]]
@@ -301,6 +302,46 @@ def test_a_lost_site_is_restored_onto_other_hosts(work: Path) -> None:
     catch_up(holdfast)
     holdfast("backup", "verify", "--all")
     expect_objects(s3, promised)
+
+
+def test_a_standby_takes_over_and_the_lost_site_comes_back(work: Path) -> None:
+    start_target(work)
+    main, other = Host(work, "main", 7400, first=True, single=True), Host(work, "other", 7500, first=True, single=True)
+    at_main, at_other = (holdfast_with(host.dir / "data") for host in (main, other))
+    os.environ |= {"HOLDFAST_ACCESS_KEY": ROOT_KEY[0], "HOLDFAST_SECRET_KEY": ROOT_KEY[1]}
+    main.start()
+    main.until_ready()
+    objects = {"box/first": random.Random(1).randbytes(200_000), "box/second": random.Random(2).randbytes(200_000)}
+    minio.client(main.s3, ROOT_KEY).create_bucket(Bucket="box")
+    put_object(minio.client(main.s3, ROOT_KEY), "box/first", objects["box/first"])
+    enable(at_main)
+    catch_up(at_main)
+    recovery_key, example = shutil.copy(main.dir / "data/recovery.key", work), "/etc/holdfast/holdfast.toml"
+
+    def recover(host: Host, ending: str) -> list[str]:
+        return printed("recover --from-backup", {"recovery.key": recovery_key, example: host.config}, ending, SITES)
+
+    standby = spawn(work / "standby.log", BINARY, *recover(other, "west"))
+    eventually(lambda: expect("at most" in at_main("backup", "status"), "the main site shows the standby"))
+    at_main(*printed("backup hand-over", page=SITES))
+    at_main(*printed("backup hand-over", ending="--cancel", page=SITES))
+    assert main.process
+    main.process.kill()
+    standby.terminate()
+    expect(standby.wait() == 0, "the standby stops")
+    expect("checked by the standby" in run(BINARY, *recover(other, example), "--force"), "the promotion uses the standby")
+    other.start()
+    other.until_ready()
+    eventually(lambda: put_object(minio.client(other.s3, ROOT_KEY), "box/second", objects["box/second"]))
+
+    at_other(*printed("backup verify", page=SITES))
+    at_other(*printed("backup hand-over", page=SITES))
+    expect("no change was lost" in run(BINARY, *recover(main, "--keep-disks"), "--discard-unsaved"), "the move is whole")
+    destroy([other])
+    main.log.unlink()
+    main.start()
+    main.until_ready()
+    expect_objects(minio.client(main.s3, ROOT_KEY), objects)
 
 
 def test_a_small_file_comes_back_without_the_rest_of_its_pack(work: Path) -> None:

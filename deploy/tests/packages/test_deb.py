@@ -137,7 +137,8 @@ def test_hf_runs_and_has_a_user_unit_and_a_menu_entry(guest: Guest) -> None:
 
 @pytest.mark.usefixtures("installation")
 def test_unit_is_valid_and_has_an_exposure_of_at_most_2(guest: Guest) -> None:
-    guest.sh("systemd-analyze verify --man=no --recursive-errors=no holdfast.service")
+    guest.sh("systemd-analyze verify --man=no --recursive-errors=no holdfast.service holdfast-standby.service")
+    assert "/usr/bin/holdfast recover --follow" in guest.sh("grep ^ExecStart= /usr/lib/systemd/system/holdfast-standby.service")
     guest.sh("systemd-analyze security --threshold=20 holdfast.service")
 
 

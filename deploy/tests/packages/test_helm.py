@@ -42,6 +42,16 @@ def test_chart_has_the_version_of_the_server() -> None:
 
 @pytest.mark.long
 @pytest.mark.needs("kubernetes")
+def test_a_standby_is_the_first_pod_alone() -> None:
+    text = run("helm", "template", CHART, "--values", VALUES, "--set", "standby.url=s3://backup,standby.report=west")
+    sets = [found["spec"] for found in yaml.safe_load_all(text) if found and found["kind"] == "StatefulSet"]
+    assert [spec["replicas"] for spec in sets] == [1, 0, 0]
+    arguments = " ".join(sets[0]["template"]["spec"]["containers"][0]["args"])
+    assert arguments == "recover --follow --env --key /restore/recovery.key --from-backup s3://backup --report west"
+
+
+@pytest.mark.long
+@pytest.mark.needs("kubernetes")
 def test_chart_passes_lint_refuses_bad_values_and_renders_as_a_subchart(work: Path) -> None:
     run("helm", "lint", "--strict", CHART, "--values", VALUES)
     for setting, message in [

@@ -252,6 +252,7 @@ impl Coordinator {
         if !session.steps.backup.is_claimed {
             return self.claim(session).await.map(|()| QUICK_PACE);
         }
+        session.steps.withdraw_hand_over().await?;
         let is_check_due = session.checked.is_none_or(|at| at.elapsed() > CHECK_EVERY);
         if is_check_due {
             session.steps.check_generation().await?;
@@ -294,6 +295,9 @@ impl Coordinator {
                 session.steps.rewrite_checkpoint(last, time_ms).await?;
             }
             session.checked = Some(Instant::now());
+            if let Err(error) = session.steps.collect_reports().await {
+                tracing::debug!(%error, "cannot read the standbys' reports; will retry");
+            }
         }
         if let Some(following) = &mut session.following
             && !following.step(&state).await?

@@ -1,11 +1,12 @@
 //! Rebuilds the metadata of a recovery point, as far as the target allows. The caller decides whether less will do.
 
-use crate::{BackupError, Catalog, Repository, Scratch};
+use crate::{BackupError, Catalog, Repository, Scratch, standby};
 use holdfast_boxed::boxed;
 use holdfast_core::ids::PartitionId;
 use holdfast_meta_raft_archive::backup::{Chain, Place, Point, Position};
 use holdfast_meta_raft_machine::{partitions, time::AGREEMENT_MS};
 use holdfast_meta_raft_server::{MetaConfig, Restore, partition_dir};
+use std::path::Path;
 
 /// What to restore.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -21,6 +22,8 @@ pub enum Wanted {
 pub enum Workspace<'a> {
     /// The directory of a root, which is emptied first.
     Own(&'a MetaConfig),
+    /// The same, starting from a copy of the state of the standby in this directory, where that works.
+    Promoted(&'a MetaConfig, &'a Path),
     /// On a running server, whose disk must not fill.
     Shared(&'a Scratch),
 }
@@ -35,6 +38,8 @@ pub struct Origin {
     pub shortfall: Option<String>,
     /// It includes changes with later stamps than its own time, so a clock was wrong.
     pub has_later_stamps: bool,
+    /// It came from a standby that has found all its packs on the target.
+    pub has_all_packs: bool,
 }
 
 /// One partition's rebuilt metadata.
@@ -109,13 +114,29 @@ impl Part {
     ) -> Result<Self, BackupError> {
         let catalog = repository.catalog().await?;
         let mut config = match *workspace {
-            Workspace::Own(config) => config.clone(),
+            Workspace::Own(config) | Workspace::Promoted(config, _) => config.clone(),
             Workspace::Shared(scratch) => scratch.check_room(&catalog.chains).map(|()| scratch.config())?,
         };
         if !id.is_root() {
             config.dir = partition_dir(&config.dir, id);
         }
         let (goal, mut shortfall) = find(id, &repository, &catalog, wanted).await?;
+        if let Workspace::Promoted(_, standby) = *workspace
+            && *wanted == Wanted::Newest
+            && let Some((state, has_all_packs)) =
+                standby::promote(standby, id, &repository, &catalog, &config).await?
+        {
+            let origin = Origin {
+                id,
+                repository,
+                catalog,
+                place: goal,
+                shortfall,
+                has_later_stamps: false,
+                has_all_packs,
+            };
+            return Ok(Self { origin, state });
+        }
         let (position, mut damage) = (catalog.chains[goal.chain].position(goal.index), None);
         for (number, chain) in catalog.chains[..=goal.chain].iter().enumerate().rev() {
             let last = position.min(chain.end());
@@ -136,7 +157,8 @@ impl Part {
                 place.time_ms = goal.time_ms;
             }
             let has_later_stamps = replay.latest_ms > place.time_ms.saturating_add(AGREEMENT_MS);
-            let origin = Origin { id, repository, catalog, place, shortfall, has_later_stamps };
+            let origin =
+                Origin { id, repository, catalog, place, shortfall, has_later_stamps, has_all_packs: false };
             return Ok(Self { origin, state: replay.state });
         }
         Err(damage.expect("the wanted chain was tried"))
@@ -171,7 +193,7 @@ async fn find(
 }
 
 impl Recovery {
-    /// Rebuilds the root in `config.dir`, and each partition that it lists below that.
+    /// Rebuilds the root, and each partition that it lists.
     ///
     /// # Errors
     /// If the target fails, or nothing of the root can be restored.
@@ -179,15 +201,15 @@ impl Recovery {
     pub async fn run(
         repository: &Repository,
         wanted: &Wanted,
-        config: &MetaConfig,
+        workspace: &Workspace<'_>,
     ) -> Result<Self, BackupError> {
-        let root = Part::root(repository, wanted, Workspace::Own(config)).await?;
+        let root = Part::root(repository, wanted, *workspace).await?;
         let (mut others, mut lost) = (Vec::new(), Vec::new());
         for (id, record) in partitions::all(root.state.state())? {
             if id.is_root() || !record.is_ready() {
                 continue;
             }
-            match root.partition(id, wanted, Workspace::Own(config)).await {
+            match root.partition(id, wanted, *workspace).await {
                 Ok(part) => others.push(part),
                 Err(cause) if cause.is_damage() || matches!(cause, BackupError::NotOffered(_)) => {
                     lost.push(LostPart {

@@ -1,4 +1,4 @@
-//! Reads and writes a backup's encrypted objects. All but packs and marks are stored twice, and either copy will do.
+//! Reads and writes a backup's encrypted objects. All but packs, marks and reports are stored twice, and either copy will do.
 
 use crate::{
     BackupError,
@@ -19,13 +19,15 @@ use holdfast_meta_raft_archive::{
 };
 use holdfast_meta_raft_machine::{
     backup::PackAccess,
-    records::{Backup, BackupKey, Checkpoint, Generation, LogMark},
+    records::{Backup, BackupKey, Checkpoint, Generation, LogMark, StandbyReport},
 };
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 use tokio::task::spawn_blocking;
 
 /// Recovery keys and generations that are looked at. A target with more has been tampered with.
 const LISTED_MAX: usize = 10_000;
+
+const STANDBYS_MAX: usize = 32;
 
 /// The backup's objects below `prefix` in the order of their names, each with its size.
 fn list<'a>(store: &'a dyn Store, prefix: &'a str) -> BoxStream<'a, Result<(Name, u64), BackupError>> {
@@ -347,9 +349,41 @@ impl Repository {
         let number =
             number.ok_or_else(|| BackupError::Inconsistent("no generation number is left".to_owned()))?;
         let generation = Generation { number, site };
-        let name = Name::Generation(generation);
-        self.put(name, format::seal(&self.key, name, rand::random(), &[])).await?;
-        Ok(generation)
+        self.put_empty(Name::Generation(generation)).await.map(|()| generation)
+    }
+
+    /// Writes an object whose name says everything.
+    pub(crate) async fn put_empty(&self, name: Name) -> Result<(), BackupError> {
+        self.put(name, format::seal(&self.key, name, rand::random(), &[])).await
+    }
+
+    /// Tells the main site how far a standby is. The report has one copy, so the right to write below `standbys/` is enough.
+    ///
+    /// # Errors
+    /// If the target fails.
+    pub async fn put_report(&self, report: &StandbyReport) -> Result<(), BackupError> {
+        let mut id = [0; 8];
+        blake3::Hasher::new().update(report.name.as_bytes()).finalize_xof().fill(&mut id);
+        let name = Name::Standby(u64::from_be_bytes(id));
+        let sealed = format::seal(&self.key, name, rand::random(), &codec::encode(report));
+        Ok(self.store.put(&name.to_string(), sealed.into()).await?)
+    }
+
+    /// The standbys' reports, without the damaged ones.
+    pub(crate) async fn reports(&self) -> Result<Vec<StandbyReport>, BackupError> {
+        let names: Vec<(Name, u64)> = self.list(format::STANDBYS).take(STANDBYS_MAX).try_collect().await?;
+        let mut reports = Vec::new();
+        for (name, _) in names {
+            let open = |sealed: Bytes| {
+                codec::decode::<StandbyReport>(
+                    "a standby's report",
+                    &format::open(&self.key, name, &sealed).ok()?,
+                )
+                .ok()
+            };
+            reports.extend(unless_damaged(get(&*self.store, name).await)?.and_then(open));
+        }
+        Ok(reports)
     }
 
     /// The [marks](crate::marks). They have one copy, since a lost one is written again with the next checkpoint.

@@ -13,7 +13,8 @@ use holdfast_gateway_pipeline::{
     engine::{EngineError, Shared},
 };
 use holdfast_meta_raft_machine::{
-    ask::{ChunksOf, HeaderNow, PackOf},
+    ask::{ChunksOf, HandOverNow, HeaderNow, PackOf},
+    cluster_version::HAND_OVER,
     command::{Command, Request},
     queues::Queue,
     records::{Job, Pack, Pg},
@@ -80,7 +81,10 @@ impl Maintenance {
             return Ok(false);
         }
         let header = self.engine.meta().ask(HeaderNow {}).await?;
-        Ok(header.is_none_or(|header| header.collection_stopped.is_none()))
+        // A site that hands over refuses new packs.
+        let hands_over = header.as_ref().is_some_and(|header| header.cluster_version >= HAND_OVER)
+            && self.engine.meta().ask(HandOverNow {}).await?.is_some();
+        Ok(!hands_over && header.is_none_or(|header| header.collection_stopped.is_none()))
     }
 
     fn awaits_devices(&self) -> bool {

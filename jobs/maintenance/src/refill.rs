@@ -4,7 +4,7 @@
 use super::{Maintenance, PACE};
 use futures::future::join_all;
 use holdfast_boxed::boxed;
-use holdfast_core::ids::{Epoch, PackId};
+use holdfast_core::ids::{DeviceId, Epoch, PackId};
 use holdfast_gateway_pipeline::{BackupMode, engine::EngineError};
 use holdfast_meta_raft_machine::{
     ask::{BackupPackStates, PackOf},
@@ -13,18 +13,41 @@ use holdfast_meta_raft_machine::{
     records::{Job, Pack, Pg},
 };
 use holdfast_storage_node_server::DeviceAccess;
-use std::time::Instant;
+use holdfast_storage_node_store::ShardId;
+use std::{collections::BTreeMap, time::Instant};
 use tokio::time::sleep;
 
 /// Packs of one group that are refilled together, and placed with one entry of the log.
 pub(super) const STEP: usize = 32;
 
+/// Shards that a device lists at a time.
+const INVENTORY_PAGE: u32 = 2 * STEP as u32;
+
+/// Records that the shards in the mask `present` are on the group's devices.
+fn place(id: PackId, was: &Pack, pg: &Pg, present: u32) -> Command {
+    Command::PlacePack {
+        pack: id,
+        was: (was.epoch, was.missing),
+        epoch: pg.epoch,
+        missing: was.profile.mask() & !present,
+    }
+}
+
 impl Maintenance {
-    /// Rebuilds packs from the backup on their group's devices. Returns whether all of them are placed.
+    /// Rebuilds packs from the backup on their group's devices, unless they are there. Returns whether all of them are placed.
     #[boxed]
     pub(super) async fn refill(&self, packs: &[(PackId, Pack)], pg: &Pg) -> Result<bool, EngineError> {
-        let refills: Vec<_> = packs.iter().map(|(id, pack)| self.refill_pack(*id, pack, pg)).collect();
-        let mut requests = Vec::new();
+        let (kept, is_whole) = self.kept_shards(packs, pg).await;
+        let (mut refills, mut requests) = (Vec::new(), Vec::new());
+        for ((id, pack), kept) in packs.iter().zip(kept) {
+            if kept != 0 && !is_whole {
+                // The other shards are probably on hosts that have not started yet.
+            } else if kept.count_ones() as usize >= pack.profile.write_quorum() {
+                requests.push(Request::idempotent(place(*id, pack, pg, kept)));
+            } else {
+                refills.push(self.refill_pack(*id, pack, pg));
+            }
+        }
         for result in join_all(refills).await {
             match result {
                 Ok(place) => requests.extend(place.map(Request::idempotent)),
@@ -43,6 +66,37 @@ impl Maintenance {
             return Ok(false);
         }
         Ok(is_complete)
+    }
+
+    /// The shards of each pack that the group's devices hold already, as those of a former site do. A pack's id names the same
+    /// bytes at every site. Also returns whether every device has answered or was given up. `packs` are sorted.
+    async fn kept_shards(&self, packs: &[(PackId, Pack)], pg: &Pg) -> (Vec<u32>, bool) {
+        let placement = &self.engine.shared.placement;
+        let held_by = async |device: &DeviceId| {
+            let (device, mut held) = (placement.devices.get(*device)?, BTreeMap::new());
+            let mut after = packs.first()?.0.before().map(|pack| ShardId { pack, index: u8::MAX });
+            loop {
+                let page = device.inventory(after, INVENTORY_PAGE).await.ok()?;
+                held.extend(page.iter().map(|shard| (shard.id, shard.len)));
+                after = page.get(INVENTORY_PAGE as usize - 1).map(|last| last.id);
+                if after.is_none_or(|last| packs.last().is_none_or(|(id, _)| last.pack > *id)) {
+                    return Some(held);
+                }
+            }
+        };
+        let (mut kept, mut is_whole) = (vec![0; packs.len()], true);
+        let lists: Vec<_> = pg.devices.iter().map(&held_by).collect();
+        for (index, held) in join_all(lists).await.into_iter().enumerate() {
+            let Some(held) = held else {
+                is_whole &= placement.is_given_up(pg.devices[index]);
+                continue;
+            };
+            for (mask, (id, pack)) in kept.iter_mut().zip(packs) {
+                let shard = ShardId { pack: *id, index: index as u8 };
+                *mask |= u32::from(held.get(&shard) == Some(&pack.shard_len)) << index;
+            }
+        }
+        (kept, is_whole)
     }
 
     /// Writes a pack's shards, and returns the command that records their new place. `None` means: try again later.
@@ -64,20 +118,14 @@ impl Maintenance {
         }
         let (began, shard_len) = (Instant::now(), u64::from(pack.shard_len));
         self.upkeep.admit_refill(shard_len * targets.len() as u64).await;
-        let place = |was: &Pack, made: u32| Command::PlacePack {
-            pack: id,
-            was: (was.epoch, was.missing),
-            epoch: pg.epoch,
-            missing: was.profile.mask() & !made,
-        };
         match shared.rebuild(id, pack, targets, pg.epoch).await {
             Ok(made) => {
                 self.engine.metrics().repaired_shards.inc_by(u64::from(made.count_ones()));
                 self.upkeep.count_rebuild(shard_len * u64::from(made.count_ones()), began);
-                Ok((made.count_ones() as usize >= quorum).then(|| place(pack, made)))
+                Ok((made.count_ones() as usize >= quorum).then(|| place(id, pack, pg, made)))
             }
             Err(EngineError::Unreadable(_)) => {
-                Ok(self.record_loss(id, pack.epoch).await?.map(|lost| place(&lost, 0)))
+                Ok(self.record_loss(id, pack.epoch).await?.map(|lost| place(id, &lost, pg, 0)))
             }
             Err(error) => {
                 // A target that fails at once would otherwise be asked for every pack in a moment.

@@ -16,10 +16,10 @@ mod tests;
 mod tracker;
 
 pub use name::{
-    CHECKPOINTS, COPIES, CheckpointName, FLOORS, GENERATIONS, HISTORY, KEYS, METADATA, Name, PACKS,
+    CHECKPOINTS, COPIES, CheckpointName, FLOORS, GENERATIONS, HISTORY, KEYS, METADATA, Name, PACKS, STANDBYS,
 };
 pub use plan::{Expiry, is_piece_needed, plan_expiry};
-pub use point::{Chain, Point, Position, chains};
+pub use point::{Chain, Point, Position, chains, next_chain};
 pub use seal::{
     Envelope, HEAD_BYTES, OVERHEAD, OpenedKeys, decrypt_part, open, open_checkpoint, open_piece, seal,
     seal_checkpoint, seal_piece,

@@ -682,6 +682,7 @@ questions! {
     false VisibleStatsOf { bucket: BucketId, folders: Vec<(NodeId, Vec<NodeId>)> } => Vec<Option<nodes::FolderStats>>: |question, view| {
         question.folders.iter().map(|(node, closed)| nodes::stats_without(view, question.bucket, *node, closed)).collect()
     };
+    false HandOverNow {} => Option<crate::records::HandOver>: |_question, view| backup::hand_over(view);
 }
 
 #[cfg(test)]

@@ -7,8 +7,8 @@ use crate::{
     keys::{self, Table},
     query,
     records::{
-        Backup, BackupHistory, BackupKey, BackupPhase, BackupProgress, BackupTarget, BackupTotals, Header,
-        Pack, QueuedPack, Record, RemoteAccess,
+        Backup, BackupHistory, BackupKey, BackupPhase, BackupProgress, BackupTarget, BackupTotals, HandOver,
+        Header, Pack, QueuedPack, Record, RemoteAccess,
     },
 };
 use holdfast_core::{
@@ -44,6 +44,18 @@ pub(crate) fn history_key() -> Vec<u8> {
     key(b'h', &[])
 }
 
+pub(crate) fn hand_over_key() -> Vec<u8> {
+    key(b'o', &[])
+}
+
+pub(crate) fn former_site_key() -> Vec<u8> {
+    key(b'f', &[])
+}
+
+pub(crate) fn former_group_key(id: PgId) -> Vec<u8> {
+    key(b'g', &[&id.0.to_be_bytes()])
+}
+
 pub(crate) fn restore_key(id: u64) -> Vec<u8> {
     key(b'j', &[&id.to_be_bytes()])
 }
@@ -65,6 +77,12 @@ pub(crate) fn deleted_key(id: PackId) -> Vec<u8> {
 /// If the state cannot be read. The same holds for all queries here.
 pub fn settings(view: &(impl View + ?Sized)) -> Result<Option<Backup>, KvError> {
     query::read(view, &settings_key())
+}
+
+/// # Errors
+/// See [`settings`].
+pub fn hand_over(view: &(impl View + ?Sized)) -> Result<Option<HandOver>, KvError> {
+    query::read(view, &hand_over_key())
 }
 
 /// All that the leader, the status and the health checks need. It has secrets. This is a wire format.

@@ -2,7 +2,10 @@
 
 use crate::{
     backup::{self, BackupState},
-    records::{BackupHistory, BackupLimits, BackupPhase, BackupProgress, BackupTotals, Verification},
+    records::{
+        BackupHistory, BackupLimits, BackupPhase, BackupProgress, BackupTotals, HandOver, StandbyReport,
+        Verification,
+    },
 };
 use holdfast_core::{
     ids::PartitionId,
@@ -25,6 +28,9 @@ pub struct BackupReport {
     /// Filled in by the caller that merges the reports. The root is first.
     #[serde(skip)]
     pub partitions: Vec<PartitionReport>,
+    /// Filled in by the same caller.
+    #[serde(skip)]
+    pub standbys: Vec<StandbyReport>,
 }
 
 /// What cannot be merged of one partition's backup.
@@ -36,6 +42,7 @@ pub struct PartitionReport {
     pub restorable_index: Option<u64>,
     pub history: BackupHistory,
     pub clock_ms: u64,
+    pub hand_over: Option<HandOver>,
 }
 
 impl BackupReport {
@@ -97,6 +104,7 @@ pub fn read(view: &(impl View + ?Sized)) -> Result<Option<BackupReport>, KvError
             progress,
             applied_index: header.applied_index,
             partitions: Vec::new(),
+            standbys: Vec::new(),
         }
     }))
 }

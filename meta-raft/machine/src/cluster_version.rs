@@ -309,6 +309,9 @@ pub const CANCELLED_REPLACEMENTS: u32 = 30;
 /// The metadata records that the operator has a copy of the recovery key.
 pub const CHECKED_RECOVERY_KEY: u32 = 30;
 
+/// A site can [hand over](crate::records::HandOver) to another, and shows its standbys.
+pub const HAND_OVER: u32 = 30;
+
 /// A damaged protection period counts as the longest, instead of as none.
 pub const CAUTIOUS_PROTECTION: u32 = 30;
 

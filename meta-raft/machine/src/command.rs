@@ -25,6 +25,7 @@ mod backup;
 mod content;
 mod demand;
 mod file_log;
+mod hand_over;
 mod kinds;
 mod link_edit;
 mod shares;

@@ -6,7 +6,7 @@ use crate::{
     command::{BackupChange, BackupStep, Command, LogEntry},
     keys::{self, Table},
     query,
-    records::{ARCHIVE_DOMAIN, BranchEnd, Head, Record},
+    records::{ARCHIVE_DOMAIN, BranchEnd, Head, Record, StandbyReport},
 };
 use holdfast_core::{
     history::Mark,
@@ -98,7 +98,7 @@ fn is_routine(command: &Command, archive: BucketId) -> bool {
         command,
         Command::Backup(change) if matches!(**change, BackupChange::Step { step: BackupStep::Checkpoint(_), .. })
     );
-    // The samples for the console's charts go with the next piece of the archive.
-    let sample = matches!(command, Command::SwapExpiring { key, .. } if key.starts_with("history/"));
+    // The samples for the console's charts, and the standbys' reports, go with the next piece of the archive.
+    let sample = matches!(command, Command::SwapExpiring { key, .. } if key.starts_with("history/") || key == StandbyReport::KEY);
     again || pack || segment || object || checkpoint || sample
 }

@@ -69,6 +69,7 @@ mod people;
 mod protection;
 mod quotas;
 mod settings;
+mod sites;
 mod time;
 mod trash;
 mod versions;
@@ -85,6 +86,7 @@ pub use cluster::{
     AccessKey, Authority, ClassPool, Device, DeviceSpec, Duty, GENERATIONS_MAX, Host, Pg, PgBefore3, PgSpec,
     Pool, PoolSpec, Previous, Token, UsedToken,
 };
+pub use sites::{FormerGroup, FormerSite, HandOver, StandbyReport};
 
 pub use file_log::{
     FileAction, FileBatch, FileEvent, FileLogAccount, FileLogState, FileOrigin, StoredFileBatch, Via,

@@ -3,11 +3,14 @@
 //! No command can make these changes on a running cluster. They are safe here because no disk holds a shard yet.
 
 use crate::{
+    backup,
+    command::Command,
     keys::{self, Table},
     layout, query,
-    records::{Lease, Record, Token},
+    records::{Duty, FormerGroup, FormerSite, Lease, Record, Token},
 };
 use holdfast_core::{
+    ids::{DeviceId, Epoch, PgId},
     kv::{KvError, View, scan_prefix},
     roles::Roles,
     topology::FailureDomain,
@@ -56,6 +59,63 @@ pub fn records(view: &(impl View + ?Sized), site: NewSite) -> Result<Records, Kv
         records.push((keys::layout(id), layout.to_bytes()));
     }
     Ok(records)
+}
+
+/// The records that let the state's own site come back with its disks. They replace those of the site before it.
+///
+/// # Errors
+/// If the state cannot be read.
+pub fn remember_site(view: &(impl View + ?Sized), had_handed_over: bool) -> Result<Records, KvError> {
+    let Some(state) = backup::state(view, u64::MAX)? else { return Ok(Records::new()) };
+    let devices = query::devices(view)?.into_iter().filter(|(_, device)| device.duty != Duty::Removed);
+    let site = FormerSite {
+        site: state.backup.generation.site,
+        index: state.header.applied_index,
+        had_handed_over,
+        devices: devices.map(|(id, _)| id).collect(),
+    };
+    let groups = query::pgs(view)?
+        .into_iter()
+        .map(|(id, pg)| (backup::former_group_key(id), FormerGroup(pg.devices).to_bytes()));
+    Ok(groups.chain([(backup::former_site_key(), site.to_bytes())]).collect())
+}
+
+/// A partition's former site, with the devices that its groups had there.
+pub struct Former {
+    pub site: FormerSite,
+    groups: Vec<(PgId, Vec<DeviceId>)>,
+}
+
+impl Former {
+    /// Read it before [`remember_site`] replaces it.
+    ///
+    /// # Errors
+    /// If the state cannot be read.
+    pub fn read(view: &(impl View + ?Sized)) -> Result<Option<Self>, KvError> {
+        let Some(site) = query::read::<FormerSite>(view, &backup::former_site_key())? else {
+            return Ok(None);
+        };
+        let mut groups = Vec::new();
+        for (id, pg) in query::pgs(view)? {
+            let Some(FormerGroup(devices)) = query::read(view, &backup::former_group_key(id))? else {
+                continue;
+            };
+            // The record of a group that the former site did not have is from a site before it.
+            let is_its_own = devices.iter().any(|device| site.devices.binary_search(device).is_ok());
+            if is_its_own && devices.len() == pg.devices.len() && devices != pg.devices {
+                groups.push((id, devices));
+            }
+        }
+        Ok(Some(Self { site, groups }))
+    }
+
+    /// The commands that put the groups back on those devices. `epoch_of` gives a group's present epoch.
+    pub fn reassignments(&self, epoch_of: impl Fn(PgId) -> Option<Epoch>) -> Vec<Command> {
+        let reassign = |(pg, devices): &(PgId, Vec<DeviceId>)| {
+            Some(Command::ReassignPg { pg: *pg, epoch: epoch_of(*pg)?, devices: devices.clone() })
+        };
+        self.groups.iter().filter_map(reassign).collect()
+    }
 }
 
 #[cfg(test)]

@@ -76,7 +76,8 @@ scopes! {
     TopologyBefore6, UploadOwner, TopologyBefore21, PlainChunksOf, TopologyNow, RewriteLeft, PackDamageNow,
     TopologyUnless, BucketsChanged, QueuedPacks, NodesIndexed, BackupNow, BackupStateNow, BackupPackAccess,
     BackupQueue, BackupPackStates, BackupDeletions, BackupReportNow, Lookups, OwnerStateOf, MirrorNow,
-    AuditAfter, TimeNow, BackupHistoryNow, BackupRestores, ProtectedBuckets, ForwardsOf, CompareMarks
+    AuditAfter, TimeNow, BackupHistoryNow, BackupRestores, ProtectedBuckets, ForwardsOf, CompareMarks,
+    HandOverNow
         => |_query| Scope::Chosen;
     BucketNamed, AllBuckets, LookAt, ConfiguredBuckets, AccountOf, JournalHeads, BucketsAfter, UsedByOwners,
     DamagedObjects, BucketUsageAfter, LookToRead, LinksAfter, GrantingBuckets, BucketOwners,

@@ -9,7 +9,7 @@ use holdfast_meta_raft_machine::{
     ask::{PoolShown, Topology},
     command::{BackupChange, BackupStep, Command, PoolChange},
     partitions::Partitions,
-    records::{Backup, BackupPhase, ClassPool, Duty, Layout, Pool, PoolSpec},
+    records::{Backup, BackupPhase, ClassPool, Duty, HandOver, Layout, Pool, PoolSpec},
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -143,6 +143,16 @@ fn follow_pool(id: PartitionId, own: &Topology, wanted: &PoolShown<'_>) -> Optio
         is_due.then(table)??.skip(if rewrites { 0 } else { current.pool.pg_count as usize }).collect();
     let change = PoolChange::Set { after: layout.changed_at, pool, groups, devices: serving as u32 };
     Some(Command::ChangePool { id: wanted.id, change })
+}
+
+/// The change that makes a partition's hand-over follow the root's. Read `own` first, or a new one could be ended.
+pub fn follow_hand_over(root: Option<HandOver>, own: Option<HandOver>) -> Option<BackupChange> {
+    match (root, own) {
+        (root, Some(own)) => {
+            root.is_none_or(|root| root.id != own.id).then_some(BackupChange::EndHandOver { id: own.id })
+        }
+        (root, None) => root.map(|root| BackupChange::HandOver { id: root.id }),
+    }
 }
 
 /// The next change that makes a partition's backup, `own`, follow the root's settings. `is_key_retired` is the partition's.

@@ -88,10 +88,14 @@ pub(crate) fn permitted(command: &Command, caller: Caller) -> bool {
             | BackupChange::RequestCheckpoint
             | BackupChange::History(_)
             | BackupChange::SetRestore { .. }
+            | BackupChange::HandOver { .. }
+            | BackupChange::CancelHandOver { .. }
             | BackupChange::ResumeJobs => operator || meta,
             BackupChange::RetireKey => operator,
             BackupChange::Diverged => meta,
-            BackupChange::Restored { .. } | BackupChange::Step { .. } => false,
+            BackupChange::Restored { .. } | BackupChange::Step { .. } | BackupChange::EndHandOver { .. } => {
+                false
+            }
         },
         Command::Directory(change) => match **change {
             DirectoryChange::Reserve { .. }
@@ -310,6 +314,7 @@ pub(crate) fn may_know(ask: &Ask, caller: Caller) -> bool {
         | Ask::IsRotatingKeys(_)
         | Ask::CompareMarks(_)
         | Ask::RecoveryKeyNow(_)
+        | Ask::HandOverNow(_)
         | Ask::VersionsOf(_) => true,
     }
 }

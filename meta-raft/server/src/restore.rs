@@ -32,9 +32,33 @@ impl Restore {
         if path.exists() {
             return Err(io(std::io::Error::other("the directory already holds metadata")));
         }
-        let store = MetaStore::open(&path, &config.tuning)?;
+        Self::open(config)
+    }
+
+    fn open(config: &MetaConfig) -> Result<Self, MetaError> {
+        let store = MetaStore::open(&config.dir.join(DATABASE), &config.tuning)?;
         let state = store.state.read().unwrap_or_else(PoisonError::into_inner).clone();
         Ok(Self { store, state, applied: 0, term: 1 })
+    }
+
+    /// Continues in `config.dir`, where an earlier one had all its records.
+    ///
+    /// # Errors
+    /// If the store is damaged.
+    pub fn resume(config: &MetaConfig) -> Result<Self, MetaError> {
+        let mut restore = Self::open(config)?;
+        restore.settle().map(|_| restore)
+    }
+
+    /// An independent copy in `config.dir`, which must hold no metadata. Its cost does not grow with the records.
+    ///
+    /// # Errors
+    /// If the disk fails.
+    pub fn copy_to(&self, config: &MetaConfig) -> Result<Self, MetaError> {
+        durable::create_dir(&config.dir)
+            .map_err(|source| MetaError::Io { path: config.dir.clone(), source })?;
+        self.store.database.checkpoint(&config.dir.join(DATABASE))?;
+        Self::resume(config)
     }
 
     /// The state of a member that does not run, if it has a store.
@@ -42,17 +66,8 @@ impl Restore {
     /// # Errors
     /// If the store is damaged.
     pub fn peek(config: &MetaConfig) -> Result<Option<Family>, MetaError> {
-        let path = config.dir.join(DATABASE);
-        if !path.join("CURRENT").exists() {
-            return Ok(None);
-        }
-        Ok(Some(
-            MetaStore::open(&path, &config.tuning)?
-                .state
-                .read()
-                .unwrap_or_else(PoisonError::into_inner)
-                .clone(),
-        ))
+        let exists = config.dir.join(DATABASE).join("CURRENT").exists();
+        exists.then(|| Self::open(config).map(|restore| restore.state)).transpose()
     }
 
     /// Takes records of the whole state.

@@ -1,10 +1,13 @@
 //! The backup to a second site: turning it on and off, its limits, its verification and its status.
 
+mod hand_over;
 mod history;
 mod restore;
 mod target;
 
-pub use holdfast_server_health::backup::{BackupState, BackupStatus, BackupVerification};
+pub use holdfast_server_health::backup::{
+    BackupState, BackupStatus, BackupVerification, HandOverStage, HandOverStatus,
+};
 pub use restore::{BackupPage, BrowseBackup};
 
 use crate::{Admin, AdminError, Cluster, Code, error::fail, submit, submit_all};
@@ -147,7 +150,7 @@ fn explain(protection: Protection, location: &Location) -> (&'static str, &'stat
 }
 
 /// Refuses to leave a target that the cluster depends on, or that keeps it read-only.
-fn check_may_leave(backup: &Backup, force: bool) -> Result<(), AdminError> {
+fn check_may_leave(backup: &Backup, status: &BackupStatus, force: bool) -> Result<(), AdminError> {
     if backup.refilling && !force {
         return fail(
             Code::Conflict,
@@ -160,6 +163,13 @@ fn check_may_leave(backup: &Backup, force: bool) -> Result<(), AdminError> {
             Code::Conflict,
             "another site has taken the backup over, and this would make this site writable again: the two sites would \
              diverge. Stop the other site first, then pass --force",
+        );
+    }
+    if status.hand_over.is_some() && !force {
+        return fail(
+            Code::Conflict,
+            "this site hands over, and this would make it writable again: run \"holdfast backup hand-over --cancel\" first. If \
+             the target is gone, make sure that no other site has taken over, and pass --force",
         );
     }
     Ok(())
@@ -301,7 +311,7 @@ impl Admin {
                 vec![BackupChange::SetLimits(limits)]
             }
             false => {
-                current.map_or(Ok(()), |current| check_may_leave(current, new.force))?;
+                current.map_or(Ok(()), |current| check_may_leave(current, &before, new.force))?;
                 let (name, meaning) = explain(
                     self.test_backup_target(&target, &location, known.as_ref(), is_key_retired).await?,
                     &location,
@@ -374,7 +384,7 @@ impl Admin {
     pub async fn disable_backup(&self, force: bool) -> Result<BackupStatus, AdminError> {
         let backup = self.backup_settings().await?.filter(|backup| backup.phase != BackupPhase::Off);
         let Some(backup) = backup else { return self.backup_status().await };
-        check_may_leave(&backup, force)?;
+        check_may_leave(&backup, &self.backup_status().await?, force)?;
         self.change_backup(BackupChange::Disable).await
     }
 

@@ -1,6 +1,7 @@
 //! `holdfast backup`: results go to standard output, progress to standard error.
 
 mod args;
+mod hand_over;
 mod restore;
 mod show;
 
@@ -43,7 +44,23 @@ pub async fn run(server: TargetOptions, json: bool, command: BackupCommand) -> R
     let (status, message): (BackupStatus, Option<&str>) = match command {
         BackupCommand::Enable(args) => return enable(server, json, args).await,
         BackupCommand::Rollback(args) => return roll_back(json, args).await,
-        BackupCommand::Wait { timeout } => return wait(&connect(server)?, json, timeout).await,
+        BackupCommand::Wait { timeout } => {
+            let status = catch_up(&connect(server)?, timeout).await?;
+            let text =
+                format!("the backup has caught up: its recovery point is {}", show::recovery_point(&status));
+            print(json, &json!(status), &text);
+            return Ok(());
+        }
+        BackupCommand::HandOver { cancel: false, timeout } => (
+            hand_over::begin(&connect(server)?, timeout).await?,
+            Some(
+                "this site refuses all changes, and the backup has every earlier one. Now run \"holdfast recover --from-backup\" \
+                 at the other site, or \"holdfast backup hand-over --cancel\" here",
+            ),
+        ),
+        BackupCommand::HandOver { cancel: true, timeout } => {
+            (hand_over::cancel(&connect(server)?, timeout).await?, Some("this site accepts changes"))
+        }
         BackupCommand::Status => (connect(server)?.get(STATUS).await?, None),
         BackupCommand::Ls { path, time } => {
             return restore::list(&connect_to_member(server)?, json, path, time).await;
@@ -171,7 +188,8 @@ impl Goal {
     }
 }
 
-async fn wait(client: &AdminClient, json: bool, timeout: Duration) -> Result<(), SystemError> {
+/// Waits until the backup has all changes so far.
+async fn catch_up(client: &AdminClient, timeout: Duration) -> Result<BackupStatus, SystemError> {
     let began = Instant::now();
     let mut status: BackupStatus = client.get(STATUS).await?;
     let mut goal = Goal { called_ms: status.now_ms, indexes: BTreeMap::from([(0, status.log_index)]) };
@@ -193,9 +211,7 @@ async fn wait(client: &AdminClient, json: bool, timeout: Duration) -> Result<(),
         };
         status = next?;
     }
-    let text = format!("the backup has caught up: its recovery point is {}", show::recovery_point(&status));
-    print(json, &json!(status), &text);
-    Ok(())
+    Ok(status)
 }
 
 async fn await_verification(

@@ -108,6 +108,9 @@ pub struct DevArgs {
 /// The recoveries that do not read the backup at a second site.
 const LOCAL_SOURCES: [&str; 3] = ["from_devices", "force_survivor", "accept_older"];
 
+/// The options of a restore that is not a move between sites.
+const ONE_RESTORE: [&str; 5] = ["at", "point", "drill", "copy", "rotate_keys"];
+
 /// Arguments of `holdfast recover`.
 #[derive(Debug, ClapArgs)]
 #[command(group = clap::ArgGroup::new("from").required(true).args(["from_devices", "force_survivor", "accept_older", "from_backup"]))]
@@ -145,6 +148,21 @@ pub struct RecoverArgs {
     /// Restore a copy that only reads the backup; the old site keeps running
     #[arg(long, conflicts_with_all = LOCAL_SOURCES)]
     pub copy: bool,
+    /// Run as a standby: keep the metadata current in DATA/standby, so that a later restore here takes seconds
+    #[arg(long, conflicts_with_all = LOCAL_SOURCES, conflicts_with_all = ONE_RESTORE, conflicts_with_all = ["keep_disks", "domain", "force", "accept_missing", "skip_revocations"])]
+    pub follow: bool,
+    /// With --follow: address for /metrics and /health/ready [default: `metrics` of the configuration, or 127.0.0.1:9001]
+    #[arg(long, value_name = "ADDR:PORT", requires = "follow")]
+    pub metrics: Option<SocketAddr>,
+    /// With --follow: show the lag in the main site's status under this name; needs the right to write below standbys/
+    #[arg(long, value_name = "NAME", requires = "follow")]
+    pub report: Option<String>,
+    /// Bring the former site back with the data on its disks, and download only what changed
+    #[arg(long, conflicts_with_all = LOCAL_SOURCES, conflicts_with_all = ONE_RESTORE)]
+    pub keep_disks: bool,
+    /// With --keep-disks: delete what this site wrote after its last checkpoint
+    #[arg(long, requires = "keep_disks")]
+    pub discard_unsaved: bool,
     /// Restore what is left of a damaged backup, and list what is lost; in other recoveries, continue without the changes that an unreadable archive or another member has
     #[arg(long)]
     pub accept_missing: bool,

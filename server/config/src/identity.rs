@@ -20,6 +20,9 @@ pub const OPERATOR_DIR: &str = "operator";
 /// Exists in the data directory from the start of a restore from a backup until it has finished.
 pub const RESTORING: &str = "restore-unfinished";
 
+/// The state of a standby, in the data directory of the host that it can become.
+pub const STANDBY_DIR: &str = "standby";
+
 /// Exists in the data directory while `recover --force-survivor` changes the metadata. It is removed with the metadata.
 pub const SURVIVING: &str = "meta/recovery-unfinished";
 
@@ -70,6 +73,11 @@ pub enum IdentityError {
     Restoring(String),
     #[error("a recovery in {0} has not finished: run \"holdfast recover --force-survivor\" again")]
     Surviving(String),
+    #[error(
+        "{0} belongs to a standby, and a start would create an empty system. Promote it with \"holdfast recover --from-backup\", \
+         or delete {0}/standby"
+    )]
+    Standby(String),
 }
 
 impl Identity {
@@ -164,12 +172,14 @@ pub fn has_metadata(data: &std::path::Path) -> bool {
 /// Keeps a host from starting empty, or half restored, where the operator expects the restored data.
 ///
 /// # Errors
-/// If a restore or a recovery in `data` has begun and not finished.
+/// If a restore or a recovery in `data` has begun and not finished, or `data` has only a standby.
 pub fn check_not_restoring(data: &Path) -> Result<(), IdentityError> {
     if data.join(RESTORING).exists() {
         Err(IdentityError::Restoring(data.display().to_string()))
     } else if data.join(SURVIVING).exists() {
         Err(IdentityError::Surviving(data.display().to_string()))
+    } else if data.join(STANDBY_DIR).exists() && !Identity::exists(data) && !HostIdentity::exists(data) {
+        Err(IdentityError::Standby(data.display().to_string()))
     } else {
         Ok(())
     }

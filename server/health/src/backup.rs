@@ -1,11 +1,13 @@
 //! The health of the backup to a second site. Having no backup is no warning.
 
 mod history;
+mod sites;
 mod status;
 #[cfg(test)]
 mod tests;
 
 pub use history::{BackupDrill, BackupHold, BackupPosition};
+pub use sites::{HandOverStage, HandOverStatus, StandbyStatus};
 pub use status::{BackupFailure, BackupState, BackupStatus, BackupVerification, RefillProgress};
 
 use super::{Code, Facts, Liveness, Reason, checks::date};
@@ -44,6 +46,7 @@ pub async fn read(meta: &Meta) -> Result<Option<BackupReport>, MetaError> {
             report.partitions.extend(other.map(|other| history::partition(id, &other)));
         }
         history::read(meta, &mut report.partitions).await?;
+        sites::read(meta, &mut report).await?;
     }
     Ok(Some(report))
 }
@@ -104,6 +107,7 @@ pub(super) fn check(facts: &Facts, live: &Liveness<'_>) -> Vec<Reason> {
         reasons.extend(lag(report, facts.now_ms));
         reasons.extend(verification(report, facts.now_ms));
         reasons.extend(upkeep(report));
+        reasons.extend(sites::check(report, facts.now_ms));
         reasons.extend(history::check(&report.partitions));
     }
     let is_stopped = history::is_stopped(&report.partitions);

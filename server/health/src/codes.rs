@@ -108,6 +108,8 @@ codes! {
     BackupDrillOverdue "backup_drill_overdue" Warning true "The drill is more than a day overdue.",
     BackupPacksLost "backup_packs_lost" Warning true "Packs have no good copy on the disks or in the backup.",
     BackupNotPruned "backup_not_pruned" Warning true "Expired objects cannot be deleted from the target.",
+    BackupHandOver "backup_hand_over" Warning true "The site refuses all changes, because it [hands over](../operations/sites.md#move-to-the-other-site) to another.",
+    StandbyBehind "standby_behind" Warning true "A [standby](../operations/sites.md#watch-the-standby) is more than 5 minutes behind the backup, or has stopped reporting.",
     BackupJobsPaused "backup_jobs_paused" Warning true "Lifecycle rules, events, replication and mail are paused after a restore. A copy and a superseded site do not report it.",
     BackupRefilling "backup_refilling" Warning true "The disks are being refilled after a restore, and reads use the backup.",
     JobPaused "job_paused" Warning true "Rebuild, rebalance, scrub or compaction is paused.",

@@ -5,7 +5,7 @@ pub mod formation;
 pub mod found;
 pub mod history;
 mod opener;
-mod ports;
+pub(crate) mod ports;
 mod renewal;
 mod roles;
 mod storage;

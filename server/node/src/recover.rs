@@ -145,16 +145,22 @@ struct Recovering {
 
 impl Recovering {
     fn begin(data: &Path) -> Result<Self, SystemError> {
-        let (target, dir) = (data.join("meta"), data.join("meta.recovering"));
+        let target = data.join("meta");
         if target.join("db").exists() || target.join("partitions").exists() {
             return refuse(format!(
                 "{} already holds metadata. To replace it, move that directory away first",
                 target.display()
             ));
         }
+        Self::beside(data)
+    }
+
+    /// The caller moves the present metadata away before the end.
+    fn beside(data: &Path) -> Result<Self, SystemError> {
+        let dir = data.join("meta.recovering");
         remove(&dir)?;
         let meta = MetaConfig::new(dir, MemberId(HostId::LOCAL.0), false, rand::random());
-        Ok(Self { target, meta })
+        Ok(Self { target: data.join("meta"), meta })
     }
 
     /// All is well: from now on it is the metadata.
@@ -343,6 +349,19 @@ fn devices_below(data: &Path) -> Result<Vec<PathBuf>, SystemError> {
 
 /// Makes a host the only member. `recoveries` counts this one, and the earlier ones that the state has missed.
 async fn take_over(node: &MetaNode, id: HostId, host: Host, recoveries: u64) -> Result<(), SystemError> {
+    take_over_without_loss(node, id, host, recoveries).await?;
+    // Devices that have seen more than there is now do not take what is missing for deleted.
+    let renewed = sync::renew_epoch(&Meta::Local(node.handle())).await;
+    renewed.map_err(|error| SystemError::Cluster(error.to_string()))
+}
+
+/// The same for a state that has every acknowledged change. Synced folders and mounts continue as after a restart.
+async fn take_over_without_loss(
+    node: &MetaNode,
+    id: HostId,
+    host: Host,
+    recoveries: u64,
+) -> Result<(), SystemError> {
     // The lost members may not have agreed on the version that knows the commands.
     let raise = Command::RaiseClusterVersion { version: CLUSTER_VERSION };
     settle::submit(&node.handle(), vec![Request::idempotent(raise)]).await?;
@@ -353,9 +372,7 @@ async fn take_over(node: &MetaNode, id: HostId, host: Host, recoveries: u64) -> 
     if let Err(error) = request_rebuild(&Meta::Local(node.handle())).await {
         tracing::warn!(%error, "cannot reset the search index: run \"holdfast search rebuild\" after the start");
     }
-    // Devices that have seen more than there is now do not take what is missing for deleted.
-    let renewed = sync::renew_epoch(&Meta::Local(node.handle())).await;
-    renewed.map_err(|error| SystemError::Cluster(error.to_string()))
+    Ok(())
 }
 
 fn start(config: &MetaConfig) -> Result<MetaNode, SystemError> {

@@ -36,6 +36,7 @@ mod released_data;
 mod restore_files;
 mod root_key;
 mod sick_disks;
+mod sites;
 mod startup;
 mod storage;
 mod upgrade;

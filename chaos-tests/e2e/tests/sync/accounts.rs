@@ -62,6 +62,14 @@ fn two_servers_sync_side_by_side_and_never_share_a_folder() {
     laptop.run(&["sync", "resume", &laptop.path("work")]);
     laptop.wait();
 
+    // The second daemon is stopped although the first, which started it, has died.
+    let lock = laptop.home.join("daemon.lock").display().to_string();
+    laptop.shell(&format!(
+        "kill -KILL $(lslocks -no PID,PATH -u | awk '$2 == \"{lock}\" {{print $1}}'); flock '{lock}' true"
+    ));
+    laptop.run(&["daemon", "stop"]);
+    laptop.shell(&format!("flock -n '{}/accounts/2/daemon.lock' true", laptop.home.display()));
+
     laptop.run(&["logout"]);
     laptop.run(&["daemon", "stop"]);
     laptop.write("private/last", "text");

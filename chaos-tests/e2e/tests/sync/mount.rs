@@ -12,5 +12,6 @@ mod proxy;
 mod reading;
 mod restore;
 mod saves;
+mod sites;
 mod transfers;
 mod writing;

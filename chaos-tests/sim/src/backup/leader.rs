@@ -8,7 +8,7 @@ use holdfast_meta_raft_archive::{
 use holdfast_meta_raft_machine::{
     backup::BackupState,
     command::{BackupChange, BackupStep, Outcome},
-    records::{BackupPhase, BackupSnapshot, BackupStream, Checkpoint, Generation},
+    records::{BackupPhase, BackupSnapshot, BackupStream, Checkpoint, Generation, HandOver},
 };
 
 /// Small, so that a log and a snapshot have several pieces.
@@ -70,6 +70,9 @@ enum Stage {
     Observe,
     PutMarker(Generation),
     Claim(Generation),
+    /// The withdrawal of this hand-over is on the target.
+    Withdrawn(HandOver),
+    EndHandOver(u64),
     /// Ships the log up to this entry. The name is that of the recovery point.
     ShipLog(u64, Option<CheckpointName>),
     /// The checkpoints, and how many of them are on the target.
@@ -177,6 +180,22 @@ impl Leader {
             Stage::Claim(generation) => {
                 session?.submit(BackupStep::Claimed(generation.number), site, env).map(|()| Stage::Observe)
             }
+            Stage::Withdrawn(cancelled) => {
+                let (session, generations) = (session?, env.reach()?.generations());
+                let is_taken = generations
+                    .into_iter()
+                    .any(|marker| cancelled.is_taken_by(marker, &[session.generation.site]));
+                if is_taken && env.planted != Planted::UncheckedCancellation {
+                    return session.submit(BackupStep::Superseded, site, env).and(Err(Failed));
+                }
+                Ok(Stage::EndHandOver(cancelled.id))
+            }
+            Stage::EndHandOver(id) => {
+                session?.check_term(site)?;
+                site.command(env.now_ms, BackupChange::EndHandOver { id }.into());
+                env.count("hand-over cancelled");
+                Ok(Stage::Observe)
+            }
             Stage::ShipLog(index, previous) => self.ship_log(session?, index, previous, site, env),
             Stage::PutCheckpoints(checkpoints, done) => {
                 if let Some(checkpoint) = checkpoints.get(done) {
@@ -213,6 +232,12 @@ impl Leader {
             return Ok(Stage::PutMarker(Generation { number, ..session.generation }));
         }
         env.histories.entry(session.generation).or_insert_with(|| site.log.clone());
+        if let Some(cancelled) = site.hand_over().filter(|own| own.is_cancelled) {
+            // The coordinator checks its generation first. That can be any time ago, so the decision must not need it.
+            let name = Name::Withdrawal(cancelled.id);
+            let sealed = seal(&KEY, name, env.rng.bytes(), &[]);
+            return env.put(name, sealed).map(|()| Stage::Withdrawn(cancelled));
+        }
         if env.rng.chance(5) {
             session.check_generation(site, env)?;
         }

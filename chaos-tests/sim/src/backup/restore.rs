@@ -56,7 +56,7 @@ impl Env {
             })
     }
 
-    fn catalog(&self) -> Vec<Chain> {
+    pub(super) fn catalog(&self) -> Vec<Chain> {
         let names = self.target.checkpoint_names();
         let last = names.chunk_by(CheckpointName::shares_snapshot).filter_map(<[CheckpointName]>::last);
         let retained =
@@ -132,8 +132,8 @@ impl Env {
     }
 
     /// The state after the entry `last`.
-    fn replay(&self, checkpoint: &Checkpoint, last: u64) -> Result<MemStore, String> {
-        let Checkpoint { generation, snapshot, mark, .. } = *checkpoint;
+    pub(super) fn replay(&self, checkpoint: &Checkpoint, last: u64) -> Result<MemStore, String> {
+        let Checkpoint { generation, snapshot, .. } = *checkpoint;
         let mut records = Vec::new();
         for number in 0..snapshot.pieces {
             let Piece::State(page) = self.piece(Name::Piece(generation, snapshot.stream, number))? else {
@@ -141,7 +141,18 @@ impl Env {
             };
             records.extend(page);
         }
-        let (state, mut index) = (load(records), snapshot.index);
+        self.apply_log(checkpoint, load(records), last)
+    }
+
+    /// Takes a state to the entry `last`.
+    pub(super) fn apply_log(
+        &self,
+        checkpoint: &Checkpoint,
+        state: MemStore,
+        last: u64,
+    ) -> Result<MemStore, String> {
+        let Checkpoint { generation, mark, .. } = *checkpoint;
+        let mut index = query::header(&state).expect("memory reads").unwrap_or_default().applied_index;
         for run in &checkpoint.logs {
             for number in run.first_piece..run.end_piece {
                 let Piece::Log(entries) = self.piece(Name::Piece(generation, run.stream, number))? else {

@@ -18,7 +18,7 @@ use holdfast_meta_raft_machine::{
         Request, Shipment,
     },
     query,
-    records::{Attributes, BackupPhase, ChunkRef, Etag, Host, Pack, PgSpec, PoolSpec, SegmentRef},
+    records::{Attributes, BackupPhase, ChunkRef, Etag, HandOver, Host, Pack, PgSpec, PoolSpec, SegmentRef},
 };
 use std::{
     cell::RefCell,
@@ -66,6 +66,8 @@ pub(super) struct Site {
     pub term: u64,
     /// Packs without their parity.
     pub disks: BTreeMap<PackId, Vec<u8>>,
+    /// Another site has taken its hand-over.
+    pub is_replaced: bool,
     last_ms: u64,
 }
 
@@ -110,7 +112,7 @@ impl Site {
         let applied = query::header(&state).expect("memory reads").map_or(0, |header| header.applied_index);
         let term = history.last().map_or(0, |last| last.term) + 1;
         let log = Rc::new(RefCell::new(history[..applied as usize].to_vec()));
-        Self { state, log, compacted: applied, term, disks, last_ms: now_ms }
+        Self { state, log, compacted: applied, term, disks, is_replaced: false, last_ms: now_ms }
     }
 
     /// Loses the log's tail, and continues from the local archive.
@@ -142,6 +144,15 @@ impl Site {
 
     pub fn backup(&self) -> Option<BackupState> {
         backup::state(&self.state, 0).expect("memory reads")
+    }
+
+    pub fn hand_over(&self) -> Option<HandOver> {
+        backup::hand_over(&self.state).expect("memory reads")
+    }
+
+    /// The objects as they were last acknowledged.
+    pub fn objects(&self) -> Rc<Objects> {
+        self.log.borrow().last().map(|last| last.objects.clone()).unwrap_or_default()
     }
 
     pub fn phase(&self) -> BackupPhase {
@@ -256,8 +267,12 @@ impl Site {
             self.acknowledge(key, Some(content));
             env.count("object written");
         }
-        if is_committed == (self.phase() == BackupPhase::Superseded) {
-            env.violate("a site must refuse a write if it is superseded, and only then".to_owned());
+        if is_committed && self.is_replaced {
+            env.violate("both sites accept writes after a hand-over".to_owned());
+        } else if is_committed == (self.phase() == BackupPhase::Superseded || self.hand_over().is_some()) {
+            env.violate(
+                "a site must refuse a write if it is superseded or hands over, and only then".to_owned(),
+            );
         }
     }
 

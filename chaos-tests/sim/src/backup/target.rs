@@ -50,6 +50,10 @@ impl Target {
         let name = Name::Generation(generation);
         self.objects.insert(name.to_string(), seal(&KEY, name, [0; 12], &[]));
     }
+
+    pub fn remove_marker(&mut self, generation: Generation) {
+        self.objects.remove(&Name::Generation(generation).to_string());
+    }
 }
 
 impl Env {

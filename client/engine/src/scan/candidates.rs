@@ -59,7 +59,8 @@ impl Scan<'_> {
         Ok(match self.disk.stat(before) {
             Ok(None) => true,
             Ok(Some(there)) => {
-                !local.info.looks_like(&there) && !self.store.by_size_and_time(there.size, there.mtime_ns)?.is_empty()
+                !local.info.looks_like(&there)
+                    && !self.store.by_size_and_time(there.size, there.mtime_ns)?.is_empty()
             }
             Err(_) => false,
         })

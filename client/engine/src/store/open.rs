@@ -1,6 +1,6 @@
 //! What not all trees agree about yet, and what is not synced at all, and why.
 
-use super::{LISTED_MAX, Store, id_of, number};
+use super::{LISTED_MAX, PAGE, Store, id_of, number};
 use crate::{
     error::Result,
     params,

@@ -152,6 +152,16 @@ groups:
           summary: Another site has taken over the backup, and this site is read-only.
           runbook_url: docs/operations/runbook.md#holdfastbackupsuperseded
 
+      - alert: HoldfastStandbyBehind
+        expr: >-
+          max by (job) (1 - holdfast_standby_ready{job=~"holdfast.*"}) > 0
+          or max by (job) (holdfast_health_reasons{job=~"holdfast.*", code="standby_behind"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A standby is behind or failing.
+          runbook_url: docs/operations/runbook.md#holdfaststandbybehind
+
       - alert: HoldfastBackupFailing
         expr: max by (job) (holdfast_health_reasons{job=~"holdfast.*", code=~"backup_failing|backup_stopped|backup_diverged"}) > 0
         for: 5m

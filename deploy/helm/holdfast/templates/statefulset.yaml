@@ -1,6 +1,7 @@
 {{- $layout := include "holdfast.layout" . | fromJson }}
 {{- $fullname := include "holdfast.fullname" . }}
-{{- range $set := $layout.sets }}
+{{- $standby := .Values.standby | default dict }}
+{{- range $number, $set := $layout.sets }}
 {{- with $ }}
 ---
 apiVersion: apps/v1
@@ -12,7 +13,7 @@ metadata:
     {{- include "holdfast.labels" . | nindent 4 }}
 spec:
   serviceName: {{ $fullname }}-headless
-  replicas: {{ $layout.replicas }}
+  replicas: {{ if $standby.url }}{{ eq $number 0 | ternary 1 0 }}{{ else }}{{ $layout.replicas }}{{ end }}
   # No pod is ready before a quorum is up.
   podManagementPolicy: Parallel
   minReadySeconds: {{ .Values.minReadySeconds }}
@@ -63,7 +64,15 @@ spec:
         - name: holdfast
           image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
           imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- if $standby.url }}
+          args: [recover, --follow, --env, --key, /restore/recovery.key, --from-backup, {{ quote $standby.url }}
+            {{- with $standby.report }}, --report, {{ quote . }}{{ end }}]
+          envFrom:
+            - secretRef:
+                name: {{ quote $standby.secret }}
+          {{- else }}
           args: [server, --env]
+          {{- end }}
           env:
             - name: POD_NAME
               valueFrom:
@@ -130,6 +139,9 @@ spec:
             - {name: secrets, mountPath: /etc/holdfast/secrets, readOnly: true}
             - {name: state, mountPath: /etc/holdfast/state, readOnly: true}
             - {name: tmp, mountPath: /tmp}
+            {{- if $standby.url }}
+            - {name: standby, mountPath: /restore, readOnly: true}
+            {{- end }}
             {{- with .Values.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -171,6 +183,12 @@ spec:
         - name: state
           configMap:
             name: {{ $fullname }}-state
+        {{- if $standby.url }}
+        - name: standby
+          secret:
+            secretName: {{ quote $standby.secret }}
+            defaultMode: 288 # 0440
+        {{- end }}
         - name: tmp
           emptyDir: {}
         {{- with .Values.extraVolumes }}

@@ -4,7 +4,8 @@ use crate::{Answer, Session, say, say_done};
 use holdfast_client_link::Stream;
 use holdfast_gateway_files::{NewSpace, SpaceInfo, SpaceLabel, SpaceList};
 use holdfast_proto::sync::{
-    FindRestricted, Had, ListSpaces, MakeSpace, RemoveSpace, RenameSpace, ResolvePath, ResolvedPath, Space, Spaces, reply::Reply,
+    FindRestricted, Had, ListSpaces, MakeSpace, RemoveSpace, RenameSpace, ResolvePath, ResolvedPath, Space,
+    Spaces, reply::Reply,
 };
 
 impl Session {

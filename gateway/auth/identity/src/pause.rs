@@ -1,7 +1,11 @@
 //! After a restore from a backup, lifecycle rules, events, replication and mail wait until the operator resumes them.
-//! They also stop at a superseded site, whose backlog would undo the new site's changes.
+//! They also stop during a hand-over and at a superseded site, whose backlog would undo the new site's changes.
 
-use holdfast_meta_raft_machine::{ask::BackupReportNow, records::BackupPhase};
+use holdfast_meta_raft_machine::{
+    ask::{BackupReportNow, HandOverNow},
+    cluster_version::HAND_OVER,
+    records::BackupPhase,
+};
 use holdfast_meta_raft_server::{Meta, MetaError};
 
 /// The rule, for the fields of the backup's settings.
@@ -15,7 +19,9 @@ pub fn pauses_jobs(phase: &BackupPhase, jobs_paused: bool) -> bool {
 /// If the metadata service does not answer.
 pub async fn are_jobs_paused(meta: &Meta) -> Result<bool, MetaError> {
     let report = meta.ask(BackupReportNow {}).await?;
-    Ok(report.is_some_and(|report| pauses_jobs(&report.phase, report.jobs_paused)))
+    let Some(report) = report else { return Ok(false) };
+    Ok(pauses_jobs(&report.phase, report.jobs_paused)
+        || meta.has_version(HAND_OVER).await? && meta.ask(HandOverNow {}).await?.is_some())
 }
 
 #[cfg(test)]

@@ -84,7 +84,8 @@ impl Space {
     pub fn is_writable_restricted_folder(&self, path: &[u8]) -> bool {
         let key = self.to_key(path);
         let below = self.bucket.restricted.iter().flat_map(|folders| folders.below(&key));
-        below.take_while(|(path, _)| *path == key).any(|(_, record)| !record.is_deleted) && self.may_write_key(&key)
+        below.take_while(|(path, _)| *path == key).any(|(_, record)| !record.is_deleted)
+            && self.may_write_key(&key)
     }
 
     /// The restricted folders at and below the key of a folder that are not in the trash.

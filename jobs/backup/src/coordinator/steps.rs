@@ -99,7 +99,7 @@ impl Steps {
     }
 
     /// Submits a step after which the current work must not go on.
-    async fn stop_with<T>(&self, step: BackupStep) -> Result<T, BackupError> {
+    pub async fn stop_with<T>(&self, step: BackupStep) -> Result<T, BackupError> {
         self.submit(step).await?;
         Err(Rejection::PreconditionFailed.into())
     }

@@ -11,8 +11,10 @@ pub const METADATA: &str = "metadata/";
 pub const PACKS: &str = "packs/";
 pub const FLOORS: &str = "floors/";
 pub const HISTORY: &str = "history/";
+const WITHDRAWALS: &str = "withdrawals/";
+pub const STANDBYS: &str = "standbys/";
 
-/// Every object except packs and marks has a second copy, with this before its name.
+/// Every object except packs, marks and standbys' reports has a second copy, with this before its name.
 pub const COPIES: &str = "copies/";
 
 /// A checkpoint's name has all that retention needs.
@@ -54,6 +56,10 @@ pub enum Name {
     Floor(Generation),
     /// The newest change that a generation has backed up, with its [branch](holdfast_core::history::Mark).
     Mark(Generation, LogPosition, u64),
+    /// The hand-over with this id was cancelled.
+    Withdrawal(u64),
+    /// A standby's report.
+    Standby(u64),
 }
 
 struct Directory(Generation);
@@ -68,6 +74,8 @@ impl fmt::Display for Name {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match *self {
             Self::Keys(id) => write!(f, "{KEYS}{id:016x}"),
+            Self::Withdrawal(id) => write!(f, "{WITHDRAWALS}{id:016x}"),
+            Self::Standby(id) => write!(f, "{STANDBYS}{id:016x}"),
             Self::Generation(generation) => write!(f, "{GENERATIONS}{}", Directory(generation)),
             Self::Floor(generation) => write!(f, "{FLOORS}{}", Directory(generation)),
             Self::Mark(generation, LogPosition { term, index }, branch) => {
@@ -99,6 +107,8 @@ impl Name {
             let generation = |number: u64, site| Some(Generation { number: number.try_into().ok()?, site });
             match (kind, &numbers[..]) {
                 (KEYS, &[id]) => Self::Keys(id),
+                (WITHDRAWALS, &[id]) => Self::Withdrawal(id),
+                (STANDBYS, &[id]) => Self::Standby(id),
                 (GENERATIONS, &[number, site]) => Self::Generation(generation(number, site)?),
                 (FLOORS, &[number, site]) => Self::Floor(generation(number, site)?),
                 (HISTORY, &[number, site, term, index, branch]) => {

@@ -67,6 +67,18 @@ pub fn chains(checkpoints: Vec<Checkpoint>, floors: &BTreeMap<Generation, LogMar
     chains
 }
 
+/// The chain whose log takes a state furthest towards the recovery point, from the entry `index` of `generation`. Log indexes
+/// mean nothing in another generation.
+pub fn next_chain(chains: &[Chain], generation: Generation, index: u64) -> Option<&Chain> {
+    let continues = |Chain { checkpoint, .. }: &&Chain| {
+        checkpoint.generation == generation
+            && (checkpoint.snapshot.index..=checkpoint.mark.index).contains(&index)
+    };
+    let newest = chains.last()?;
+    let found = chains.iter().rfind(continues).filter(|_| newest.checkpoint.generation == generation)?;
+    (found == newest || found.checkpoint.mark.index > index).then_some(found)
+}
+
 impl Chain {
     pub fn position(&self, index: u64) -> Position {
         Position { generation: self.checkpoint.generation.number, index }

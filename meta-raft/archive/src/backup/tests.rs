@@ -11,7 +11,7 @@ use proptest::prelude::*;
 use std::collections::BTreeMap;
 
 fn any_name() -> impl Strategy<Value = Name> {
-    (0..7, any::<u32>(), any::<[u64; 4]>(), any::<[u8; 16]>()).prop_map(
+    (0..9, any::<u32>(), any::<[u64; 4]>(), any::<[u8; 16]>()).prop_map(
         |(kind, number, [site, a, b, c], id)| {
             let generation = Generation { number, site };
             match kind {
@@ -23,6 +23,8 @@ fn any_name() -> impl Strategy<Value = Name> {
                 3 => Name::Piece(generation, BackupStream { began: a, random: b }, c),
                 4 => Name::Floor(generation),
                 5 => Name::Mark(generation, holdfast_core::history::LogPosition { term: a, index: b }, c),
+                6 => Name::Withdrawal(a),
+                7 => Name::Standby(a),
                 _ => Name::Pack(PackId(id)),
             }
         },

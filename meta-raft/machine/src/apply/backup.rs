@@ -10,7 +10,7 @@ use crate::{
     keys, query,
     records::{
         ARCHIVE_BUCKET, ARCHIVE_DOMAIN, Backup, BackupLimits, BackupPhase, BackupProblem, BackupProgress,
-        BackupTotals, Checkpoint, Generation, Pack, QueuedPack, Verification, VerifyRequest,
+        BackupTotals, Checkpoint, Generation, HandOver, Pack, QueuedPack, Verification, VerifyRequest,
     },
 };
 use holdfast_core::{ids::PackId, kv::View};
@@ -35,20 +35,26 @@ impl<V: View + ?Sized> Tx<'_, V> {
         Ok(backup::settings(&self.kv)?)
     }
 
-    /// Refuses changes of objects after another site has taken over: they would be in no backup, and nobody would see them.
+    /// Refuses changes during a hand-over, and changes of objects after another site has taken over. They would be in no
+    /// backup, and nobody would see them.
     pub(super) fn check_not_superseded(&self, command: &Command) -> Step<()> {
         let changes_comments = matches!(command, Command::Attached(change) if change.concerns_file());
-        if !(command.changes_objects() || changes_comments)
-            || self.backup()?.is_none_or(|backup| backup.phase != BackupPhase::Superseded)
+        let is_stopped = self.hand_over()?.is_some()
+            || (command.changes_objects() || changes_comments)
+                && self.backup()?.is_some_and(|backup| backup.phase == BackupPhase::Superseded);
+        if is_stopped
+            && !command.is_local_to_site(query::bucket(&self.kv, ARCHIVE_BUCKET)?.map(|bucket| bucket.id))
         {
-            return Ok(());
+            return Err(Rejection::Superseded.into());
         }
-        if let Command::PutObject { bucket, .. } | Command::DeleteObject { bucket, .. } = command
-            && query::bucket(&self.kv, ARCHIVE_BUCKET)?.is_some_and(|archive| archive.id == *bucket)
-        {
-            return Ok(());
+        Ok(())
+    }
+
+    fn hand_over(&self) -> Step<Option<HandOver>> {
+        if self.header.cluster_version < cluster_version::HAND_OVER {
+            return Ok(None);
         }
-        Err(Rejection::Superseded.into())
+        Ok(backup::hand_over(&self.kv)?)
     }
 
     /// Queues a new pack.
@@ -158,6 +164,10 @@ impl<V: View + ?Sized> Tx<'_, V> {
             BackupChange::Disable => {
                 let mut backup = Backup { access: None, refilling: false, ..existing()? };
                 self.begin_run(&mut backup, BackupPhase::Off)?;
+                // Without a target, it could never be cancelled. The other partitions follow the root.
+                if self.header.partition().is_root() {
+                    self.remove(backup::hand_over_key())?;
+                }
                 backup
             }
             BackupChange::RetireKey if known.is_none() => return Ok(Outcome::Done),
@@ -167,6 +177,31 @@ impl<V: View + ?Sized> Tx<'_, V> {
                 require(backup.phase.ships())?;
                 self.begin_run(&mut backup, BackupPhase::Diverged)?;
                 backup
+            }
+            BackupChange::HandOver { id } => {
+                let (index, since_ms, generation) = (self.index, self.wall_ms, existing()?.generation.number);
+                let hand_over = self.hand_over()?.unwrap_or(HandOver {
+                    id,
+                    index,
+                    since_ms,
+                    generation,
+                    is_cancelled: false,
+                });
+                require(existing()?.phase.ships() && hand_over.id == id && !hand_over.is_cancelled)?;
+                self.write(backup::hand_over_key(), &hand_over);
+                return self.change_backup(BackupChange::RequestCheckpoint);
+            }
+            BackupChange::CancelHandOver { id } => {
+                if let Some(hand_over) = self.hand_over()?.filter(|own| own.id == id) {
+                    self.write(backup::hand_over_key(), &HandOver { is_cancelled: true, ..hand_over });
+                }
+                return Ok(Outcome::Done);
+            }
+            BackupChange::EndHandOver { id } => {
+                if self.hand_over()?.is_some_and(|own| own.id == id) {
+                    self.kv.delete(backup::hand_over_key());
+                }
+                return Ok(Outcome::Done);
             }
             BackupChange::History(change) => self.order_history(existing()?, change)?,
             BackupChange::SetRestore { id, was, now } => {

@@ -59,12 +59,26 @@ pub enum BackupChange {
     RetireKey,
     /// See [`crate::records::BackupPhase::Diverged`].
     Diverged,
+    /// Begins a [hand-over](crate::records::HandOver), unless this one has begun. It also requests a checkpoint.
+    HandOver {
+        id: u64,
+    },
+    CancelHandOver {
+        id: u64,
+    },
+    /// Accepts changes again. The root's leader sends it only after it has made sure that no other site has taken over.
+    EndHandOver {
+        id: u64,
+    },
 }
 
 impl BackupChange {
     pub(super) fn since_version(&self) -> u32 {
         if *self == Self::Diverged {
             return cluster_version::HISTORY;
+        }
+        if matches!(self, Self::HandOver { .. } | Self::CancelHandOver { .. } | Self::EndHandOver { .. }) {
+            return cluster_version::HAND_OVER;
         }
         let is_new = matches!(
             self,

@@ -172,8 +172,8 @@ pub enum Rejection {
     #[error("{0}")]
     OverLimit(Limit),
     #[error(
-        "this cluster is read-only, because another site was restored from its backup and has replaced it: use \
-         that site"
+        "this cluster is read-only, because it is handing over to another site, or another site has replaced it: try \
+         again soon, or use that site"
     )]
     Superseded,
     #[error("the request reached a metadata partition that is not responsible for it: try again")]

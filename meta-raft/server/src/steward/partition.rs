@@ -5,11 +5,13 @@ use crate::{MemberId, MetaError, RemoteMeta};
 use holdfast_boxed::boxed;
 use holdfast_core::ids::HostId;
 use holdfast_meta_raft_machine::{
-    ask::{BackupHistoryNow, BackupNow, MirrorNow, PartitionsNow, Topology},
+    ask::{BackupHistoryNow, BackupNow, HandOverNow, MirrorNow, PartitionsNow, Topology},
     command::{Command, DirectoryChange, PartitionChange, Request},
     records::Partition,
 };
-use holdfast_meta_raft_planner::partitions::{follow_backup, follow_pools, preferred_leaders};
+use holdfast_meta_raft_planner::partitions::{
+    follow_backup, follow_hand_over, follow_pools, preferred_leaders,
+};
 use holdfast_net_timers::next_tick;
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 use tokio::time::{Instant, timeout};
@@ -99,6 +101,14 @@ impl PartitionSteward {
         }
         if meta.cluster_version() < root.cluster_version() {
             steward.command(Command::RaiseClusterVersion { version: root.cluster_version() }).await?;
+        }
+        let ships = meta.glance(&BackupNow {})?.is_some_and(|own| own.phase.ships());
+        let own = meta.glance(&HandOverNow {})?;
+        let wanted =
+            if own.is_some() { root.ask(HandOverNow {}).await? } else { root.glance(&HandOverNow {})? };
+        // A hand-over cannot begin without a backup, which the next step starts.
+        if let Some(change) = follow_hand_over(wanted, own).filter(|_| ships || own.is_some()) {
+            steward.command(change.into()).await?;
         }
         let (own, (history, _)) = (meta.glance(&BackupNow {})?, meta.glance(&BackupHistoryNow {})?);
         if let Some(change) = root

@@ -186,7 +186,7 @@ impl Admin {
             return fail(Code::InvalidRequest, format!("{location} does not answer: check the mount"));
         };
         let Err(cause) = probed? else { return Ok(false) };
-        check_may_leave(current, force)?;
+        check_may_leave(current, &self.backup_status().await?, force)?;
         if force {
             return Ok(true);
         }

@@ -22,6 +22,8 @@ pub fn routes() -> OpenApiRouter<Admin> {
         .routes(routes!(disable_backup))
         .routes(routes!(verify_backup))
         .routes(routes!(checkpoint_backup))
+        .routes(routes!(hand_over_site))
+        .routes(routes!(cancel_hand_over))
         .routes(routes!(resume_jobs_after_restore))
         .routes(routes!(acknowledge_lost_history))
         .routes(routes!(clear_backup_history))
@@ -80,6 +82,20 @@ async fn verify_backup(
     responses((status = 200, body = BackupStatus), (status = 409, body = Problem)))]
 async fn checkpoint_backup(State(admin): State<Admin>) -> Answer<BackupStatus> {
     admin.checkpoint_backup().await.map(Json)
+}
+
+/// Stops all changes, so that another site can take over. It loses nothing once the status has the stage `ready`.
+#[utoipa::path(post, path = "/v1/backup/hand-over",
+    responses((status = 200, body = BackupStatus), (status = 409, body = Problem)))]
+async fn hand_over_site(State(admin): State<Admin>) -> Answer<BackupStatus> {
+    admin.hand_over_site().await.map(Json)
+}
+
+/// Cancels the hand-over, unless another site takes it first. Changes resume when the status no longer has `hand_over`.
+#[utoipa::path(post, path = "/v1/backup/cancel-hand-over",
+    responses((status = 200, body = BackupStatus), (status = 409, body = Problem)))]
+async fn cancel_hand_over(State(admin): State<Admin>) -> Answer<BackupStatus> {
+    admin.cancel_hand_over().await.map(Json)
 }
 
 /// Resumes lifecycle rules, events, replication and mail after a restore.

@@ -72,7 +72,7 @@ pub enum BackupCommand {
     },
     /// Stop the backup; the target keeps its objects
     Disable {
-        /// Also during a refill, which loses access to data, or on a superseded site, which makes it writable again
+        /// Also during a refill, which loses access to data, or on a site that is superseded or hands over, which makes it writable again
         #[arg(long)]
         force: bool,
     },
@@ -89,6 +89,17 @@ pub enum BackupCommand {
     },
     /// Wait until all changes that were acknowledged so far are in the backup
     Wait {
+        /// Fail after this time
+        #[arg(long, value_name = "DURATION", default_value = "10m", value_parser = humantime::parse_duration)]
+        timeout: Duration,
+    },
+    /// Stop all changes for a planned move, and wait until the backup has the last ones
+    ///
+    /// Reads continue. "holdfast recover --from-backup" at the other site then loses nothing.
+    HandOver {
+        /// Accept changes again, unless another site has taken over
+        #[arg(long)]
+        cancel: bool,
         /// Fail after this time
         #[arg(long, value_name = "DURATION", default_value = "10m", value_parser = humantime::parse_duration)]
         timeout: Duration,

@@ -2,7 +2,9 @@
 
 use crate::units::{duration, rate, size, time};
 use holdfast_gateway_backup::show_time;
-use holdfast_server_admin::backup::{BackupEnabled, BackupState, BackupStatus, BackupVerification};
+use holdfast_server_admin::backup::{
+    BackupEnabled, BackupState, BackupStatus, BackupVerification, HandOverStage,
+};
 
 const NO_BACKUP: &str = "none: see \"holdfast backup enable --help\"";
 
@@ -36,6 +38,24 @@ pub(super) fn recovery_point(status: &BackupStatus) -> String {
     }
 }
 
+fn standbys(status: &BackupStatus) -> Option<String> {
+    let texts = Vec::from_iter(status.standbys.iter().map(|standby| {
+        let problem = standby.problem.as_ref().map(|problem| format!(" ({problem})")).unwrap_or_default();
+        format!("{} at most {} behind{problem}", standby.name, duration(standby.lag_s))
+    }));
+    (!texts.is_empty()).then(|| texts.join(", "))
+}
+
+fn hand_over(status: &BackupStatus) -> Option<String> {
+    let hand_over = status.hand_over?;
+    let stage = match hand_over.stage {
+        HandOverStage::Uploading => "the last ones are being uploaded",
+        HandOverStage::Ready => "another site can take over",
+        HandOverStage::Cancelling => "it is being cancelled",
+    };
+    Some(format!("changes are refused since {}, and {stage}", time(hand_over.since_ms)))
+}
+
 /// The backup's line in `holdfast status`.
 pub fn line(status: &BackupStatus) -> String {
     match status.state {
@@ -50,7 +70,11 @@ pub fn line(status: &BackupStatus) -> String {
                 None => "not verified yet".to_owned(),
             };
             let (point, waiting) = (recovery_point(status), size(status.queued_bytes));
-            format!("{}, recovery point {point}, {waiting} waiting, {verified}", state(status.state))
+            let standbys = standbys(status).map(|text| format!(", standby {text}")).unwrap_or_default();
+            format!(
+                "{}, recovery point {point}, {waiting} waiting, {verified}{standbys}",
+                state(status.state)
+            )
         }
     }
 }
@@ -127,6 +151,8 @@ pub(super) fn status(status: &BackupStatus) -> String {
         let verified = status.verification.as_ref().map_or_else(|| "not yet".to_owned(), verification);
         rows.extend([
             ("recovery point", Some(recovery_point(status))),
+            ("hand-over", hand_over(status)),
+            ("standby", standbys(status)),
             ("earliest time", status.earliest_ms.map(show_time)),
             ("retention", Some(duration(status.retention_s))),
             ("shortened", hold(status)),

@@ -47,6 +47,7 @@ pub(super) fn partition(id: PartitionId, report: &BackupReport) -> PartitionRepo
         restorable_index,
         history: BackupHistory::default(),
         clock_ms: 0,
+        hand_over: None,
     }
 }
 

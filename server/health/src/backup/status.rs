@@ -1,6 +1,6 @@
 //! The backup's status, as the admin API, the commands and the metrics show it.
 
-use super::{BackupDrill, BackupHold, BackupPosition, history};
+use super::{BackupDrill, BackupHold, BackupPosition, HandOverStatus, StandbyStatus, history, sites};
 use crate::Facts;
 use holdfast_core::text::in_one_line;
 use holdfast_meta_raft_machine::{
@@ -121,6 +121,11 @@ pub struct BackupStatus {
     /// 0 if drills are off.
     #[serde(default)]
     pub drill_every_s: u64,
+    /// Present while the site refuses changes so that another can take over.
+    pub hand_over: Option<HandOverStatus>,
+    /// The standbys that report to this site.
+    #[serde(default)]
+    pub standbys: Vec<StandbyStatus>,
 }
 
 /// The last comparison of the target with the cluster.
@@ -220,6 +225,8 @@ impl BackupStatus {
             retention_hold: history::hold(report),
             drill: history::drill(&report.partitions),
             drill_every_s: history::drill_interval_ms(&report.partitions) / 1000,
+            hand_over: sites::hand_over(report),
+            standbys: sites::standbys(report, now_ms),
             ..off
         }
     }

@@ -42,6 +42,7 @@ fn verified(age_s: u64, packs_missing: u64) -> Option<Verification> {
 fn facts_with(change: Change) -> Facts {
     let mut report = BackupReport {
         partitions: Vec::new(),
+        standbys: Vec::new(),
         phase: BackupPhase::Following { since: 1 },
         limits: BackupLimits::default(),
         changed_ms: ago(10 * DAY_S),

@@ -5,26 +5,29 @@
 mod access;
 mod destination;
 mod drill;
+mod former_site;
 mod old_site;
 mod parts;
+mod standby;
 mod summary;
 mod take_over;
 
-use super::{Recovering, SKIPPED_HOSTS, recovery_key, restore_root_key, start};
+use super::{Recovering, SKIPPED_HOSTS, recovery_key, remove, restore_root_key, start};
 use crate::system::{SystemError, refuse, told_to_stop};
 use access::Access;
 use destination::Destination;
+use former_site::Return;
 use holdfast_core::ids::{HostId, PartitionId};
 use holdfast_gateway_backup::{
-    Origin, PackCheck, Part, Recovery, Repository, SCRATCH_DIR, Wanted, show_time, store::Location,
+    Origin, PackCheck, Part, Recovery, Repository, SCRATCH_DIR, Wanted, Workspace, show_time, store::Location,
 };
 use holdfast_meta_raft_archive::{RecoveryKey, backup::OpenedKeys};
 use holdfast_meta_raft_machine::{
     backup, query,
     records::{Backup, Generation},
-    restore::{self, NewSite},
+    restore::NewSite,
 };
-use holdfast_meta_raft_server::{MemberId, Meta, MetaConfig, MetaError};
+use holdfast_meta_raft_server::{MemberId, Meta, MetaError};
 use holdfast_server_config::{credentials::RECOVERY_FILE, flags::RecoverArgs};
 use std::{fmt::Display, path::Path};
 use summary::Summary;
@@ -40,8 +43,11 @@ fn failed(error: impl Display) -> SystemError {
     SystemError::Cluster(error.to_string())
 }
 
-/// Restores from the backup at `url`, or runs a drill.
+/// Restores from the backup at `url`, or runs a drill or a standby.
 pub async fn run(url: &str, args: &RecoverArgs, operator: &Path) -> Result<(), SystemError> {
+    if args.follow {
+        return Box::pin(standby::run(url, args, &Destination::of(args, operator)?)).await;
+    }
     let work = async {
         if args.drill {
             return drill::run(&Source::open(url, args).await?, args).await;
@@ -80,10 +86,11 @@ impl Source {
         Ok(Self { location, repository, recovery, keys, wanted })
     }
 
-    /// Rebuilds the metadata in `config.dir`, and compares its packs with the backup's listing.
-    async fn replay(&self, config: &MetaConfig) -> Result<(Recovery, Summary), SystemError> {
-        println!("Replaying the metadata.");
-        let recovery = Recovery::run(&self.repository, &self.wanted, config).await.map_err(|error| match error.is_damage() {
+    /// Rebuilds the metadata, and compares its packs with the backup's listing.
+    async fn replay(&self, workspace: Workspace<'_>) -> Result<(Recovery, Summary), SystemError> {
+        let uses_standby = matches!(workspace, Workspace::Promoted(..)) && self.wanted == Wanted::Newest;
+        println!("Replaying the metadata{}.", if uses_standby { " that the standby lacks" } else { "" });
+        let recovery = Recovery::run(&self.repository, &self.wanted, &workspace).await.map_err(|error| match error.is_damage() {
             true => failed(format!(
                 "{error}. Nothing was restored, and no earlier time works. If the backup covers a later time, try that. \
                  Otherwise get the object back from the target's versions or snapshots"
@@ -174,12 +181,22 @@ fn new_host_id(last: HostId, later_generations: u32, is_copy: bool) -> HostId {
 }
 
 async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs) -> Result<(), SystemError> {
-    if !args.force && !args.copy {
-        old_site::check_stopped(&source.repository).await?;
+    let (data, must_be_stopped) = (destination.data(), !args.force && !args.copy);
+    let seems_running =
+        must_be_stopped && old_site::seems_running(&source.repository, &source.wanted).await?;
+    let standby = standby::hold(data)?;
+    let _lock = destination.prepare(&source.keys.cluster, args.copy, args.keep_disks)?;
+    let mut recovering = if args.keep_disks { Recovering::beside(data)? } else { Recovering::begin(data)? };
+    let workspace = standby
+        .as_ref()
+        .map_or(Workspace::Own(&recovering.meta), |(dir, _)| Workspace::Promoted(&recovering.meta, dir));
+    let (recovery, summary) = source.replay(workspace).await?;
+    let site_id = destination.site_id()?;
+    let hand_over = if args.copy { None } else { recovery.hand_over(site_id).await.map_err(failed)? };
+    if seems_running && hand_over.is_none() {
+        old_site::check_ended_at(&recovery).await?;
     }
-    let _lock = destination.prepare(&source.keys.cluster, args.copy)?;
-    let mut recovering = Recovering::begin(destination.data())?;
-    let (recovery, summary) = source.replay(&recovering.meta).await?;
+    let returning = args.keep_disks.then(|| Return::plan(&recovery, destination, args)).transpose()?;
     let losses = losses(&recovery, &summary);
     if !losses.is_empty() && !args.accept_missing {
         return refuse(format!(
@@ -196,15 +213,14 @@ async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs)
     let Some(authority) = query::authority(state.state()).map_err(MetaError::from)? else {
         return refuse("the restored metadata has no certificate authority: try another time with --at");
     };
-    if !args.force && !args.copy {
+    if must_be_stopped && hand_over.is_none() {
         old_site::check_silent(&authority, &hosts, &origin.catalog.chains).await?;
     }
     let site = NewSite {
         domain: destination.domain(args.domain, &hosts),
         has_device_classes: !destination.is_single(),
     };
-    let records = restore::records(state.state(), site).map_err(MetaError::from)?;
-    state.records(records)?;
+    parts::adapt(&mut state, site, hand_over.is_some())?;
     let pools = summary::pools(state.state()).map_err(MetaError::from)?;
 
     let recorded = backup::settings(state.state()).map_err(MetaError::from)?;
@@ -213,20 +229,41 @@ async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs)
     let id = new_host_id(last, newest - restored, args.copy);
     recovering.meta.member = MemberId(id.0);
     state.finish(recovering.meta.member)?;
-    let parts = parts::finish(others, site, recovering.meta.member)?;
+    let parts = parts::finish(others, site, hand_over.is_some(), recovering.meta.member)?;
     if !args.copy {
         println!("Taking over the backup. If the old site returns, it becomes read-only.");
     }
-    let generation = claim(&origin, rand::random(), newest, args.copy).await?;
+    let generation = claim(&origin, site_id, newest, args.copy).await?;
+    if let Some(taken) = hand_over
+        && !origin.confirm_hand_over(taken, generation).await.map_err(failed)?
+    {
+        return refuse(
+            "the hand-over was cancelled or taken by another site a moment ago. Nothing was restored",
+        );
+    }
+    if args.keep_disks {
+        destination.retire_host()?;
+    }
 
     println!("Setting up this host with the restored metadata.");
     let node = start(&recovering.meta)?;
     let (location, keys) = (&source.location, &source.keys);
-    let time_ms = summary.time_ms;
-    TakeOver { id, host: destination.record()?, location, keys, generation, time_ms, read_only: args.copy }
-        .run(&node)
-        .await?;
-    parts::take_over(parts, &lost, &node, &recovering.meta, &mut access).await?;
+    let (host, time_ms, read_only) = (destination.record()?, summary.time_ms, args.copy);
+    let (is_handed_over, returning) = (hand_over.is_some(), returning.unwrap_or_default());
+    TakeOver {
+        id,
+        host,
+        location,
+        keys,
+        generation,
+        time_ms,
+        read_only,
+        is_handed_over,
+        returning: &returning,
+    }
+    .run(&node)
+    .await?;
+    parts::take_over(parts, &lost, (&node, &recovering.meta), &mut access, &returning).await?;
     access.restrict(PartitionId::ROOT, &Meta::Local(node.handle())).await?;
     let (authority, key) =
         access.keys(&Meta::Local(node.handle()), (authority, source.recovery.clone())).await?;
@@ -235,11 +272,25 @@ async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs)
     }
     drop(node);
     destination.write_identities(id, &authority, &key, &pools)?;
+    destination.forget_site_id()?;
     recovering.finish()?;
+    // Both hold the secrets of an earlier state.
+    for dir in standby.iter().map(|(dir, _)| dir.clone()).chain([data.join(destination::FORMER_METADATA)]) {
+        if let Err(error) = remove(&dir) {
+            println!("Warning: delete the old metadata yourself: {error}.");
+        }
+    }
 
     losses.iter().for_each(|loss| println!("Lost: {loss}."));
+    if is_handed_over && losses.is_empty() {
+        println!("\nThe old site had handed over, so no change was lost.");
+    }
     println!("\nRestored to {}. Next steps:", show_time(summary.time_ms));
-    let mut steps = destination.first_steps(&pools, args.copy);
+    let mut steps = if args.keep_disks {
+        destination.steps_with_old_disks()
+    } else {
+        destination.first_steps(&pools, args.copy)
+    };
     steps.splice(0..0, secret_warning);
     if summary.needs_vault {
         let dev = if args.data.is_some() {
@@ -262,9 +313,11 @@ async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs)
     if args.copy {
         steps.push("This copy only reads the backup. Keep the users' DNS names away from it.".to_owned());
     } else {
+        let repeat =
+            "Repeat any revocation that the restore did not apply, such as one made after the backup ends.";
+        steps.extend((!is_handed_over).then(|| repeat.to_owned()));
         steps.extend(
             [
-                "Repeat any revocation that the restore did not apply, such as one made after the backup ends.",
                 "Point the old DNS names at this site. Paired devices then continue by themselves.",
                 "Resume lifecycle rules, events, replication and mail with \"holdfast backup resume-jobs\".",
             ]

@@ -324,7 +324,10 @@ fn a_device_asks_before_it_uploads_what_may_be_a_renamed_restricted_folder() {
     company.assert_closed();
     device.run(&["sync", "confirm", "--undo"]);
     device.wait();
-    assert_eq!(device.shell("cat office/HR/secret-pay .holdfast/unsent/*/office/people/secret-pay"), "secret!secret!");
+    assert_eq!(
+        device.shell("cat office/HR/secret-pay .holdfast/unsent/*/office/people/secret-pay"),
+        "secret!secret!"
+    );
     company.assert_closed();
 
     device.kill();
@@ -334,7 +337,9 @@ fn a_device_asks_before_it_uploads_what_may_be_a_renamed_restricted_folder() {
     device.run(&["sync", "confirm"]);
     device.wait();
     let present = files(&company.alice, "plans", "");
-    assert!(present.contains_key("office/people/secret-pay") && !present.contains_key("office/HR/secret-pay"));
+    assert!(
+        present.contains_key("office/people/secret-pay") && !present.contains_key("office/HR/secret-pay")
+    );
 }
 
 #[test]

@@ -2,7 +2,10 @@
 
 use super::{failed, summary::RestoredPool};
 use crate::{
-    cluster::found::{issue_host, issue_operator},
+    cluster::{
+        disk_map::added_dirs,
+        found::{issue_host, issue_operator},
+    },
     recover::{self, WITH_PACKAGE, devices_below, single_host_record},
     system::{SystemError, io_at, lock, refuse},
 };
@@ -22,12 +25,21 @@ use holdfast_server_config::{
 use holdfast_storage_node_server::Device;
 use std::{
     collections::BTreeSet,
+    net::SocketAddr,
     path::{Path, PathBuf},
 };
+
+/// The metadata of a former site, between the takeover and the end of its return.
+pub const FORMER_METADATA: &str = "meta.former";
+
+/// Holds the new site's id until the restore ends, so that a second attempt knows the marker of the first.
+const SITE_FILE: &str = "restore-site";
 
 pub struct Destination {
     data: PathBuf,
     devices: Vec<PathBuf>,
+    /// The configured address for metrics.
+    pub metrics: Option<SocketAddr>,
     /// `None` for a single host.
     cluster: Option<ClusterHost>,
     /// The command that starts the host.
@@ -49,7 +61,7 @@ impl Destination {
         let destination = if let Some(data) = &args.data {
             let devices = devices_below(data).unwrap_or_default();
             let start = format!("holdfast dev --data {}", data.display());
-            Self { data: data.clone(), devices, cluster: None, start }
+            Self { data: data.clone(), devices, metrics: None, cluster: None, start }
         } else if args.config.is_none() && !args.env {
             return refuse(
                 "choose where to restore: pass --config FILE, --env, or --data DIR for \"holdfast dev\"",
@@ -64,11 +76,12 @@ impl Destination {
             }
             let operator =
                 if config.formation.is_some() { config.data.join(OPERATOR_DIR) } else { operator.to_owned() };
-            let (data, devices) = (config.data.clone(), config.devices.clone());
-            Self { data, devices, cluster: Some(ClusterHost { config, operator }), start }
+            let (data, devices, metrics) =
+                (config.data.clone(), config.devices.clone(), Some(config.metrics));
+            Self { data, devices, metrics, cluster: Some(ClusterHost { config, operator }), start }
         } else {
             let host = source.single_host().map_err(failed)?.host();
-            Self { data: host.data, devices: host.devices, cluster: None, start }
+            Self { data: host.data, devices: host.devices, metrics: Some(host.metrics), cluster: None, start }
         };
         if destination.is_single() && args.domain.is_some_and(|domain| domain != FailureDomain::Device) {
             return refuse("the failure domain of a single host is the device: leave out --domain");
@@ -78,6 +91,51 @@ impl Destination {
 
     pub fn data(&self) -> &Path {
         &self.data
+    }
+
+    /// The directories of this host's disks.
+    pub fn devices(&self) -> Result<Vec<PathBuf>, SystemError> {
+        Ok([self.devices.clone(), added_dirs(&self.data)?].concat())
+    }
+
+    /// The id of the new site. It stays the same if the restore is repeated.
+    pub fn site_id(&self) -> Result<u64, SystemError> {
+        let path = self.data.join(SITE_FILE);
+        let id = std::fs::read_to_string(&path)
+            .ok()
+            .and_then(|text| text.parse().ok())
+            .unwrap_or_else(rand::random::<u64>);
+        durable::replace(&path, id.to_string().as_bytes(), 0o600).map_err(io_at(&path)).map(|()| id)
+    }
+
+    pub fn forget_site_id(&self) -> Result<(), SystemError> {
+        std::fs::remove_file(self.data.join(SITE_FILE)).map_err(io_at(&self.data))
+    }
+
+    /// The metadata of the former site's host, which an interrupted return has moved.
+    pub fn former_metadata(&self) -> PathBuf {
+        let moved = self.data.join(FORMER_METADATA);
+        if moved.exists() && self.data.join(RESTORING).exists() { moved } else { self.data.join("meta") }
+    }
+
+    /// Ends the host of a former site in this data directory. Until then, a restore that fails leaves it as it was.
+    pub fn retire_host(&self) -> Result<(), SystemError> {
+        let (data, former) = (self.data(), self.data.join(FORMER_METADATA));
+        if self.former_metadata() != former {
+            recover::remove(&former)?;
+        }
+        // A server must not start from here on.
+        durable::replace(&data.join(RESTORING), b"", 0o600).map_err(io_at(data))?;
+        if !former.exists() && data.join("meta").exists() {
+            std::fs::rename(data.join("meta"), &former).map_err(io_at(&former))?;
+        }
+        Identity::remove(data).map_err(io_at(data))?;
+        // The root key may have been replaced at the other site.
+        let root_key = data.join(credentials::FILE);
+        if root_key.exists() {
+            std::fs::remove_file(&root_key).map_err(io_at(&root_key))?;
+        }
+        Ok(HostIdentity::remove(data)?)
     }
 
     pub fn is_single(&self) -> bool {
@@ -120,28 +178,14 @@ impl Destination {
         wanted.or(grows.then_some(FailureDomain::Node))
     }
 
-    /// Locks the data directory, checks that nothing would be overwritten, and marks the restore as unfinished.
-    pub fn prepare(&self, cluster: &str, is_copy: bool) -> Result<DirLock, SystemError> {
-        let (data, marker) = (self.data(), self.data.join(RESTORING));
-        let lock = lock(data)?;
-        if marker.exists() {
-            // No server has run here since the interrupted restore began.
-            recover::remove(&data.join("meta"))?;
-            HostIdentity::remove(data)?;
-            Identity::remove(data).map_err(io_at(data))?;
-        }
-        if has_metadata(data) || Identity::exists(data) || HostIdentity::exists(data) {
-            return refuse(format!(
-                "{} is the data directory of an existing host. Move it away, or choose an empty one. Nothing was changed",
-                data.display()
-            ));
-        }
-        if let Some(dir) = self.devices.iter().find(|dir| Device::is_there(dir)) {
-            return refuse(format!(
-                "{} holds an existing device, and a restore needs empty disks. Move its contents away, or choose another \
-                 directory. Nothing was changed",
-                dir.display()
-            ));
+    /// Locks the data directory, and checks that nothing would be overwritten. Unless it has a former site's host, the restore
+    /// is marked as unfinished.
+    pub fn prepare(&self, cluster: &str, is_copy: bool, keeps_disks: bool) -> Result<DirLock, SystemError> {
+        let lock = lock(self.data())?;
+        if keeps_disks {
+            self.check_former_host(cluster)?;
+        } else {
+            self.check_empty()?;
         }
         if let Some(ClusterHost { config, operator }) = &self.cluster {
             // A restore replaces the old site's operator identity. Beside a copy, that identity is still in use.
@@ -156,8 +200,48 @@ impl Destination {
             }
             durable::create_dir(operator).map_err(io_at(operator))?;
         }
-        durable::replace(&marker, b"", 0o600).map_err(io_at(&marker))?;
+        if !keeps_disks {
+            durable::replace(&self.data.join(RESTORING), b"", 0o600).map_err(io_at(&self.data))?;
+        }
         Ok(lock)
+    }
+
+    fn check_former_host(&self, cluster: &str) -> Result<(), SystemError> {
+        match HostIdentity::read(self.data())? {
+            Some(host) if host.cluster != cluster => refuse(format!(
+                "{} belongs to cluster {}, and the backup to {cluster}. Nothing was changed",
+                self.data.display(),
+                host.cluster
+            )),
+            Some(_) | None => Ok(()),
+        }
+    }
+
+    /// Removes only what an interrupted restore has left.
+    fn check_empty(&self) -> Result<(), SystemError> {
+        let data = self.data();
+        let is_interrupted = data.join(RESTORING).exists();
+        let keep = "To bring a former site back, pass --keep-disks. Nothing was changed";
+        if !is_interrupted && (has_metadata(data) || Identity::exists(data) || HostIdentity::exists(data)) {
+            return refuse(format!(
+                "{} is the data directory of an existing host. Move it away, or choose an empty one. {keep}",
+                data.display()
+            ));
+        }
+        if let Some(dir) = self.devices.iter().find(|dir| Device::is_there(dir)) {
+            return refuse(format!(
+                "{} holds an existing device, and a restore needs empty disks. Move its contents away, or choose another \
+                 directory. {keep}",
+                dir.display()
+            ));
+        }
+        if is_interrupted {
+            // No server has run here since the interrupted restore began.
+            recover::remove(&data.join("meta"))?;
+            HostIdentity::remove(data)?;
+            Identity::remove(data).map_err(io_at(data))?;
+        }
+        Ok(())
     }
 
     /// Writes the identities and the recovery key. A single host gets its certificates at its first start.
@@ -187,6 +271,26 @@ impl Destination {
         let mut identity = issue_host(authority, config, id)?;
         identity.started = true;
         Ok(identity.write(&self.data)?)
+    }
+
+    /// The steps that bring the hosts of a former site back.
+    pub fn steps_with_old_disks(&self) -> Vec<String> {
+        let mut steps = vec![format!("Start this host: {} {WITH_PACKAGE}", self.start)];
+        let Some(ClusterHost { config, operator }) = &self.cluster else { return steps };
+        let join = match config.formation {
+            Some(_) => "start it.".to_owned(),
+            None => format!(
+                "let it join:\n       holdfast --operator {} cluster token create --role ROLE\n       holdfast server --config FILE \
+                 --join {} --token TOKEN",
+                operator.display(),
+                config.advertise
+            ),
+        };
+        steps.push(format!(
+            "On each other host, keep its name and disks, delete DATA/meta and DATA/identity.toml, and {join}\n     The disks of \
+             a host that is not back within `out_after` are rebuilt."
+        ));
+        steps
     }
 
     /// The steps that bring the restored pools into service.
@@ -245,19 +349,24 @@ mod tests {
     fn only_the_leftovers_of_an_interrupted_restore_are_replaced() {
         let dir = tempfile::tempdir().unwrap();
         let data = dir.path();
-        let single =
-            Destination { data: data.to_owned(), devices: Vec::new(), cluster: None, start: String::new() };
+        let single = Destination {
+            data: data.to_owned(),
+            devices: Vec::new(),
+            metrics: None,
+            cluster: None,
+            start: String::new(),
+        };
         let identity = Identity::recovered("c".to_owned(), "4+2".parse().unwrap(), 6, HostId(1001));
 
-        drop(single.prepare("c", false).unwrap());
+        drop(single.prepare("c", false, false).unwrap());
         identity.write(data).unwrap();
         assert!(check_not_restoring(data).is_err());
-        drop(single.prepare("c", false).unwrap());
+        drop(single.prepare("c", false, false).unwrap());
         assert!(!Identity::exists(data));
 
         identity.write(data).unwrap();
         std::fs::remove_file(data.join(RESTORING)).unwrap();
-        assert!(single.prepare("c", false).is_err());
+        assert!(single.prepare("c", false, false).is_err());
         assert!(check_not_restoring(data).is_ok());
         assert_eq!(Identity::host_in(data), HostId(1001));
     }

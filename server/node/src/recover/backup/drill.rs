@@ -10,7 +10,7 @@ use super::{
 use crate::system::{SystemError, panicked, refuse};
 use bytesize::ByteSize;
 use futures::{StreamExt, stream};
-use holdfast_gateway_backup::{BackupError, Origin, Part, Scratch};
+use holdfast_gateway_backup::{BackupError, Origin, Part, Scratch, Workspace};
 use holdfast_kv::Family;
 use holdfast_meta_raft_archive::backup::Name;
 use holdfast_meta_raft_machine::{audit::audit, backup::PACKS_MAX, query};
@@ -30,7 +30,7 @@ pub async fn run(source: &Source, args: &RecoverArgs) -> Result<(), SystemError>
     let parent = args.data.clone().unwrap_or_else(std::env::temp_dir);
     let scratch = Scratch::below(&parent).map_err(failed)?;
     let began = Instant::now();
-    let (recovery, summary) = source.replay(&scratch.config()).await?;
+    let (recovery, summary) = source.replay(Workspace::Own(&scratch.config())).await?;
     println!(
         "  Duration: {} until a restored host can start",
         show_duration(began.elapsed().as_millis() as u64)

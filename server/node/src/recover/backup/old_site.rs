@@ -6,7 +6,7 @@ use crate::{
     system::{SystemError, refuse},
 };
 use holdfast_core::{buffer::BufferPool, ids::HostId, roles::Role};
-use holdfast_gateway_backup::{Repository, show_time};
+use holdfast_gateway_backup::{Part, Recovery, Repository, Wanted, show_time};
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_meta_raft_archive::backup::Chain;
 use holdfast_meta_raft_machine::{
@@ -26,9 +26,40 @@ async fn newest(repository: &Repository) -> Result<Option<Checkpoint>, SystemErr
     Ok(repository.catalog().await.map_err(failed)?.chains.pop().map(|chain| chain.checkpoint))
 }
 
+/// Whether a site has written to the backup a moment ago. Only the replay shows whether it has handed over.
+///
+/// # Errors
+/// If it has, and an earlier time is wanted.
+pub async fn seems_running(repository: &Repository, wanted: &Wanted) -> Result<bool, SystemError> {
+    match check_stopped(repository).await {
+        Err(_) if *wanted == Wanted::Newest => {
+            println!(
+                "The old site wrote to the backup a moment ago. It must have handed over, or stay silent for two minutes."
+            );
+            Ok(true)
+        }
+        checked => checked.map(|()| false),
+    }
+}
+
+/// # Errors
+/// If the old site still runs, or has written a checkpoint since the replay began.
+pub async fn check_ended_at(recovery: &Recovery) -> Result<(), SystemError> {
+    check_stopped(&recovery.root.origin.repository).await?;
+    for Part { origin, .. } in recovery.parts() {
+        let now = origin.repository.catalog().await.map_err(failed)?;
+        if now.chains.last().map(Chain::end) != origin.catalog.chains.last().map(Chain::end) {
+            return refuse(
+                "the old site wrote to the backup during the restore: run the command again. Nothing was restored",
+            );
+        }
+    }
+    Ok(())
+}
+
 /// # Errors
 /// If a site has written to the backup a moment ago.
-pub async fn check_stopped(repository: &Repository) -> Result<(), SystemError> {
+async fn check_stopped(repository: &Repository) -> Result<(), SystemError> {
     let Some(last) = newest(repository).await? else { return Ok(()) };
     let by_hosts = Duration::from_millis(unix_ms().saturating_sub(last.written_ms));
     let left = RUNNING.saturating_sub(repository.age(&last).await.unwrap_or(by_hosts));
@@ -51,7 +82,7 @@ pub async fn check_stopped(repository: &Repository) -> Result<(), SystemError> {
     }
     refuse(format!(
         "the old site seems to be running: it wrote to the backup at {}, and a restore would make it read-only. If it is \
-         down, wait {wait} or pass --force. To get old files back, use \"holdfast backup restore\" there, or pass --copy. To \
+         down, wait {wait} or pass --force. For a planned move, run \"holdfast backup hand-over\" there first. To get old files back, use \"holdfast backup restore\" there, or pass --copy. To \
          test the backup, pass --drill",
         show_time(last.written_ms)
     ))

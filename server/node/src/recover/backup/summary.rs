@@ -46,7 +46,12 @@ impl Summary {
         let users = identities.iter().filter(|(name, _)| name.starts_with("user/")).count();
         let mut summary = Self { time_ms: recovery.time_ms(), needs_vault, users, ..Self::default() };
         for Part { origin, state } in recovery.parts() {
-            summary.add(state.state(), origin.repository.check_packs(state.state()).await?)?;
+            // A listing of all packs would take far longer than the rest of a promotion.
+            let packs = match origin.has_all_packs {
+                true => PackCheck::default(),
+                false => origin.repository.check_packs(state.state()).await?,
+            };
+            summary.add(state.state(), packs)?;
         }
         Ok(summary)
     }
@@ -94,7 +99,11 @@ impl Summary {
         println!("  Buckets:  {}", self.buckets);
         println!("  Objects:  {} ({})", self.objects, ByteSize(self.bytes));
         let PackCheck { packs, bytes, missing, .. } = self.packs;
-        println!("  Packs:    {packs} ({} without parity), {missing} missing", ByteSize(bytes));
+        if recovery.parts().any(|part| part.origin.has_all_packs) {
+            println!("  Packs:    checked by the standby, {missing} missing");
+        } else {
+            println!("  Packs:    {packs} ({} without parity), {missing} missing", ByteSize(bytes));
+        }
     }
 }
 

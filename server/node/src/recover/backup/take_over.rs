@@ -1,11 +1,12 @@
 //! Makes restored metadata that of a new site: with one host, no disk in service, and all packs in the backup.
 
+use super::former_site::Return;
 use crate::{
-    recover::take_over,
+    recover::{take_over, take_over_without_loss},
     system::{SystemError, io_at},
 };
 use holdfast_core::{
-    ids::{HostId, PackId},
+    ids::{HostId, PackId, PartitionId},
     limits::COLLECT_STEPS_MAX,
 };
 use holdfast_gateway_backup::{show_time, store::Location};
@@ -15,12 +16,15 @@ use holdfast_gateway_identity::{
 };
 use holdfast_meta_raft_archive::backup::OpenedKeys;
 use holdfast_meta_raft_machine::{
-    ask::{BackupNow, BackupQueue, BucketNamed, Listing, MaintenanceNow, Packs},
+    ask::{
+        BackupNow, BackupQueue, BucketNamed, HandOverNow, Listing, MaintenanceNow, PackOf, ReclaimablePacks,
+    },
     backup::PACKS_MAX,
     command::{BackupChange, Command, Condition, Outcome, Request, Shipment},
     list::ListRequest,
     records::{
-        ARCHIVE_BUCKET, Archive, AuditClass, AuditEvent, BackupTarget, Duty, Generation, Host, RemoteAccess,
+        ARCHIVE_BUCKET, Archive, AuditClass, AuditEvent, BackupTarget, Duty, Generation, HandOver, Host,
+        RemoteAccess,
     },
 };
 use holdfast_meta_raft_server::{Meta, MetaNode};
@@ -42,13 +46,20 @@ pub struct TakeOver<'a> {
     /// The restored time.
     pub time_ms: u64,
     pub read_only: bool,
+    pub is_handed_over: bool,
+    pub returning: &'a Return,
 }
 
 impl TakeOver<'_> {
     pub async fn run(self, node: &MetaNode) -> Result<(), SystemError> {
-        let Self { id, host, location, keys, generation, time_ms, read_only } = self;
+        let Self { id, host, location, keys, generation, time_ms, read_only, is_handed_over, returning } =
+            self;
         let meta = Meta::Local(node.handle());
-        take_over(node, id, host, 1).await?;
+        end_hand_over(&meta).await?;
+        match is_handed_over {
+            true => take_over_without_loss(node, id, host, returning.recoveries()).await?,
+            false => take_over(node, id, host, returning.recoveries()).await?,
+        }
         if read_only {
             submit(&meta, Command::RaiseEpoch { by: holdfast_core::history::COPY_EPOCHS }).await?;
         }
@@ -86,8 +97,16 @@ impl TakeOver<'_> {
             Command::audited(event, None),
         ];
         submit_batches(&meta, commands).await?;
-        clear_old_site(&meta).await
+        clear_old_site(&meta).await?;
+        returning.revive_devices(&meta).await?;
+        returning.reassign_groups(PartitionId::ROOT, &meta).await
     }
+}
+
+/// Lets a state that was restored from a hand-over accept changes.
+pub async fn end_hand_over(meta: &Meta) -> Result<(), SystemError> {
+    let Some(HandOver { id, .. }) = meta.ask(HandOverNow {}).await? else { return Ok(()) };
+    Ok(submit(meta, BackupChange::EndHandOver { id }.into()).await?)
 }
 
 /// Empties the backup's queue, and deletes what was only on the old disks.
@@ -104,7 +123,7 @@ pub async fn clear_old_site(meta: &Meta) -> Result<(), SystemError> {
     Ok(())
 }
 
-async fn submit_batches(meta: &Meta, commands: Vec<Command>) -> Result<(), SystemError> {
+pub async fn submit_batches(meta: &Meta, commands: Vec<Command>) -> Result<(), SystemError> {
     for batch in commands.chunks(BATCH) {
         submit_all(meta, batch.iter().cloned().map(Request::idempotent).collect()).await?;
     }
@@ -202,16 +221,16 @@ async fn collect_garbage(meta: &Meta) -> Result<bool, SystemError> {
 
 /// The backup need not have a pack without live chunks, so such a pack could not be refilled.
 async fn delete_empty_packs(meta: &Meta) -> Result<(), SystemError> {
-    let mut after = None;
     loop {
-        let page = meta.ask(Packs { pg: None, after, limit: PACKS_MAX as u32 }).await?;
-        let Some((last, _)) = page.last() else { return Ok(()) };
-        after = Some(*last);
-        let packs: Vec<PackId> =
-            page.iter().filter(|(_, pack)| pack.entries == 0).map(|(id, _)| *id).collect();
-        if !packs.is_empty() {
-            submit(meta, Command::DeletePacks { packs }).await?;
+        // The empty ones are first in this queue.
+        let mut packs = Vec::new();
+        for id in meta.ask(ReclaimablePacks { limit: PACKS_MAX as u32 }).await? {
+            packs.extend(meta.ask(PackOf { id }).await?.is_some_and(|pack| pack.entries == 0).then_some(id));
         }
+        if packs.is_empty() {
+            return Ok(());
+        }
+        submit(meta, Command::DeletePacks { packs }).await?;
     }
 }
 

@@ -126,6 +126,11 @@ function StateCard({ backup }: { backup: Backup }) {
         facts={[
           [t('Target'), target && displayName(target)],
           [t('Recovery point'), point == null ? t('None yet') : when(backup, point)],
+          [t('Changes stopped for a hand-over'), backup.hand_over && when(backup, backup.hand_over.since_ms)],
+          ...(backup.standbys ?? []).map((standby): [string, string] => [
+            t('Standby {name}', { name: displayName(standby.name) }),
+            standby.problem ?? t('At most {lag} behind', { lag: formatDuration(standby.lag_s) }),
+          ]),
           [t('Earliest restorable time'), earliest != null && formatDateTime(earliest)],
           [
             t('Waiting for upload'),

@@ -12,7 +12,7 @@ use holdfast_core::{
 };
 use holdfast_meta_raft_machine::{
     CLUSTER_VERSION,
-    ask::BackupStateNow,
+    ask::{BackupStateNow, Packs},
     command::{NewContent, NewObject, NewPack, PackChunk},
     records::{
         ARCHIVE_DOMAIN, AccessKey, Attributes, BackupKey, BackupLimits, BackupPhase, ChunkRef, DeviceSpec,
@@ -97,10 +97,21 @@ async fn only_the_data_of_the_old_site_remains() {
         OpenedKeys { key: KEY, cluster: "c".into(), keyring: Keyring { archive: [2; 32], wrapped: vec![3] } };
     let (id, host, generation) =
         (HostId(1001), single_host_record().unwrap(), Generation { number: 2, site: 9 });
-    TakeOver { id, host, location: &location, keys: &keys, generation, time_ms: 0, read_only: false }
-        .run(&node)
-        .await
-        .unwrap();
+    let (location, keys, returning) = (&location, &keys, &Return::default());
+    TakeOver {
+        id,
+        host,
+        location,
+        keys,
+        generation,
+        time_ms: 0,
+        read_only: false,
+        is_handed_over: false,
+        returning,
+    }
+    .run(&node)
+    .await
+    .unwrap();
 
     let topology = meta.topology().await.unwrap();
     assert_eq!(single_host_id(&topology.hosts), Some(id));

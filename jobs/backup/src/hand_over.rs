@@ -1,0 +1,87 @@
+//! Decides between a site that cancels its hand-over and one that takes it.
+//!
+//! The first writes a withdrawal and then lists the generations. The second writes its generation and then looks for the
+//! withdrawal. So at least one of them sees the other, and they never both accept changes.
+
+use crate::{BackupError, Origin, Recovery, Repository, coordinator::Steps};
+use holdfast_meta_raft_archive::backup::Name;
+use holdfast_meta_raft_machine::{
+    ask::HandOverNow,
+    backup,
+    command::{BackupChange, BackupStep, Request},
+    records::{Generation, HandOver},
+};
+
+impl Repository {
+    /// Whether a site other than `sites` has begun a generation since a hand-over began.
+    async fn is_taken(&self, hand_over: HandOver, sites: &[u64]) -> Result<bool, BackupError> {
+        for generation in self.generations().await? {
+            if hand_over.is_taken_by(generation, sites) && self.is_authentic(generation).await? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+}
+
+impl Steps {
+    /// Lets the site accept changes again if its hand-over was cancelled, unless another site has taken over.
+    pub(crate) async fn withdraw_hand_over(&self) -> Result<(), BackupError> {
+        let Some(cancelled) = self.meta.glance(&HandOverNow {})?.filter(|own| own.is_cancelled) else {
+            return Ok(());
+        };
+        // A disk that was exchanged would not show the other site.
+        self.check_generation().await?;
+        self.repository.put_empty(Name::Withdrawal(cancelled.id)).await?;
+        if self.repository.is_taken(cancelled, &[self.backup.generation.site]).await? {
+            return self.stop_with(BackupStep::Superseded).await;
+        }
+        self.meta
+            .request(Request::idempotent(BackupChange::EndHandOver { id: cancelled.id }.into()))
+            .await?
+            .accepted()?;
+        Ok(())
+    }
+}
+
+impl Recovery {
+    /// The hand-over that every restored partition is in, if the new `site` can still take it.
+    ///
+    /// # Errors
+    /// If the target fails.
+    pub async fn hand_over(&self, site: u64) -> Result<Option<HandOver>, BackupError> {
+        let Some(offered) = backup::hand_over(self.root.state.state())? else { return Ok(None) };
+        for part in self.parts() {
+            if backup::hand_over(part.state.state())?
+                .is_none_or(|own| own.id != offered.id || own.is_cancelled)
+            {
+                return Ok(None);
+            }
+        }
+        Ok((self.lost.is_empty() && self.root.origin.may_take(offered, site).await?).then_some(offered))
+    }
+}
+
+impl Origin {
+    /// Whether a hand-over is neither withdrawn nor taken by a third site.
+    async fn may_take(&self, hand_over: HandOver, site: u64) -> Result<bool, BackupError> {
+        let sites = [self.chain().checkpoint.generation.site, site];
+        Ok(!self.repository.is_taken(hand_over, &sites).await?
+            && !self.repository.exists(Name::Withdrawal(hand_over.id)).await?)
+    }
+
+    /// Call it after the claim of `claimed`. If the hand-over is no longer open, it deletes that marker and returns false.
+    ///
+    /// # Errors
+    /// If the target fails.
+    pub async fn confirm_hand_over(
+        &self,
+        hand_over: HandOver,
+        claimed: Generation,
+    ) -> Result<bool, BackupError> {
+        if self.may_take(hand_over, claimed.site).await? {
+            return Ok(true);
+        }
+        self.repository.delete(Name::Generation(claimed)).await.map(|()| false)
+    }
+}

@@ -1,0 +1,56 @@
+//! Begins and cancels the hand-over to another site.
+
+use super::{BackupState, BackupStatus};
+use crate::{Admin, AdminError, Code, error::fail};
+use holdfast_meta_raft_machine::{
+    ask::HandOverNow, cluster_version::HAND_OVER, command::BackupChange, records::HandOver,
+};
+
+impl Admin {
+    async fn hand_over_now(&self) -> Result<Option<HandOver>, AdminError> {
+        self.look().await?.require_version(HAND_OVER, "a hand-over").await?;
+        Ok(self.metadata().ask(HandOverNow {}).await?)
+    }
+
+    /// Stops all changes. The status tells when the backup has the last ones.
+    ///
+    /// # Errors
+    /// If the backup has no recovery point, or a cancellation has not ended.
+    pub async fn hand_over_site(&self) -> Result<BackupStatus, AdminError> {
+        let running = self.hand_over_now().await?;
+        self.shipping_backup().await?;
+        if running.is_some_and(|running| running.is_cancelled) {
+            return fail(
+                Code::Conflict,
+                "the last hand-over is still being cancelled, which needs the backup's target: see \"holdfast backup status\"",
+            );
+        }
+        if running.is_none() && self.backup_status().await?.recovery_point_ms.is_none() {
+            return fail(
+                Code::Conflict,
+                "the backup has no recovery point yet, or a partition is down: run \"holdfast backup wait\" first",
+            );
+        }
+        self.change_backup(BackupChange::HandOver {
+            id: running.map_or_else(rand::random, |running| running.id),
+        })
+        .await
+    }
+
+    /// Asks the metadata leader to withdraw the hand-over. Changes resume when the status no longer shows it.
+    ///
+    /// # Errors
+    /// If another site has taken over, or this one no longer writes to the target.
+    pub async fn cancel_hand_over(&self) -> Result<BackupStatus, AdminError> {
+        let (running, status) = (self.hand_over_now().await?, self.backup_status().await?);
+        if status.state == BackupState::Superseded {
+            return fail(
+                Code::Conflict,
+                "another site has taken over, so this one stays read-only: use that site",
+            );
+        }
+        let Some(HandOver { id, .. }) = running else { return Ok(status) };
+        self.shipping_backup().await?;
+        self.change_backup(BackupChange::CancelHandOver { id }).await
+    }
+}
