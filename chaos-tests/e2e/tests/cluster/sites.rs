@@ -3,7 +3,7 @@
 use crate::common::{
     self, Server,
     backup::{self, Offsite},
-    eventually, files,
+    eventually, files, free_address,
     hosts::{Operator, operate},
     noise,
 };
@@ -155,6 +155,11 @@ fn a_lost_cluster_comes_back_with_its_disks_after_it_has_named_its_unsaved_files
     let (succeeded, text) = come_back(&["--keep-disks", "--discard-unsaved"]);
     assert!(succeeded, "{text}");
     server.kill();
+    for host in &hosts {
+        let (config, metrics) =
+            (fs::read_to_string(host.config()).expect("a file"), format!("metrics = '{}'", free_address()));
+        fs::write(host.config(), config.replace("metrics = '127.0.0.1:0'", &metrics)).expect("a write");
+    }
     let [first, others @ ..] = &mut hosts;
     first.start(&[]);
     for host in others {

@@ -77,7 +77,8 @@ fn move_there_and_back(times: usize) {
             eventually("the standby catches up", || standby.has(&status));
             let created: serde_json::Value = {
                 server.order(&["user", "create", &user]);
-                serde_json::from_str(&server.order(&["key", "create", &user, "--json"])).expect("JSON")
+                serde_json::from_str(&server.order(&["key", "create", "--user", &user, "--json"]))
+                    .expect("JSON")
             };
             let [access, secret] =
                 ["access_key", "secret_key"].map(|name| created[name].as_str().expect("a key").to_owned());
