@@ -126,7 +126,7 @@ fn promotion(files: u64) -> f64 {
     door.server.kill();
 
     let (began, cpu_before) = (Instant::now(), children_cpu_s());
-    assert!(offsite.recover(&new, &[]).contains("checked by the standby"));
+    assert!(offsite.recover(&new, &[]).contains("used for 1 of 1"));
     let (promoted_s, cpu_s) = (began.elapsed().as_secs_f64(), children_cpu_s() - cpu_before);
     let server = Server::start(&new, &LAYOUT);
     wait_until(|| server.client().request("PUT", "/load/new", &[], &noise(0, WRITE_BYTES)).status == 200);

@@ -329,12 +329,11 @@ def test_a_standby_takes_over_and_the_lost_site_comes_back(work: Path) -> None:
     main.process.kill()
     standby.terminate()
     expect(standby.wait() == 0, "the standby stops")
-    expect("checked by the standby" in run(BINARY, *recover(other, example), "--force"), "the promotion uses the standby")
+    expect("used for 1 of 1" in run(BINARY, *recover(other, example), "--force"), "the promotion uses the standby")
     other.start()
     other.until_ready()
     eventually(lambda: put_object(minio.client(other.s3, ROOT_KEY), "box/second", objects["box/second"]))
 
-    at_other(*printed("backup verify", page=SITES))
     at_other(*printed("backup hand-over", page=SITES))
     expect("no change was lost" in run(BINARY, *recover(main, "--keep-disks"), "--discard-unsaved"), "the move is whole")
     destroy([other])

@@ -4,9 +4,9 @@
 //! withdrawal. So at least one of them sees the other, and they never both accept changes.
 
 use crate::{BackupError, Origin, Recovery, Repository, coordinator::Steps};
-use holdfast_meta_raft_archive::backup::Name;
+use holdfast_meta_raft_archive::backup::{CheckpointName, Name};
 use holdfast_meta_raft_machine::{
-    ask::HandOverNow,
+    ask::{BackupStateNow, HandOverNow},
     backup,
     command::{BackupChange, BackupStep, Request},
     records::{Generation, HandOver},
@@ -30,8 +30,17 @@ impl Steps {
         let Some(cancelled) = self.meta.glance(&HandOverNow {})?.filter(|own| own.is_cancelled) else {
             return Ok(());
         };
-        // A disk that was exchanged would not show the other site.
+        // Another disk, or an older copy of the target, would not show the other site.
         self.check_generation().await?;
+        let last = self
+            .meta
+            .glance(&BackupStateNow { queued_from: u64::MAX })?
+            .and_then(|state| state.progress.checkpoint);
+        if let Some(last) = last
+            && !self.repository.exists(Name::Checkpoint(CheckpointName::of(&last))).await?
+        {
+            return self.restart().await;
+        }
         self.repository.put_empty(Name::Withdrawal(cancelled.id)).await?;
         if self.repository.is_taken(cancelled, &[self.backup.generation.site]).await? {
             return self.stop_with(BackupStep::Superseded).await;
@@ -52,9 +61,9 @@ impl Recovery {
     pub async fn hand_over(&self, site: u64) -> Result<Option<HandOver>, BackupError> {
         let Some(offered) = backup::hand_over(self.root.state.state())? else { return Ok(None) };
         for part in self.parts() {
-            if backup::hand_over(part.state.state())?
-                .is_none_or(|own| own.id != offered.id || own.is_cancelled)
-            {
+            let own = backup::hand_over(part.state.state())?;
+            // The site can have been made writable again later.
+            if !part.origin.is_newest() || own.is_none_or(|own| own.id != offered.id || own.is_cancelled) {
                 return Ok(None);
             }
         }

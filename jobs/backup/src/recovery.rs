@@ -38,8 +38,9 @@ pub struct Origin {
     pub shortfall: Option<String>,
     /// It includes changes with later stamps than its own time, so a clock was wrong.
     pub has_later_stamps: bool,
-    /// It came from a standby that has found all its packs on the target.
-    pub has_all_packs: bool,
+    pub is_from_standby: bool,
+    /// When all its packs were found on the target, if that was recently and a listing would take long.
+    pub packs_found_ms: Option<u64>,
 }
 
 /// One partition's rebuilt metadata.
@@ -123,7 +124,7 @@ impl Part {
         let (goal, mut shortfall) = find(id, &repository, &catalog, wanted).await?;
         if let Workspace::Promoted(_, standby) = *workspace
             && *wanted == Wanted::Newest
-            && let Some((state, has_all_packs)) =
+            && let Some((state, packs_found_ms)) =
                 standby::promote(standby, id, &repository, &catalog, &config).await?
         {
             let origin = Origin {
@@ -133,7 +134,8 @@ impl Part {
                 place: goal,
                 shortfall,
                 has_later_stamps: false,
-                has_all_packs,
+                is_from_standby: true,
+                packs_found_ms,
             };
             return Ok(Self { origin, state });
         }
@@ -157,8 +159,16 @@ impl Part {
                 place.time_ms = goal.time_ms;
             }
             let has_later_stamps = replay.latest_ms > place.time_ms.saturating_add(AGREEMENT_MS);
-            let origin =
-                Origin { id, repository, catalog, place, shortfall, has_later_stamps, has_all_packs: false };
+            let origin = Origin {
+                id,
+                repository,
+                catalog,
+                place,
+                shortfall,
+                has_later_stamps,
+                is_from_standby: false,
+                packs_found_ms: None,
+            };
             return Ok(Self { origin, state: replay.state });
         }
         Err(damage.expect("the wanted chain was tried"))

@@ -3,7 +3,7 @@
 //! Each partition has a directory with its state and a [`Position`]. After a crash the state can be ahead of the position, but
 //! never behind it.
 
-use crate::{BackupError, Catalog, Repository, coordinator::Steps, scratch::remove_dir};
+use crate::{BackupError, Catalog, PackCheck, Repository, coordinator::Steps, scratch::remove_dir};
 use futures::{StreamExt, TryStreamExt, future::ready};
 use holdfast_boxed::boxed;
 use holdfast_core::{
@@ -15,7 +15,7 @@ use holdfast_kv::durable;
 use holdfast_meta_raft_archive::backup::{Chain, next_chain};
 use holdfast_meta_raft_machine::{
     ask::ExpiringValue,
-    backup,
+    backup::{self, BackupState},
     cluster_version::HAND_OVER,
     command::{Command, Request},
     partitions, query,
@@ -30,8 +30,14 @@ use std::{
 
 const POSITION_FILE: &str = "position.json";
 
-/// While packs are missing, the target is listed this often. The main site uploads them again when it notices.
+/// While packs may be missing, the target is listed this often. The main site uploads them again when it notices.
 const LIST_AGAIN_MS: u64 = 10 * 60 * 1000;
+
+/// The main site lists the packs daily. If it has not for this long, the standby does.
+const LISTING_VALID_MS: u64 = 26 * 60 * 60 * 1000;
+
+/// A promotion lists up to this many packs of a partition itself, which takes seconds.
+const LISTED_AT_PROMOTION_MAX: u64 = 50_000;
 
 const LOOKUPS_AT_ONCE: usize = 16;
 
@@ -43,9 +49,27 @@ const REPORT_KEPT_MS: u64 = 3 * 24 * 60 * 60 * 1000;
 struct Position {
     generation: Generation,
     index: u64,
+    /// The packs at the last listing, and the later ones.
+    packs: u64,
     /// Packs that the state needs and the target lacks.
     missing_packs: u64,
     listed_ms: u64,
+}
+
+impl Position {
+    /// When the standby or the main site last found all packs on the target, unless that is too long ago or one was missed since.
+    fn found_all_ms(&self, backup: &BackupState, now_ms: u64) -> Option<u64> {
+        let verified_ms = backup
+            .progress
+            .verification
+            .as_ref()
+            .filter(|last| last.is_clean())
+            .map_or(0, |last| last.began_ms);
+        let is_clean =
+            self.missing_packs == 0 && backup.progress.requeued.is_none() && backup.totals.lost_packs == 0;
+        Some(self.listed_ms.max(verified_ms))
+            .filter(|at_ms| is_clean && now_ms.abs_diff(*at_ms) < LISTING_VALID_MS)
+    }
 }
 
 /// One partition's state.
@@ -82,14 +106,15 @@ impl Follower {
         let replay = repository.replay(chain, chain.end().index, config).await?;
         replay.damage.map_or(Ok(()), Err)?;
         let generation = chain.checkpoint.generation;
-        let position = Position { generation, index: chain.end().index, missing_packs: 0, listed_ms: 0 };
+        let position =
+            Position { generation, index: chain.end().index, packs: 0, missing_packs: 0, listed_ms: 0 };
         let mut follower = Self { state: replay.state, position };
         follower.list_packs(repository).await.map(|()| follower)
     }
 
     async fn list_packs(&mut self, repository: &Repository) -> Result<(), BackupError> {
-        self.position.missing_packs = repository.check_packs(self.state.state()).await?.missing;
-        self.position.listed_ms = unix_ms();
+        let PackCheck { packs, missing, .. } = repository.check_packs(self.state.state()).await?;
+        self.position = Position { packs, missing_packs: missing, listed_ms: unix_ms(), ..self.position };
         Ok(())
     }
 
@@ -102,8 +127,9 @@ impl Follower {
         while let Some(chain) = next_chain(&catalog.chains, self.position.generation, self.position.index) {
             let replay = repository.continue_replay(chain, self.state, self.position.index).await?;
             self.state = replay.state;
-            self.position.missing_packs +=
-                self.count_missing(repository, replay.registered.unwrap_or_default()).await?;
+            let registered = replay.registered.unwrap_or_default();
+            self.position.packs += registered.len() as u64;
+            self.position.missing_packs += self.count_missing(repository, registered).await?;
             self.position.index = chain.end().index;
             if Some(chain) == catalog.chains.last() {
                 return Ok(Some(self));
@@ -134,17 +160,14 @@ impl Follower {
             .map_err(|source| MetaError::Io { path, source })?)
     }
 
-    /// Whether neither this standby nor the main site's daily verification has missed a pack.
-    fn has_all_packs(&self) -> Result<bool, BackupError> {
-        let state = backup::state(self.state.state(), u64::MAX)?;
-        let is_clean =
-            state.is_some_and(|state| state.progress.requeued.is_none() && state.totals.lost_packs == 0);
-        Ok(is_clean && self.position.missing_packs == 0)
+    fn found_all_ms(&self) -> Result<Option<u64>, BackupError> {
+        let backup = backup::state(self.state.state(), u64::MAX)?;
+        Ok(backup.and_then(|backup| self.position.found_all_ms(&backup, unix_ms())))
     }
 }
 
-/// A copy in `config.dir` of the standby's state of a partition, advanced to the recovery point, and whether the target has all
-/// its packs. The standby stays as it is. `None` if the partition must be replayed from its snapshot.
+/// A copy in `config.dir` of the standby's state of a partition, advanced to the recovery point, with its
+/// [`crate::Origin::packs_found_ms`]. The standby stays as it is. `None` if the partition must be replayed from its snapshot.
 #[boxed]
 pub(crate) async fn promote(
     standby: &Path,
@@ -152,13 +175,16 @@ pub(crate) async fn promote(
     repository: &Repository,
     catalog: &Catalog,
     config: &MetaConfig,
-) -> Result<Option<(Restore, bool)>, BackupError> {
+) -> Result<Option<(Restore, Option<u64>)>, BackupError> {
     let Some(Follower { state, position }) = Follower::open(&config_of(standby, id)) else { return Ok(None) };
     remove_dir(&config.dir)?;
     let copy = Follower { state: state.copy_to(config)?, position };
     drop(state);
     match copy.advance(repository, catalog).await {
-        Ok(Some(copy)) => copy.has_all_packs().map(|has_all| Some((copy.state, has_all))),
+        Ok(Some(copy)) => {
+            let found_ms = copy.found_all_ms()?.filter(|_| copy.position.packs > LISTED_AT_PROMOTION_MAX);
+            Ok(Some((copy.state, found_ms)))
+        }
         Err(error @ (BackupError::Store(_) | BackupError::Refused(_))) => Err(error),
         Err(error) => {
             tracing::warn!(partition = %id, %error, "cannot use the standby's state; replaying the partition");
@@ -245,7 +271,7 @@ impl Standby {
                 Follower::load(&repository, &catalog.chains[newest.chain], &config).await?
             }
         };
-        if follower.position.missing_packs > 0
+        if follower.found_all_ms()?.is_none()
             && unix_ms().abs_diff(follower.position.listed_ms) > LIST_AGAIN_MS
         {
             follower.list_packs(&repository).await?;
@@ -275,5 +301,47 @@ impl Steps {
             self.meta.request(Request::idempotent(swap)).await?.accepted()?;
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use holdfast_meta_raft_machine::records::{Backup, BackupKey, BackupPhase, BackupTarget, Verification};
+
+    #[test]
+    fn only_a_recent_listing_without_a_later_miss_is_trusted() {
+        const NOW_MS: u64 = 10 * LISTING_VALID_MS;
+        let (generation, recent, old) =
+            (Generation { number: 1, site: 1 }, NOW_MS - 1, NOW_MS - LISTING_VALID_MS);
+        let backup = Backup {
+            target: BackupTarget::Directory { path: String::new() },
+            access: None,
+            key: BackupKey([0; 32]),
+            limits: Default::default(),
+            phase: BackupPhase::Following { since: 1 },
+            changed_ms: 0,
+            run: 1,
+            generation,
+            is_claimed: true,
+            refilling: false,
+            jobs_paused: false,
+        };
+        let (totals, progress, header) = Default::default();
+        let mut state = BackupState { backup, totals, progress, header, oldest_queued: None };
+        for (listed_ms, missing_packs, began_ms, packs_missing, requeued, expected) in [
+            (recent, 0, old, 0, None, Some(recent)),
+            (old, 0, recent, 0, None, Some(recent)),
+            (old, 0, old, 0, None, None),
+            (old, 0, recent, 1, None, None),
+            (recent, 1, recent, 0, None, None),
+            (recent, 0, recent, 1, Some(1), None),
+        ] {
+            state.progress.verification =
+                Some(Verification { began_ms, packs_missing, ..Verification::default() });
+            state.progress.requeued = requeued;
+            let position = Position { generation, index: 1, packs: 1, missing_packs, listed_ms };
+            assert_eq!(position.found_all_ms(&state, NOW_MS), expected, "{position:?}, {:?}", state.progress);
+        }
     }
 }

@@ -15,7 +15,8 @@ const LARGE: usize = 500_000;
 #[test]
 fn a_hand_over_stops_all_changes_until_it_is_cancelled_or_taken() {
     let dir = tempfile::tempdir().expect("a temporary directory");
-    let [data, target, away, new] = ["data", "target", "away", "new"].map(|name| dir.path().join(name));
+    let [data, target, away, older, new] =
+        ["data", "target", "away", "older", "new"].map(|name| dir.path().join(name));
     let server = Server::start(&data, &THREE_DISKS);
     let refused = |args: &[&str], cause: &str| {
         let (succeeded, text) = operate(&data, args);
@@ -27,6 +28,8 @@ fn a_hand_over_stops_all_changes_until_it_is_cancelled_or_taken() {
     server.order(&["user", "create", "bob"]);
     backup::enable(&server, &target, &[]);
     let offsite = Offsite::of(&server, &target);
+    backup::until_drilled(&server);
+    assert!(common::succeeds("cp", &["-a", &offsite.url, &older.display().to_string()]));
     assert_eq!(backup::order(&server, &["hand-over"])["hand_over"]["stage"], "ready");
 
     server.kill();
@@ -36,6 +39,7 @@ fn a_hand_over_stops_all_changes_until_it_is_cancelled_or_taken() {
         assert_eq!(server.client().request(method, path, &[], b"").status, 503, "{method} {path}");
     }
     refused(&["user", "disable", "bob"], "handing over");
+    refused(&["job", "pause", "compaction"], "handing over");
     refused(&["backup", "disable"], "--cancel");
     backup::until_reported(&server, "backup_hand_over");
 
@@ -43,10 +47,22 @@ fn a_hand_over_stops_all_changes_until_it_is_cancelled_or_taken() {
     fs::rename(&target, &away).expect("a move");
     refused(&["backup", "hand-over", "--cancel", "--timeout", "2s"], "still refuses changes");
     assert_eq!(server.client().request("PUT", "/box/new", &[], b"").status, 503);
-    fs::rename(&away, &target).expect("a move");
+    // An older copy of the target would not show that either.
+    fs::rename(&older, &target).expect("a move");
+    eventually("the copy is refused", || {
+        backup::status(&server)["problem"]["text"]
+            .as_str()
+            .is_some_and(|text| text.contains("not the one on which"))
+    });
+    assert_eq!(server.client().request("PUT", "/box/new", &[], b"").status, 503);
+    fs::rename(&target, &older).and_then(|()| fs::rename(&away, &target)).expect("two moves");
     backup::order(&server, &["hand-over", "--cancel"]);
     server.client().put("/box/new", b"after the cancellation");
     offsite.refused(&new, &[], "seems to be running");
+    assert!(
+        files(&new).iter().all(|path| fs::metadata(path).is_ok_and(|found| found.len() == 0))
+            && !new.join("restore-unfinished").exists()
+    );
 
     backup::order(&server, &["hand-over"]);
     assert!(offsite.recover(&new, &[]).contains("no change was lost"));
@@ -61,7 +77,8 @@ fn a_hand_over_stops_all_changes_until_it_is_cancelled_or_taken() {
 #[test]
 fn a_standby_checks_the_backup_and_outlasts_a_failed_promotion() {
     let dir = tempfile::tempdir().expect("a temporary directory");
-    let [data, target, new, aside] = ["data", "target", "new", "aside"].map(|name| dir.path().join(name));
+    let [data, target, new, fresh, aside] =
+        ["data", "target", "new", "fresh", "aside"].map(|name| dir.path().join(name));
     let server = Server::start(&data, &THREE_DISKS);
     server.order(&["job", "pause", "compaction"]);
     server.client().create_bucket("box");
@@ -95,8 +112,17 @@ fn a_standby_checks_the_backup_and_outlasts_a_failed_promotion() {
     drop(standby);
     offsite.refused(&new, &["--force"], "packs are missing");
 
-    // Only the standby's state can replace the snapshot.
     fs::rename(&aside, &pack).expect("a move");
+
+    // A pack that vanishes after the standby has seen it is missed too.
+    let standby = offsite.follow(&fresh, &[]);
+    eventually("the standby is ready", || standby.readiness()["ready"] == true);
+    drop(standby);
+    fs::rename(&pack, &aside).expect("a move");
+    offsite.refused(&fresh, &["--force"], "packs are missing");
+    fs::rename(&aside, &pack).expect("a move");
+
+    // Only the standby's state can replace the snapshot.
     for part in [&target, &target.join("copies")] {
         fs::remove_dir_all(part.join("metadata")).expect("a removal");
     }

@@ -80,12 +80,12 @@ impl Space {
         self.auth.folder_access(&key).or(self.bucket.is_restricted(&key).then_some(FolderAccess::Editor))
     }
 
-    /// Whether the folder at `path`, which ends with a slash, has a list of its own, and the caller may change its content.
-    pub fn is_writable_restricted_folder(&self, path: &[u8]) -> bool {
+    /// Whether the folder at `path`, which ends with a slash, has a list of its own, and the caller may read its content.
+    pub fn is_readable_restricted_folder(&self, path: &[u8]) -> bool {
         let key = self.to_key(path);
         let below = self.bucket.restricted.iter().flat_map(|folders| folders.below(&key));
         below.take_while(|(path, _)| *path == key).any(|(_, record)| !record.is_deleted)
-            && self.may_write_key(&key)
+            && self.is_allowed(Operation::Read, Some(&key))
     }
 
     /// The restricted folders at and below the key of a folder that are not in the trash.

@@ -5,7 +5,7 @@ use futures::{StreamExt, TryStreamExt};
 use holdfast_boxed::boxed;
 use holdfast_meta_raft_archive::backup::{CheckpointName, Name, OpenedKeys};
 use holdfast_meta_raft_machine::{
-    ask::{BackupHistoryNow, BackupNow, HeaderNow, KeyringNow},
+    ask::{BackupHistoryNow, BackupNow, HandOverNow, HeaderNow, KeyringNow},
     cluster_version::{BACKUP_HISTORY, HISTORY},
     command::{BackupChange, BackupStep, Finding, Rejection, Request},
     records::{Backup, Checkpoint, Generation},
@@ -168,7 +168,15 @@ impl Steps {
     }
 
     /// The target was emptied, exchanged or rolled back.
-    pub(super) async fn restart<T>(&self) -> Result<T, BackupError> {
+    pub async fn restart<T>(&self) -> Result<T, BackupError> {
+        // Another site may be taking over on the target that is gone, and this one would never see that.
+        if self.meta.root().glance(&HandOverNow {})?.is_some() {
+            return Err(BackupError::Refused(
+                "the target is not the one on which this site hands over: bring that one back. If it is lost, make sure that no \
+                 other site has taken over, and run \"holdfast backup disable --force\""
+                    .to_owned(),
+            ));
+        }
         tracing::warn!(
             "the backup's target does not match what this cluster wrote to it last; checking every pack again"
         );

@@ -1,6 +1,6 @@
 //! The commands that a site still applies during a [hand-over](crate::records::HandOver).
 
-use super::{BackupChange, Command, DirectoryChange, FileLogChange};
+use super::{BackupChange, Command, DirectoryChange, FileLogChange, PoolChange};
 use crate::{
     attached::{AttachedChange, Holder},
     records::{ARCHIVE_DOMAIN, StandbyReport},
@@ -32,6 +32,7 @@ impl Command {
                 DirectoryChange::Add { .. } | DirectoryChange::Close { .. } | DirectoryChange::Reserve { .. } | DirectoryChange::ReserveIn { .. }
             ),
             Self::Partition(change) => !change.makes_bucket(),
+            Self::ChangePool { change, .. } => !matches!(change, PoolChange::Set { .. }),
             // Upkeep
             Self::HoldLease { .. }
             | Self::DropLease { .. }
@@ -42,7 +43,6 @@ impl Command {
             | Self::ReportShards { .. }
             | Self::RepairShards { .. }
             | Self::StopCollection { .. }
-            | Self::ResumeCollection
             | Self::RaiseClusterVersion { .. }
             | Self::PlacePack { .. }
             | Self::ReportMissing { .. }
@@ -72,14 +72,11 @@ impl Command {
             | Self::FoundPool { .. }
             | Self::ReassignPg { .. }
             | Self::ChangeDuty { .. }
-            | Self::SetSettings { .. }
             | Self::LetHostIn { .. }
             | Self::ChangeRoles { .. }
-            | Self::FoundClassPool { .. }
             | Self::SetDeviceClass { .. }
             | Self::UpdateHost { .. }
             | Self::RestoreDevice { .. }
-            | Self::ChangePool { .. }
             | Self::SetMaintenance { .. }
             | Self::CancelReplacement { .. } => true,
             Self::CreateBucket { .. }
@@ -89,6 +86,9 @@ impl Command {
             | Self::CompleteUpload { .. }
             | Self::AbortUpload { .. }
             | Self::SetKeyring { .. }
+            | Self::ResumeCollection
+            | Self::SetSettings { .. }
+            | Self::FoundClassPool { .. }
             | Self::MakeAdminToken { .. }
             | Self::DropAdminToken { .. }
             | Self::MakeBucket { .. }

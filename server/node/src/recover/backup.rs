@@ -28,7 +28,7 @@ use holdfast_meta_raft_machine::{
     restore::NewSite,
 };
 use holdfast_meta_raft_server::{MemberId, Meta, MetaError};
-use holdfast_server_config::{credentials::RECOVERY_FILE, flags::RecoverArgs};
+use holdfast_server_config::{credentials::RECOVERY_FILE, flags::RecoverArgs, identity::RESTORING};
 use std::{fmt::Display, path::Path};
 use summary::Summary;
 use take_over::TakeOver;
@@ -88,8 +88,7 @@ impl Source {
 
     /// Rebuilds the metadata, and compares its packs with the backup's listing.
     async fn replay(&self, workspace: Workspace<'_>) -> Result<(Recovery, Summary), SystemError> {
-        let uses_standby = matches!(workspace, Workspace::Promoted(..)) && self.wanted == Wanted::Newest;
-        println!("Replaying the metadata{}.", if uses_standby { " that the standby lacks" } else { "" });
+        println!("Replaying the metadata.");
         let recovery = Recovery::run(&self.repository, &self.wanted, &workspace).await.map_err(|error| match error.is_damage() {
             true => failed(format!(
                 "{error}. Nothing was restored, and no earlier time works. If the backup covers a later time, try that. \
@@ -97,6 +96,10 @@ impl Source {
             )),
             false => failed(error),
         })?;
+        if matches!(workspace, Workspace::Promoted(..)) {
+            let used = recovery.parts().filter(|part| part.origin.is_from_standby).count();
+            println!("The standby's state was used for {used} of {} partitions.", recovery.parts().count());
+        }
         println!("Checking that the backup has every pack.");
         let summary = Summary::of(&recovery).await.map_err(failed)?;
         summary.print(&recovery, &self.wanted);
@@ -185,6 +188,7 @@ async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs)
     let seems_running =
         must_be_stopped && old_site::seems_running(&source.repository, &source.wanted).await?;
     let standby = standby::hold(data)?;
+    let was_begun = data.join(RESTORING).exists();
     let _lock = destination.prepare(&source.keys.cluster, args.copy, args.keep_disks)?;
     let mut recovering = if args.keep_disks { Recovering::beside(data)? } else { Recovering::begin(data)? };
     let workspace = standby
@@ -193,9 +197,16 @@ async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs)
     let (recovery, summary) = source.replay(workspace).await?;
     let site_id = destination.site_id()?;
     let hand_over = if args.copy { None } else { recovery.hand_over(site_id).await.map_err(failed)? };
-    if seems_running && hand_over.is_none() {
-        old_site::check_ended_at(&recovery).await?;
+    if seems_running
+        && hand_over.is_none()
+        && let Err(refusal) = old_site::check_ended_at(&recovery).await
+    {
+        drop(recovery);
+        remove(&recovering.meta.dir)?;
+        return if was_begun { Err(refusal) } else { destination.abandon().and(Err(refusal)) };
     }
+    // A site that has stopped writing to the backup may have been made writable with --force.
+    let is_confirmed = hand_over.is_some() && old_site::is_recent(&recovery.root.origin.chain().checkpoint);
     let returning = args.keep_disks.then(|| Return::plan(&recovery, destination, args)).transpose()?;
     let losses = losses(&recovery, &summary);
     if !losses.is_empty() && !args.accept_missing {
@@ -213,14 +224,14 @@ async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs)
     let Some(authority) = query::authority(state.state()).map_err(MetaError::from)? else {
         return refuse("the restored metadata has no certificate authority: try another time with --at");
     };
-    if must_be_stopped && hand_over.is_none() {
-        old_site::check_silent(&authority, &hosts, &origin.catalog.chains).await?;
+    if must_be_stopped && !is_confirmed {
+        old_site::check_silent(&authority, &hosts, &origin.catalog.chains, hand_over).await?;
     }
     let site = NewSite {
         domain: destination.domain(args.domain, &hosts),
         has_device_classes: !destination.is_single(),
     };
-    parts::adapt(&mut state, site, hand_over.is_some())?;
+    parts::adapt(&mut state, site, is_confirmed)?;
     let pools = summary::pools(state.state()).map_err(MetaError::from)?;
 
     let recorded = backup::settings(state.state()).map_err(MetaError::from)?;
@@ -229,7 +240,7 @@ async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs)
     let id = new_host_id(last, newest - restored, args.copy);
     recovering.meta.member = MemberId(id.0);
     state.finish(recovering.meta.member)?;
-    let parts = parts::finish(others, site, hand_over.is_some(), recovering.meta.member)?;
+    let parts = parts::finish(others, site, is_confirmed, recovering.meta.member)?;
     if !args.copy {
         println!("Taking over the backup. If the old site returns, it becomes read-only.");
     }
@@ -249,7 +260,7 @@ async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs)
     let node = start(&recovering.meta)?;
     let (location, keys) = (&source.location, &source.keys);
     let (host, time_ms, read_only) = (destination.record()?, summary.time_ms, args.copy);
-    let (is_handed_over, returning) = (hand_over.is_some(), returning.unwrap_or_default());
+    let (is_handed_over, returning) = (is_confirmed, returning.unwrap_or_default());
     TakeOver {
         id,
         host,
@@ -282,8 +293,14 @@ async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs)
     }
 
     losses.iter().for_each(|loss| println!("Lost: {loss}."));
-    if is_handed_over && losses.is_empty() {
-        println!("\nThe old site had handed over, so no change was lost.");
+    if hand_over.is_some() && losses.is_empty() {
+        match is_confirmed {
+            true => println!("\nThe old site has handed over, so no change was lost."),
+            false => println!(
+                "\nThe old site had handed over when it last wrote to the backup. Only if \"backup disable --force\" has made it \
+                 writable since are changes lost."
+            ),
+        }
     }
     println!("\nRestored to {}. Next steps:", show_time(summary.time_ms));
     let mut steps = if args.keep_disks {
@@ -315,7 +332,7 @@ async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs)
     } else {
         let repeat =
             "Repeat any revocation that the restore did not apply, such as one made after the backup ends.";
-        steps.extend((!is_handed_over).then(|| repeat.to_owned()));
+        steps.extend((!is_confirmed).then(|| repeat.to_owned()));
         steps.extend(
             [
                 "Point the old DNS names at this site. Paired devices then continue by themselves.",

@@ -96,7 +96,7 @@ fn move_there_and_back(times: usize) {
             drop(standby);
             let restored = offsite.recover(next, if turn == 0 { &[] } else { &["--keep-disks"] });
             assert!(
-                restored.contains("no change was lost") && restored.contains("checked by the standby"),
+                restored.contains("no change was lost") && restored.contains("used for 2 of 2"),
                 "{restored}"
             );
             server.stop();

@@ -307,7 +307,10 @@ fn a_device_follows_its_access_and_keeps_unsent_work() {
 #[test]
 fn a_device_asks_before_it_uploads_what_may_be_a_renamed_restricted_folder() {
     let company = Company::new();
-    let mut device = company.world.device("laptop");
+    // Someone who may only view the folder can rename it on the disk too.
+    ok(set_member(&company.alice, "hana", "editor"));
+    ok(try_restrict(&company.alice, "plans", "office/HR", &[("group:hr", "viewer")]));
+    let mut device = company.world.device_of("hana", "laptop");
     device.run(&["sync", "add", "plans", &device.root.display().to_string()]);
     device.start();
     device.wait();
@@ -330,6 +333,7 @@ fn a_device_asks_before_it_uploads_what_may_be_a_renamed_restricted_folder() {
     );
     company.assert_closed();
 
+    ok(try_restrict(&company.alice, "plans", "office/HR", &[("group:hr", "editor")]));
     device.kill();
     device.shell(rename);
     device.start();

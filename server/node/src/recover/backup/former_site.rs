@@ -37,8 +37,8 @@ const JOURNAL_PAGE: u64 = 500;
 /// Unsaved files that the message names.
 const NAMED_MAX: usize = 10;
 
-const EMPTY_THEM: &str =
-    "Empty the data directory and the disks, and restore without --keep-disks. Nothing was changed";
+const OTHERWISE: &str = "If another site has just taken over, start it, run \"holdfast backup wait\" there, and try again. \
+                         Otherwise restore onto empty disks, without --keep-disks. Nothing was changed";
 
 /// The return of a former site. The default is a restore onto empty disks.
 #[derive(Default)]
@@ -122,6 +122,13 @@ impl Return {
         destination: &Destination,
         args: &RecoverArgs,
     ) -> Result<Self, SystemError> {
+        if let Some(lost) = recovery.lost.first() {
+            return refuse(format!(
+                "partition {} cannot be restored from the backup, and this site's disks may have its last copy: restore onto \
+                 other disks, without --keep-disks. Nothing was changed",
+                lost.id
+            ));
+        }
         let mut parts = BTreeMap::new();
         for part in recovery.parts() {
             parts.extend(
@@ -133,7 +140,7 @@ impl Return {
         let Some(Former { site, .. }) = parts.get(&PartitionId::ROOT) else {
             return refuse(format!(
                 "the backup knows no former site: no other site has taken it over and written a checkpoint, or an older release \
-                 did. {EMPTY_THEM}"
+                 did. {OTHERWISE}"
             ));
         };
         let restored = recovery.root.state.state();
@@ -158,7 +165,7 @@ impl Return {
             || own_epoch.is_some_and(|own| !is_same_site(own, epoch));
         if is_other || !disks.is_empty() && !disks.iter().any(is_former) {
             return refuse(format!(
-                "this host is not of the site from which the backup was last taken over. {EMPTY_THEM}"
+                "this host is not of the site from which the backup was last taken over. {OTHERWISE}"
             ));
         }
         if disks.is_empty() && destination.is_single() {

@@ -10,8 +10,8 @@ use holdfast_gateway_backup::{Part, Recovery, Repository, Wanted, show_time};
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_meta_raft_archive::backup::Chain;
 use holdfast_meta_raft_machine::{
-    ask::BackupNow,
-    records::{Authority, Backup, Checkpoint, Host},
+    ask::{BackupNow, HandOverNow},
+    records::{Authority, Backup, Checkpoint, HandOver, Host},
 };
 use holdfast_meta_raft_server::RemoteMeta;
 use holdfast_server_health::quorum;
@@ -24,6 +24,11 @@ const WATCH_PACE: Duration = Duration::from_secs(2);
 
 async fn newest(repository: &Repository) -> Result<Option<Checkpoint>, SystemError> {
     Ok(repository.catalog().await.map_err(failed)?.chains.pop().map(|chain| chain.checkpoint))
+}
+
+/// Whether a checkpoint was written a moment ago, by both hosts' clocks.
+pub fn is_recent(checkpoint: &Checkpoint) -> bool {
+    Duration::from_millis(unix_ms().abs_diff(checkpoint.written_ms)) < RUNNING
 }
 
 /// Whether a site has written to the backup a moment ago. Only the replay shows whether it has handed over.
@@ -91,11 +96,12 @@ async fn check_stopped(repository: &Repository) -> Result<(), SystemError> {
 /// Asks the members that the backup names. A site that cannot reach its backup has not written to it for a while.
 ///
 /// # Errors
-/// If they have a leader, and the newest of `chains` is theirs.
+/// If they have a leader, and the newest of `chains` is theirs, unless they are still in the `offered` hand-over.
 pub async fn check_silent(
     signer: &Authority,
     hosts: &[(HostId, Host)],
     chains: &[Chain],
+    offered: Option<HandOver>,
 ) -> Result<(), SystemError> {
     let site = chains.last().map(|chain| chain.checkpoint.generation.site);
     let members = hosts.iter().filter(|(_, host)| host.roles.has(Role::Meta) && !host.revoked);
@@ -104,11 +110,15 @@ pub async fn check_silent(
     for transport in ["tcp", "quic"] {
         let tls = temporary_tls(signer, transport)?;
         let Some(address) = quorum::find_working(&tls, &addresses).await else { continue };
-        let settings = RemoteMeta::start(tls, &addresses, BufferPool::new(0)).ask(BackupNow {}).await;
+        let members = RemoteMeta::start(tls, &addresses, BufferPool::new(0));
         let is_harmless = |own: &Option<Backup>| {
-            own.as_ref().is_none_or(|own| !own.phase.ships() || Some(own.generation.site) != site)
+            own.as_ref().is_none_or(|own| {
+                !own.phase.ships() && offered.is_none() || Some(own.generation.site) != site
+            })
         };
-        if settings.is_ok_and(|own| is_harmless(&own)) {
+        if members.ask(BackupNow {}).await.is_ok_and(|own| is_harmless(&own))
+            || offered.is_some() && members.ask(HandOverNow {}).await.is_ok_and(|own| own == offered)
+        {
             return Ok(());
         }
         return refuse(format!(

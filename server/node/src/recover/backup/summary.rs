@@ -47,7 +47,7 @@ impl Summary {
         let mut summary = Self { time_ms: recovery.time_ms(), needs_vault, users, ..Self::default() };
         for Part { origin, state } in recovery.parts() {
             // A listing of all packs would take far longer than the rest of a promotion.
-            let packs = match origin.has_all_packs {
+            let packs = match origin.packs_found_ms.is_some() {
                 true => PackCheck::default(),
                 false => origin.repository.check_packs(state.state()).await?,
             };
@@ -99,8 +99,11 @@ impl Summary {
         println!("  Buckets:  {}", self.buckets);
         println!("  Objects:  {} ({})", self.objects, ByteSize(self.bytes));
         let PackCheck { packs, bytes, missing, .. } = self.packs;
-        if recovery.parts().any(|part| part.origin.has_all_packs) {
-            println!("  Packs:    checked by the standby, {missing} missing");
+        if let Some(found_ms) = recovery.parts().filter_map(|part| part.origin.packs_found_ms).min() {
+            println!(
+                "  Packs:    {missing} missing when they were last listed, {} ago",
+                show_duration(unix_ms().saturating_sub(found_ms))
+            );
         } else {
             println!("  Packs:    {packs} ({} without parity), {missing} missing", ByteSize(bytes));
         }
