@@ -327,6 +327,7 @@ impl Admin {
                         "The target was tested from this computer. Every host must reach it too.".to_owned(),
                     );
                 }
+                self.try_to_withdraw(&before).await?;
                 let (key, site) = (BackupKey(rand::random()), rand::random());
                 let enable = BackupChange::Enable { target, access, limits, key, site };
                 current.map(|_| BackupChange::Disable).into_iter().chain([enable]).collect()
@@ -384,7 +385,9 @@ impl Admin {
     pub async fn disable_backup(&self, force: bool) -> Result<BackupStatus, AdminError> {
         let backup = self.backup_settings().await?.filter(|backup| backup.phase != BackupPhase::Off);
         let Some(backup) = backup else { return self.backup_status().await };
-        check_may_leave(&backup, &self.backup_status().await?, force)?;
+        let status = self.backup_status().await?;
+        check_may_leave(&backup, &status, force)?;
+        self.try_to_withdraw(&status).await?;
         self.change_backup(BackupChange::Disable).await
     }
 

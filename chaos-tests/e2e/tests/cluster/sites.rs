@@ -65,6 +65,12 @@ fn a_hand_over_stops_all_changes_until_it_is_cancelled_or_taken() {
     );
 
     backup::order(&server, &["hand-over"]);
+    backup::order(&server, &["disable", "--force"]);
+    server.client().put("/box/new", b"after the forced end");
+    offsite.refused(&new, &[], "seems to be running");
+    backup::enable(&server, &target, &[]);
+
+    backup::order(&server, &["hand-over"]);
     assert!(offsite.recover(&new, &[]).contains("no change was lost"));
     refused(&["backup", "hand-over", "--cancel"], "another site has taken over");
     assert_eq!(server.client().request("PUT", "/box/late", &[], b"").status, 503);
@@ -148,6 +154,7 @@ fn a_lost_cluster_comes_back_with_its_disks_after_it_has_named_its_unsaved_files
     operator.order(&["backup", "wait"]);
     fs::rename(&target, &later).expect("a move");
     client.put("/box/unsaved", &noise(FILES, LARGE));
+    client.put("/box/copied", b"text");
     hosts.iter_mut().for_each(|host| host.kill());
     fs::rename(&later, &target).expect("a move");
 
@@ -156,7 +163,9 @@ fn a_lost_cluster_comes_back_with_its_disks_after_it_has_named_its_unsaved_files
     backup::until_refilled(&server);
     let there = common::Client::with_keys(&server.s3, common::ACCESS_KEY, common::SECRET_KEY);
     there.put("/box/0", &noise(FILES + 1, LARGE));
-    backup::order(&server, &["hand-over"]);
+    there.create_bucket("rescued");
+    there.put("/rescued/box/copied", b"text");
+    backup::wait(&server);
 
     let come_back = |args: &[&str]| {
         let mut command = offsite.command();
@@ -178,6 +187,7 @@ fn a_lost_cluster_comes_back_with_its_disks_after_it_has_named_its_unsaved_files
         fs::read_to_string(hosts[0].data().join("unsaved-files.txt")).expect("a list"),
         "box/unsaved\n"
     );
+    backup::order(&server, &["hand-over"]);
     let (succeeded, text) = come_back(&["--keep-disks", "--discard-unsaved"]);
     assert!(succeeded, "{text}");
     server.kill();

@@ -131,7 +131,7 @@ async fn submit(meta: &Meta, change: AttachedChange) -> Result<bool, IdentityErr
         Err(Rejection::RequestExpired) => {
             Err(IdentityError::Busy("the metadata service was slow: try again"))
         }
-        Err(rejection) => invalid(rejection.to_string()),
+        Err(rejection) => crate::change::refused(&rejection),
     }
 }
 

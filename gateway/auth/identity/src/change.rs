@@ -158,7 +158,17 @@ async fn commit(meta: &Meta, before: &Identities, mut after: Records) -> Result<
             tokio::time::sleep(Duration::from_millis(rand::random_range(0..20))).await;
             Ok(false)
         }
-        Err(rejection) => invalid(rejection.to_string()),
+        Err(rejection) => refused(&rejection),
+    }
+}
+
+/// The error for a change that the metadata has rejected.
+pub(super) fn refused<T>(rejection: &Rejection) -> Result<T, IdentityError> {
+    match *rejection == Rejection::Superseded {
+        true => {
+            Err(IdentityError::Busy("this site is handing over to another, and is read-only: try again soon"))
+        }
+        false => invalid(rejection.to_string()),
     }
 }
 

@@ -5,6 +5,11 @@ use crate::{Admin, AdminError, Code, error::fail};
 use holdfast_meta_raft_machine::{
     ask::HandOverNow, cluster_version::HAND_OVER, command::BackupChange, records::HandOver,
 };
+use std::time::{Duration, Instant};
+use tokio::time::sleep;
+
+const WITHDRAWAL_WAIT: Duration = Duration::from_secs(10);
+const WITHDRAWAL_POLL: Duration = Duration::from_millis(200);
 
 impl Admin {
     async fn hand_over_now(&self) -> Result<Option<HandOver>, AdminError> {
@@ -35,6 +40,25 @@ impl Admin {
             id: running.map_or_else(rand::random, |running| running.id),
         })
         .await
+    }
+
+    /// Comes before a forced end of a hand-over. If the target answers, no other site can then take the hand-over as whole.
+    pub(super) async fn try_to_withdraw(&self, status: &BackupStatus) -> Result<(), AdminError> {
+        if status.hand_over.is_none() || !status.state.ships() {
+            return Ok(());
+        }
+        let (mut status, began) = (self.cancel_hand_over().await?, Instant::now());
+        while status.hand_over.is_some() && status.state.ships() && began.elapsed() < WITHDRAWAL_WAIT {
+            sleep(WITHDRAWAL_POLL).await;
+            status = self.backup_status().await?;
+        }
+        if status.state == BackupState::Superseded {
+            return fail(
+                Code::Conflict,
+                "another site has taken over. To make this one writable too, run the command again",
+            );
+        }
+        Ok(())
     }
 
     /// Asks the metadata leader to withdraw the hand-over. Changes resume when the status no longer shows it.

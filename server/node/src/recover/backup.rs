@@ -195,6 +195,8 @@ async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs)
         .as_ref()
         .map_or(Workspace::Own(&recovering.meta), |(dir, _)| Workspace::Promoted(&recovering.meta, dir));
     let (recovery, summary) = source.replay(workspace).await?;
+    // This comes first, so that the operator can save the former site's files while the other site still accepts them.
+    let returning = args.keep_disks.then(|| Return::plan(&recovery, destination, args)).transpose()?;
     let site_id = destination.site_id()?;
     let hand_over = if args.copy { None } else { recovery.hand_over(site_id).await.map_err(failed)? };
     if seems_running
@@ -207,7 +209,6 @@ async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs)
     }
     // A site that has stopped writing to the backup may have been made writable with --force.
     let is_confirmed = hand_over.is_some() && old_site::is_recent(&recovery.root.origin.chain().checkpoint);
-    let returning = args.keep_disks.then(|| Return::plan(&recovery, destination, args)).transpose()?;
     let losses = losses(&recovery, &summary);
     if !losses.is_empty() && !args.accept_missing {
         return refuse(format!(

@@ -21,7 +21,7 @@ use holdfast_meta_raft_machine::{
     backup,
     command::Command,
     history, nodes, query,
-    records::{ARCHIVE_BUCKET, Change, Duty, Settings},
+    records::{ARCHIVE_BUCKET, Change, Duty, Settings, Version},
     restore::Former,
 };
 use holdfast_meta_raft_server::{MemberId, Meta, MetaConfig, MetaError, Restore};
@@ -31,6 +31,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Lists the files that only the former site has, in its data directory.
 const UNSAVED_FILE: &str = "unsaved-files.txt";
+
+/// The manual has the operator copy those files there.
+const RESCUED_BUCKET: &str = "rescued";
 
 const JOURNAL_PAGE: u64 = 500;
 
@@ -51,15 +54,33 @@ pub struct Return {
 /// The changes that the former site made after the takeover's recovery point.
 #[derive(Default)]
 struct Unsaved {
-    /// `BUCKET/KEY` of each file that was written or moved, and still exists.
+    /// `BUCKET/KEY` of each file that was written or moved, still exists, and has no copy in the backup.
     files: BTreeSet<String>,
+    copied: u64,
     changes: u64,
     /// The partitions of which this host has no metadata.
     unknown: Vec<String>,
 }
 
+/// Whether the restored state has a file in its place, or in the bucket for rescued files. A copy may have another ETag.
+fn has_copy(recovery: &Recovery, (bucket, key): (&str, &[u8]), own: &Version) -> Result<bool, KvError> {
+    let rescued_key = [bucket.as_bytes(), b"/", key].concat();
+    for state in recovery.parts().map(|part| part.state.state()) {
+        let find = |name, key| {
+            query::bucket(state, name)?.map_or(Ok(None), |bucket| query::object(state, bucket.id, key))
+        };
+        if find(bucket, key)?.is_some_and(|copy| (copy.bytes, copy.etag) == (own.bytes, own.etag))
+            || find(RESCUED_BUCKET, &rescued_key)?
+                .is_some_and(|copy| copy.bytes == own.bytes && copy.modified_ms >= own.modified_ms)
+        {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
 impl Unsaved {
-    fn add(&mut self, state: &Family, after: u64) -> Result<(), KvError> {
+    fn add(&mut self, state: &Family, after: u64, recovery: &Recovery) -> Result<(), KvError> {
         for bucket in query::buckets(state)?.into_iter().filter(|bucket| bucket.name != ARCHIVE_BUCKET) {
             let mut end = query::usage(state, bucket.id)?.unwrap_or_default().journal_next;
             let mut written: BTreeMap<NodeId, Vec<u8>> = BTreeMap::new();
@@ -80,7 +101,10 @@ impl Unsaved {
             for (node, key) in written {
                 // A folder above it may have been renamed since.
                 let key = nodes::key_of(state, node)?.map_or(key, |(_, key)| key);
-                if query::object(state, bucket.id, &key)?.is_some() {
+                let Some(own) = query::object(state, bucket.id, &key)? else { continue };
+                if has_copy(recovery, (&bucket.name, &key), &own)? {
+                    self.copied += 1;
+                } else {
                     self.files.insert(in_one_line(&format!(
                         "{}/{}",
                         bucket.name,
@@ -96,7 +120,7 @@ impl Unsaved {
     fn describe(&self, destination: &Destination) -> Result<String, SystemError> {
         let mut text = match self.changes {
             0 => "this site did not hand over, but this host knows of no change of files after its last checkpoint.".to_owned(),
-            changes => format!("this site made {changes} changes of files after its last checkpoint, which no other site has."),
+            changes => format!("this site made {changes} changes of files after its last checkpoint."),
         };
         if !self.unknown.is_empty() {
             text += &format!(
@@ -104,11 +128,15 @@ impl Unsaved {
                 self.unknown.join(", ")
             );
         }
+        if self.copied > 0 {
+            text += &format!(" The backup has copies of {} files that it wrote.", self.copied);
+        }
+        let (path, lines) =
+            (destination.data().join(UNSAVED_FILE), self.files.iter().map(|name| format!("{name}\n")));
+        durable::replace(&path, String::from_iter(lines).as_bytes(), 0o600).map_err(io_at(&path))?;
         if !self.files.is_empty() {
-            let (path, lines) =
-                (destination.data().join(UNSAVED_FILE), self.files.iter().map(|name| format!("{name}\n")));
-            durable::replace(&path, String::from_iter(lines).as_bytes(), 0o600).map_err(io_at(&path))?;
-            text += &format!(" {} lists the {} files that it wrote:", path.display(), self.files.len());
+            text +=
+                &format!(" {} lists the {} files that no other site has:", path.display(), self.files.len());
             self.files.iter().take(NAMED_MAX).for_each(|name| text += &format!("\n  {name}"));
         }
         Ok(text)
@@ -161,6 +189,11 @@ impl Return {
         };
         let (epoch, own_epoch) = (epoch_of(restored)?, root.as_ref().map(epoch_of).transpose()?);
         let own = root.as_ref().map(backup::settings).transpose().map_err(MetaError::from)?.flatten();
+        if own.as_ref().is_some_and(|own| {
+            own.refilling && own.generation > recovery.root.origin.chain().checkpoint.generation
+        }) {
+            return refuse("this host was restored already: start it");
+        }
         let is_other = own.is_some_and(|own| own.generation.site != site.site)
             || own_epoch.is_some_and(|own| !is_same_site(own, epoch));
         if is_other || !disks.is_empty() && !disks.iter().any(is_former) {
@@ -178,7 +211,7 @@ impl Return {
         let mut unsaved = Unsaved::default();
         for (id, former) in &parts {
             match Restore::peek(&if id.is_root() { config.clone() } else { config_of(&config, *id) })? {
-                Some(state) => unsaved.add(&state, former.site.index).map_err(MetaError::from)?,
+                Some(state) => unsaved.add(&state, former.site.index, recovery).map_err(MetaError::from)?,
                 None => unsaved.unknown.push(id.to_string()),
             }
         }
@@ -186,8 +219,8 @@ impl Return {
             let text = unsaved.describe(destination)?;
             if !args.discard_unsaved {
                 return refuse(format!(
-                    "{text}\nNothing was changed. To keep such files, start this site away from its clients and copy them out: see \
-                     docs/operations/sites.md. Then pass --discard-unsaved"
+                    "{text}\nNothing was changed. To keep such files, start this site away from its clients and copy them to the \
+                     bucket {RESCUED_BUCKET}: see docs/operations/sites.md. When no file that you need is listed, pass --discard-unsaved"
                 ));
             }
             println!("Discarding: {text}");

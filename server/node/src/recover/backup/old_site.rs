@@ -39,7 +39,7 @@ pub async fn seems_running(repository: &Repository, wanted: &Wanted) -> Result<b
     match check_stopped(repository).await {
         Err(_) if *wanted == Wanted::Newest => {
             println!(
-                "The old site wrote to the backup a moment ago. It must have handed over, or stay silent for two minutes."
+                "A site wrote to the backup a moment ago. The replay will show whether it has handed over."
             );
             Ok(true)
         }
