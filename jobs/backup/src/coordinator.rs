@@ -62,6 +62,8 @@ struct Session {
     queued_from: u64,
     checked: Option<Instant>,
     following: Option<Following>,
+    /// The hand-over that it has announced on the target.
+    announced: Option<u64>,
 }
 
 /// Whether the two differ in nothing that a session depends on.
@@ -245,6 +247,7 @@ impl Coordinator {
                     queued_from: 0,
                     checked: None,
                     following: None,
+                    announced: None,
                 }
             }
         };
@@ -252,7 +255,6 @@ impl Coordinator {
         if !session.steps.backup.is_claimed {
             return self.claim(session).await.map(|()| QUICK_PACE);
         }
-        session.steps.withdraw_hand_over().await?;
         let is_check_due = session.checked.is_none_or(|at| at.elapsed() > CHECK_EVERY);
         if is_check_due {
             session.steps.check_generation().await?;
@@ -268,6 +270,7 @@ impl Coordinator {
         else {
             return Ok(QUICK_PACE);
         };
+        session.steps.tend_hand_over(&mut session.announced).await?;
         let progress = &state.progress;
         let is_awaited = (progress.checkpoint.is_none() || progress.checkpoint_request.is_some())
             && state.totals.queued_packs < NEARLY_SHIPPED;

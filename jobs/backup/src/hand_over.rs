@@ -13,6 +13,17 @@ use holdfast_meta_raft_machine::{
 };
 
 impl Repository {
+    /// Whether the newest checkpoint's site may be handing over. It spares a restore beside a running site the replay.
+    ///
+    /// # Errors
+    /// If the target fails.
+    pub async fn has_offer(&self) -> Result<bool, BackupError> {
+        match self.catalog().await?.chains.last() {
+            Some(newest) => self.exists(Name::Offer(newest.checkpoint.generation.site)).await,
+            None => Ok(false),
+        }
+    }
+
     /// Whether a site other than `sites` has begun a generation since a hand-over began.
     async fn is_taken(&self, hand_over: HandOver, sites: &[u64]) -> Result<bool, BackupError> {
         for generation in self.generations().await? {
@@ -25,11 +36,21 @@ impl Repository {
 }
 
 impl Steps {
-    /// Lets the site accept changes again if its hand-over was cancelled, unless another site has taken over.
-    pub(crate) async fn withdraw_hand_over(&self) -> Result<(), BackupError> {
-        let Some(cancelled) = self.meta.glance(&HandOverNow {})?.filter(|own| own.is_cancelled) else {
-            return Ok(());
-        };
+    /// Announces a hand-over on the target before its first checkpoint, or withdraws it. `announced` is the session's last one.
+    pub(crate) async fn tend_hand_over(&self, announced: &mut Option<u64>) -> Result<(), BackupError> {
+        match self.meta.glance(&HandOverNow {})?.filter(|_| self.meta.partition().is_root()) {
+            Some(own) if own.is_cancelled => self.withdraw(own).await?,
+            Some(own) if *announced != Some(own.id) => {
+                self.repository.put_empty(Name::Offer(self.backup.generation.site)).await?;
+                *announced = Some(own.id);
+            }
+            Some(_) | None => {}
+        }
+        Ok(())
+    }
+
+    /// Lets the site accept changes again, unless another site has taken over.
+    async fn withdraw(&self, cancelled: HandOver) -> Result<(), BackupError> {
         // Another disk, or an older copy of the target, would not show the other site.
         self.check_generation().await?;
         let last = self
@@ -44,6 +65,9 @@ impl Steps {
         self.repository.put_empty(Name::Withdrawal(cancelled.id)).await?;
         if self.repository.is_taken(cancelled, &[self.backup.generation.site]).await? {
             return self.stop_with(BackupStep::Superseded).await;
+        }
+        if let Err(error) = self.repository.delete(Name::Offer(self.backup.generation.site)).await {
+            tracing::debug!(%error, "cannot delete the offer of a withdrawn hand-over");
         }
         self.meta
             .request(Request::idempotent(BackupChange::EndHandOver { id: cancelled.id }.into()))

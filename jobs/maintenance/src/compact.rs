@@ -77,6 +77,10 @@ impl Maintenance {
     /// Whether packs may be replaced by others now. Nothing is deleted any more where the index was found to be wrong. And what
     /// is whole is not replaced by what lacks a shard: a device that is away is waited for, though not for ever.
     pub(super) async fn may_replace_packs(&self) -> Result<bool, EngineError> {
+        // A host that has just started does not know yet which jobs are paused.
+        if !self.upkeep.has_settings() {
+            self.clone().follow_settings().await?;
+        }
         if self.upkeep.is_paused(Job::Compaction) || self.awaits_devices() {
             return Ok(false);
         }
@@ -110,7 +114,7 @@ impl Maintenance {
         let mut unread = Vec::new();
         // Pools in which a write found no space. Deleting the packs that were copied until then makes room for the next pass.
         let mut full = Vec::new();
-        let mode = shared.backup_mode().await?;
+        let (mode, retired) = (shared.backup_mode().await?, shared.placement.groups_to_rewrite());
         for (id, pack) in &packs {
             let is_in_backup = mode != BackupMode::Off && pack.needs_backup();
             if pack.entries == 0 || (pack.is_lost() && !is_in_backup) || full.contains(&pack.domain.pool()) {
@@ -118,6 +122,10 @@ impl Maintenance {
             }
             let is_on_removed = |pg: Pg| shared.placement.are_removed(pg.devices_at(pack.epoch));
             if mode == BackupMode::Refilling && shared.placement.pg(id.pg()).is_some_and(is_on_removed) {
+                // The refill may find its shards on the disks of a former site, and then nothing is downloaded.
+                if !retired.contains(&id.pg()) {
+                    continue;
+                }
                 self.upkeep.admit_refill(pack.live).await;
             } else {
                 self.upkeep.admit(pack.live, Work::Other).await;

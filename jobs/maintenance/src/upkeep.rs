@@ -8,7 +8,7 @@ use holdfast_storage_node_server::Foreground;
 use std::{
     sync::{
         Arc, Mutex, PoisonError,
-        atomic::{AtomicU64, AtomicUsize, Ordering},
+        atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering},
     },
     time::Instant,
 };
@@ -38,6 +38,7 @@ impl Done {
 #[derive(Clone)]
 pub struct Upkeep {
     settings: Arc<ArcSwap<Settings>>,
+    has_settings: Arc<AtomicBool>,
     budget: Arc<Mutex<Budget>>,
     disks: Arc<AtomicUsize>,
     started: Instant,
@@ -49,12 +50,25 @@ impl Upkeep {
     /// A budget that yields to what `foreground` counts.
     pub fn new(foreground: Foreground) -> Self {
         let (settings, budget, disks, done) = Default::default();
-        Self { settings, budget, disks, started: Instant::now(), foreground, done }
+        Self {
+            has_settings: Arc::default(),
+            settings,
+            budget,
+            disks,
+            started: Instant::now(),
+            foreground,
+            done,
+        }
     }
 
     /// Follows what operators set.
     pub fn set(&self, settings: Settings) {
         self.settings.store(Arc::new(settings));
+        self.has_settings.store(true, Ordering::Release);
+    }
+
+    pub(crate) fn has_settings(&self) -> bool {
+        self.has_settings.load(Ordering::Acquire)
     }
 
     pub fn settings(&self) -> Arc<Settings> {

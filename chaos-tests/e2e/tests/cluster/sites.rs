@@ -59,10 +59,7 @@ fn a_hand_over_stops_all_changes_until_it_is_cancelled_or_taken() {
     backup::order(&server, &["hand-over", "--cancel"]);
     server.client().put("/box/new", b"after the cancellation");
     offsite.refused(&new, &[], "seems to be running");
-    assert!(
-        files(&new).iter().all(|path| fs::metadata(path).is_ok_and(|found| found.len() == 0))
-            && !new.join("restore-unfinished").exists()
-    );
+    assert!(!new.exists(), "the refusal comes before the replay");
 
     backup::order(&server, &["hand-over"]);
     backup::order(&server, &["disable", "--force"]);

@@ -11,6 +11,7 @@ pub const METADATA: &str = "metadata/";
 pub const PACKS: &str = "packs/";
 pub const FLOORS: &str = "floors/";
 pub const HISTORY: &str = "history/";
+const OFFERS: &str = "hand-overs/";
 const WITHDRAWALS: &str = "withdrawals/";
 pub const STANDBYS: &str = "standbys/";
 
@@ -56,6 +57,8 @@ pub enum Name {
     Floor(Generation),
     /// The newest change that a generation has backed up, with its [branch](holdfast_core::history::Mark).
     Mark(Generation, LogPosition, u64),
+    /// The site with this id may be handing over. Only its state can confirm that.
+    Offer(u64),
     /// The hand-over with this id was cancelled.
     Withdrawal(u64),
     /// A standby's report.
@@ -74,6 +77,7 @@ impl fmt::Display for Name {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match *self {
             Self::Keys(id) => write!(f, "{KEYS}{id:016x}"),
+            Self::Offer(site) => write!(f, "{OFFERS}{site:016x}"),
             Self::Withdrawal(id) => write!(f, "{WITHDRAWALS}{id:016x}"),
             Self::Standby(id) => write!(f, "{STANDBYS}{id:016x}"),
             Self::Generation(generation) => write!(f, "{GENERATIONS}{}", Directory(generation)),
@@ -107,6 +111,7 @@ impl Name {
             let generation = |number: u64, site| Some(Generation { number: number.try_into().ok()?, site });
             match (kind, &numbers[..]) {
                 (KEYS, &[id]) => Self::Keys(id),
+                (OFFERS, &[site]) => Self::Offer(site),
                 (WITHDRAWALS, &[id]) => Self::Withdrawal(id),
                 (STANDBYS, &[id]) => Self::Standby(id),
                 (GENERATIONS, &[number, site]) => Self::Generation(generation(number, site)?),

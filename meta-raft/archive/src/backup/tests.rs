@@ -11,7 +11,7 @@ use proptest::prelude::*;
 use std::collections::BTreeMap;
 
 fn any_name() -> impl Strategy<Value = Name> {
-    (0..9, any::<u32>(), any::<[u64; 4]>(), any::<[u8; 16]>()).prop_map(
+    (0..10, any::<u32>(), any::<[u64; 4]>(), any::<[u8; 16]>()).prop_map(
         |(kind, number, [site, a, b, c], id)| {
             let generation = Generation { number, site };
             match kind {
@@ -25,6 +25,7 @@ fn any_name() -> impl Strategy<Value = Name> {
                 5 => Name::Mark(generation, holdfast_core::history::LogPosition { term: a, index: b }, c),
                 6 => Name::Withdrawal(a),
                 7 => Name::Standby(a),
+                8 => Name::Offer(a),
                 _ => Name::Pack(PackId(id)),
             }
         },

@@ -28,7 +28,7 @@ use holdfast_meta_raft_machine::{
     restore::NewSite,
 };
 use holdfast_meta_raft_server::{MemberId, Meta, MetaError};
-use holdfast_server_config::{credentials::RECOVERY_FILE, flags::RecoverArgs, identity::RESTORING};
+use holdfast_server_config::{credentials::RECOVERY_FILE, flags::RecoverArgs};
 use std::{fmt::Display, path::Path};
 use summary::Summary;
 use take_over::TakeOver;
@@ -38,6 +38,11 @@ const GENERATIONS_SKIPPED_MAX: u32 = 100;
 
 const VAULT_NEEDED: &str = "Vault wraps encryption keys of this backup. Encrypted objects can be read only with a Vault \
                             that has the same transit key, and with the vault_ settings in each host's configuration file.";
+
+const NOTHING_LOST: &str = "The old site has handed over, so no change was lost.";
+
+const LOST_IF_FORCED: &str = "The old site had handed over when it last wrote to the backup. Changes are lost only if \"backup \
+                              disable --force\" has made it writable since.";
 
 fn failed(error: impl Display) -> SystemError {
     SystemError::Cluster(error.to_string())
@@ -186,9 +191,8 @@ fn new_host_id(last: HostId, later_generations: u32, is_copy: bool) -> HostId {
 async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs) -> Result<(), SystemError> {
     let (data, must_be_stopped) = (destination.data(), !args.force && !args.copy);
     let seems_running =
-        must_be_stopped && old_site::seems_running(&source.repository, &source.wanted).await?;
+        must_be_stopped && old_site::seems_running(&source.repository, args.keep_disks).await?;
     let standby = standby::hold(data)?;
-    let was_begun = data.join(RESTORING).exists();
     let _lock = destination.prepare(&source.keys.cluster, args.copy, args.keep_disks)?;
     let mut recovering = if args.keep_disks { Recovering::beside(data)? } else { Recovering::begin(data)? };
     let workspace = standby
@@ -199,13 +203,8 @@ async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs)
     let returning = args.keep_disks.then(|| Return::plan(&recovery, destination, args)).transpose()?;
     let site_id = destination.site_id()?;
     let hand_over = if args.copy { None } else { recovery.hand_over(site_id).await.map_err(failed)? };
-    if seems_running
-        && hand_over.is_none()
-        && let Err(refusal) = old_site::check_ended_at(&recovery).await
-    {
-        drop(recovery);
-        remove(&recovering.meta.dir)?;
-        return if was_begun { Err(refusal) } else { destination.abandon().and(Err(refusal)) };
+    if seems_running && hand_over.is_none() {
+        old_site::check_ended_at(&recovery).await?;
     }
     // A site that has stopped writing to the backup may have been made writable with --force.
     let is_confirmed = hand_over.is_some() && old_site::is_recent(&recovery.root.origin.chain().checkpoint);
@@ -295,13 +294,7 @@ async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs)
 
     losses.iter().for_each(|loss| println!("Lost: {loss}."));
     if hand_over.is_some() && losses.is_empty() {
-        match is_confirmed {
-            true => println!("\nThe old site has handed over, so no change was lost."),
-            false => println!(
-                "\nThe old site had handed over when it last wrote to the backup. Only if \"backup disable --force\" has made it \
-                 writable since are changes lost."
-            ),
-        }
+        println!("\n{}", if is_confirmed { NOTHING_LOST } else { LOST_IF_FORCED });
     }
     println!("\nRestored to {}. Next steps:", show_time(summary.time_ms));
     let mut steps = if args.keep_disks {
@@ -310,6 +303,18 @@ async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs)
         destination.first_steps(&pools, args.copy)
     };
     steps.splice(0..0, secret_warning);
+    add_later_steps(&mut steps, &summary, args, is_confirmed);
+    if let Some(ended) = &access.ended {
+        steps.push("Get the root key with \"holdfast key rotate-root\".".to_owned());
+        steps.extend(ended.next_steps(&destination.key_dir().join(RECOVERY_FILE)));
+    }
+    for (number, step) in (1..).zip(steps) {
+        println!("  {number}. {step}");
+    }
+    Ok(())
+}
+
+fn add_later_steps(steps: &mut Vec<String>, summary: &Summary, args: &RecoverArgs, is_confirmed: bool) {
     if summary.needs_vault {
         let dev = if args.data.is_some() {
             " \"holdfast dev\" has no such settings: to read those objects, restore with --config FILE."
@@ -342,14 +347,6 @@ async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs)
             .map(str::to_owned),
         );
     }
-    if let Some(ended) = &access.ended {
-        steps.push("Get the root key with \"holdfast key rotate-root\".".to_owned());
-        steps.extend(ended.next_steps(&destination.key_dir().join(RECOVERY_FILE)));
-    }
-    for (number, step) in (1..).zip(steps) {
-        println!("  {number}. {step}");
-    }
-    Ok(())
 }
 
 #[cfg(test)]

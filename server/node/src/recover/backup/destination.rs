@@ -112,15 +112,6 @@ impl Destination {
         std::fs::remove_file(self.data.join(SITE_FILE)).map_err(io_at(&self.data))
     }
 
-    /// Removes the files that mark a restore as begun.
-    pub fn abandon(&self) -> Result<(), SystemError> {
-        let marker = self.data.join(RESTORING);
-        if marker.exists() {
-            std::fs::remove_file(&marker).map_err(io_at(&marker))?;
-        }
-        self.forget_site_id()
-    }
-
     /// The metadata of the former site's host, which an interrupted return has moved.
     pub fn former_metadata(&self) -> PathBuf {
         let moved = self.data.join(FORMER_METADATA);

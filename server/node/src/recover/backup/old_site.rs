@@ -6,7 +6,7 @@ use crate::{
     system::{SystemError, refuse},
 };
 use holdfast_core::{buffer::BufferPool, ids::HostId, roles::Role};
-use holdfast_gateway_backup::{Part, Recovery, Repository, Wanted, show_time};
+use holdfast_gateway_backup::{Part, Recovery, Repository, show_time};
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_meta_raft_archive::backup::Chain;
 use holdfast_meta_raft_machine::{
@@ -31,18 +31,13 @@ pub fn is_recent(checkpoint: &Checkpoint) -> bool {
     Duration::from_millis(unix_ms().abs_diff(checkpoint.written_ms)) < RUNNING
 }
 
-/// Whether a site has written to the backup a moment ago. Only the replay shows whether it has handed over.
+/// Whether a site has written to the backup a moment ago, and may have handed over. Only the replay can show that.
 ///
 /// # Errors
-/// If it has, and an earlier time is wanted.
-pub async fn seems_running(repository: &Repository, wanted: &Wanted) -> Result<bool, SystemError> {
+/// If it is running and offers no hand-over, unless the replay has another use for the caller.
+pub async fn seems_running(repository: &Repository, replays_anyway: bool) -> Result<bool, SystemError> {
     match check_stopped(repository).await {
-        Err(_) if *wanted == Wanted::Newest => {
-            println!(
-                "A site wrote to the backup a moment ago. The replay will show whether it has handed over."
-            );
-            Ok(true)
-        }
+        Err(_) if replays_anyway || repository.has_offer().await.map_err(failed)? => Ok(true),
         checked => checked.map(|()| false),
     }
 }
