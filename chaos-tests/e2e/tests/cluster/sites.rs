@@ -176,7 +176,7 @@ fn a_lost_cluster_comes_back_with_its_disks_after_it_has_named_its_unsaved_files
             String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned(),
         )
     };
-    for (args, cause) in [(&[][..], "pass --keep-disks"), (&["--keep-disks"], "box/unsaved")] {
+    for (args, cause) in [(&["--force"], "pass --keep-disks"), (&["--keep-disks"], "box/unsaved")] {
         let (succeeded, text) = come_back(args);
         assert!(!succeeded && text.contains(cause), "{text}");
     }

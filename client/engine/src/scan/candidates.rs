@@ -15,9 +15,17 @@ impl Scan<'_> {
     /// The nodes that had this inode number. A disk that makes numbers up may have given it another one, so there the nodes
     /// follow whose files have turned up at or below `path`.
     pub(super) fn candidates(&self, stat: &Stat, path: &[Vec<u8>]) -> Result<Vec<(Id, Local)>> {
-        let mut found = self.store.by_inode(stat.inode, stat.device)?;
+        let numbered = self.store.by_inode(stat.inode, stat.device)?;
         if self.disk.has_lasting_inodes() {
-            return Ok(found);
+            return Ok(numbered);
+        }
+        let mut found = Vec::new();
+        for (id, local) in numbered {
+            // By chance, a copy can have the number of its original, which was edited since.
+            let before = self.store.disk_names(id)?;
+            if matches!(self.disk.stat(&before), Ok(None)) || self.was_seen_moving(&before, path) {
+                found.push((id, local));
+            }
         }
         for (inside, file) in self.sample(stat, path) {
             for (id, local) in self.store.by_size_and_time(file.size, file.mtime_ns)? {

@@ -66,7 +66,7 @@ impl Scan<'_> {
     }
 
     /// Whether the renames that the system has reported lead from one path to the other.
-    fn was_seen_moving(&self, before: &Names, path: &[Vec<u8>]) -> bool {
+    pub(super) fn was_seen_moving(&self, before: &Names, path: &[Vec<u8>]) -> bool {
         let follow = |at: Names, (from, to): &(Names, Names)| match at.strip_prefix(from.as_slice()) {
             Some(inside) => [to, inside].concat(),
             None => at,
