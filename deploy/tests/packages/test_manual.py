@@ -46,7 +46,7 @@ def test_a_directory_with_other_files_is_not_replaced(work: Path) -> None:
 
 def test_the_manual_lists_the_metrics_that_the_server_has() -> None:
     sources = [file for part in ("gateway", "meta-raft", "server", "storage-node") for file in (ROOT / part).rglob("*.rs")]
-    texts = [file.read_text() for file in sources if re.search(r"/(metrics|monitor/\w+)\.rs$", str(file))]
+    texts = [file.read_text() for file in sources if re.search(r"/(metrics|monitor/\w+|backup/standby)\.rs$", str(file))]
     in_code = {name for text in texts for name in re.findall(r'"(holdfast_\w+)"', text)}
     first_cells = re.findall(r"(?m)^\|[^|]*", (ROOT / "docs/reference/metrics.md").read_text())
     assert set(re.findall(r"`(holdfast_\w+)`", "".join(first_cells))) == in_code
