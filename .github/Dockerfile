@@ -1,5 +1,5 @@
 # The system that the hosted workflows test on. The Makefile installs everything else.
-FROM rust:1.95-bookworm
+FROM rust:1.100-bookworm
 COPY --from=mambaorg/micromamba:2.3.3 /bin/micromamba /usr/local/bin/
 # The checkout belongs to the runner's user, and the tests run as root.
 RUN git config --system safe.directory '*'

@@ -12,12 +12,13 @@ set -euo pipefail
 
 repo=$(cd "$(dirname "$0")/.." && pwd)
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/holdfast/cross
-rust_version=1.95.0
+# conda-forge's compiler is older than the one that the workspace requires, so hf's crates must also build with this one.
+rust_version=1.96.0
 zigbuild_version=0.24.1
 zig_version=0.15.2
 windows=x86_64-pc-windows-gnu
 export CARGO_TARGET_DIR=$repo/target/cross
-options=(--release --locked -p holdfast-client-cli -Zbuild-std)
+options=(--release --locked --ignore-rust-version -p holdfast-client-cli -Zbuild-std)
 
 fail() {
     echo "error: $*" >&2

@@ -3,12 +3,11 @@
 # if that is new enough, and otherwise installs one into the user's cache. Needs npm, which packages.sh installs.
 set -euo pipefail
 
-version=22
+version=26
 cache="${XDG_CACHE_HOME:-$HOME/.cache}/holdfast/node-$version"
 
 suitable() { # path of a node program; the same range as "engines" in web/package.json
-    "$1" -e 'const [major, minor] = process.versions.node.split(".").map(Number);
-        process.exit(major > 22 || (major === 22 && minor >= 13) || (major === 20 && minor >= 19) ? 0 : 1)' 2>/dev/null
+    "$1" -e "process.exit(parseInt(process.versions.node) >= $version ? 0 : 1)" 2>/dev/null
 }
 
 if node=$(command -v node) && suitable "$node"; then
@@ -18,7 +17,7 @@ fi
 if ! suitable "$cache/node_modules/.bin/node"; then
     echo "installing Node.js $version into $cache" >&2
     mkdir -p "$cache"
-    npm install --loglevel=error --no-fund --no-audit --prefix "$cache" "node@$version" npm@10 >&2
+    npm install --loglevel=error --no-fund --no-audit --prefix "$cache" "node@$version" npm@11 >&2
 fi
 if ! suitable "$cache/node_modules/.bin/node"; then
     echo "error: could not install Node.js $version. Install it yourself and put it on PATH." >&2

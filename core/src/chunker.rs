@@ -250,7 +250,7 @@ mod tests {
         let shifted_gear: &Table = shifted_gear.first_chunk().expect("a table");
         // With this mask, about every third block has no boundary.
         let (bytes, mask, mut skipped) = (noise(6, 4 << 20), MASKS[12], 0);
-        for (state, block) in (1..).zip(bytes.chunks_exact(size_of::<Block>())) {
+        for (state, block) in (1..).zip(bytes.as_chunks::<{ size_of::<Block>() }>().0) {
             let mut hash = state;
             let expected = search(block, gear, shifted_gear, mask, &mut hash).is_none().then_some(hash);
             let stripes = block.as_chunks::<2>().0.as_chunks::<STRIPE_PAIRS>().0;

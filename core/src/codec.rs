@@ -16,13 +16,12 @@ pub struct DecodeError {
 
 /// Encodes a record.
 pub fn encode<T: Serialize>(record: &T) -> Vec<u8> {
-    postcard::to_stdvec(record).expect("postcard writes any of our records into memory")
+    postcard::to_vec(record).expect("postcard writes any of our records into memory")
 }
 
 /// How many bytes [`encode`] makes of a record.
 pub fn encoded_len<T: Serialize>(record: &T) -> usize {
-    postcard::serialize_with_flavor(record, postcard::ser_flavors::Size::default())
-        .expect("postcard counts any of our records")
+    postcard::serialized_size(record).expect("postcard counts any of our records")
 }
 
 /// Decodes a record named `what` for the error.

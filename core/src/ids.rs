@@ -67,69 +67,85 @@ macro_rules! number_id {
 
 byte_id!(
     /// The BLAKE3 hash of a chunk's plain bytes: the name by which it is deduplicated within a domain.
-    ChunkId, 32
+    ChunkId,
+    32
 );
 byte_id!(
     /// A pack's random name. Its first four bytes are the placement group that the gateway chose for it.
-    PackId, 16
+    PackId,
+    16
 );
 byte_id!(
     /// A manifest segment's random name.
-    SegmentId, 16
+    SegmentId,
+    16
 );
 byte_id!(
     /// A multipart upload's random name.
-    UploadId, 16
+    UploadId,
+    16
 );
 byte_id!(
     /// Names one request of a client. Its first eight bytes are the client's clock in milliseconds, so that old ones
     /// can be forgotten in key order.
-    RequestId, 16
+    RequestId,
+    16
 );
 byte_id!(
     /// A gateway's promise that an upload is alive.
-    LeaseId, 16
+    LeaseId,
+    16
 );
 byte_id!(
     /// One life of a device: made when its directory is formatted, never reused.
-    Incarnation, 16
+    Incarnation,
+    16
 );
 
 number_id!(
     /// A bucket; never reused.
-    BucketId, u64
+    BucketId,
+    u64
 );
 number_id!(
     /// A file or directory of a bucket's tree, stable over renames.
-    NodeId, u64
+    NodeId,
+    u64
 );
 number_id!(
     /// One version of a node, in commit order within the whole metadata group.
-    VersionId, u64
+    VersionId,
+    u64
 );
 number_id!(
     /// The boundary that deduplication never crosses: a tenant.
-    DomainId, u64
+    DomainId,
+    u64
 );
 number_id!(
     /// A placement group.
-    PgId, u32
+    PgId,
+    u32
 );
 number_id!(
     /// A pool: placement groups of one erasure profile, over devices of one class.
-    PoolId, u8
+    PoolId,
+    u8
 );
 number_id!(
     /// A version of a placement group's list of devices.
-    Epoch, u64
+    Epoch,
+    u64
 );
 number_id!(
     /// A process of the cluster, as its certificate names it; never reused. A metadata member's raft id is its host's.
-    HostId, u64
+    HostId,
+    u64
 );
 number_id!(
     /// A slot for a disk. The disk in it may be replaced; see [`Incarnation`].
-    DeviceId, u32
+    DeviceId,
+    u32
 );
 
 impl ChunkId {

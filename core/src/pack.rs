@@ -94,7 +94,7 @@ pub fn seal(pack: &mut [u8], id: PackId, domain: DomainId, entries: &[Entry]) {
     assert!(data <= table_at, "the shard length leaves room for the table");
     pack[data..table_at].fill(0);
     let (table, footer) = pack[table_at..].split_at_mut(entries.len() * ENTRY_BYTES);
-    for (slot, entry) in table.chunks_exact_mut(ENTRY_BYTES).zip(entries) {
+    for (slot, entry) in table.as_chunks_mut::<ENTRY_BYTES>().0.iter_mut().zip(entries) {
         slot[..32].copy_from_slice(entry.chunk.as_bytes());
         slot[32..36].copy_from_slice(&entry.offset.to_le_bytes());
         slot[36..40].copy_from_slice(&entry.stored.to_le_bytes());
@@ -156,7 +156,9 @@ pub fn contents(tail: &[u8], pack_len: usize) -> Result<Contents, PackError> {
     }
     let limit = pack_len.checked_sub(expected).ok_or(PackError::Bounds)? as u64;
     let entries = table
-        .chunks_exact(ENTRY_BYTES)
+        .as_chunks::<ENTRY_BYTES>()
+        .0
+        .iter()
         .map(|slot| {
             let entry = Entry {
                 chunk: ChunkId::from_slice(&slot[..32]).ok_or(PackError::Bounds)?,

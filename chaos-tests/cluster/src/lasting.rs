@@ -11,7 +11,7 @@ use crate::{
     retention::{KEPT_DAYS, put},
     workload::{object_body, stamped},
 };
-use rand::{Rng, rngs::StdRng, seq::IteratorRandom};
+use rand::{RngExt, rngs::StdRng, seq::IteratorRandom};
 use serde_json::Value;
 use std::{
     fs,

@@ -9,7 +9,7 @@ use crate::{
     retention::Locked,
     workload::{LARGEST_OBJECT, PAUSE, Registers, object_body, object_size, request_for, stamped, value_of},
 };
-use rand::{Rng, SeedableRng, rngs::StdRng, seq::IndexedRandom};
+use rand::{RngExt, SeedableRng, rngs::StdRng, seq::IndexedRandom};
 use std::{
     collections::BTreeMap,
     convert::Infallible,

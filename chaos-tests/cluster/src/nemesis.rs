@@ -1,7 +1,7 @@
 //! What is done to the cluster.
 
 use crate::lab::{Lab, Role};
-use rand::{Rng, rngs::StdRng, seq::IndexedRandom};
+use rand::{RngExt, rngs::StdRng, seq::IndexedRandom};
 use std::{fs, os::unix::fs::FileExt, path::PathBuf};
 
 /// The names for `--faults`, in the order of [`Fault::choose`].

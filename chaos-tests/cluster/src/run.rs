@@ -8,7 +8,7 @@ use crate::{
     nemesis::{BRIEF, Fault},
     outages, retention,
 };
-use rand::{Rng, SeedableRng, rngs::StdRng};
+use rand::{RngExt, SeedableRng, rngs::StdRng};
 use std::{
     collections::BTreeSet,
     fmt::Write as _,

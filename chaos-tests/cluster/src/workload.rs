@@ -4,7 +4,7 @@ use crate::{
     client::Response,
     history::{Call, Outcome},
 };
-use rand::{Rng, RngCore, SeedableRng, rngs::StdRng};
+use rand::{Rng, RngExt, SeedableRng, rngs::StdRng};
 use std::{collections::BTreeMap, time::Duration};
 
 /// The pause between two operations of a client.
@@ -29,7 +29,7 @@ pub fn object_body(seed: u64, size: usize) -> Vec<u8> {
 /// shard equals another object's.
 pub fn stamped(noise: &[u8], seed: u64) -> Vec<u8> {
     let mut body = noise.to_vec();
-    body.chunks_exact_mut(200).for_each(|part| part[..8].copy_from_slice(&seed.to_le_bytes()));
+    body.as_chunks_mut::<200>().0.iter_mut().for_each(|part| part[..8].copy_from_slice(&seed.to_le_bytes()));
     body
 }
 

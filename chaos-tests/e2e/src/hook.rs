@@ -42,7 +42,7 @@ impl Hook {
                             let mut body = vec![0; length];
                             reader.read_exact(&mut body).expect("a body");
                             let refuse =
-                                left.fetch_update(Ordering::SeqCst, Ordering::SeqCst, |n| n.checked_sub(1));
+                                left.try_update(Ordering::SeqCst, Ordering::SeqCst, |n| n.checked_sub(1));
                             let never = never.lock().expect("a lock").clone();
                             let is_poison =
                                 !never.is_empty() && String::from_utf8_lossy(&body).contains(&never);

@@ -16,7 +16,7 @@ use axum::{
     extract::{ConnectInfo, Path, RawQuery, Request, State},
     http::{HeaderValue, StatusCode, header},
     middleware::{self, Next},
-    response::{Html, IntoResponse, Redirect, Response},
+    response::{self, IntoResponse, Redirect, Response},
     routing::{get, post},
 };
 use choices::Choices;
@@ -24,7 +24,7 @@ use holdfast_client_api::{Api, Secret};
 use holdfast_client_daemon::{control, home::Home, mounts};
 use holdfast_client_engine::error::{Result, at, plain};
 use holdfast_client_platform::process;
-use maud::Markup;
+use maud::Html;
 use std::{
     net::SocketAddr,
     sync::{
@@ -149,8 +149,8 @@ async fn guard(
     response
 }
 
-fn html(markup: Markup) -> Response {
-    Html(markup.into_string()).into_response()
+fn html(markup: Html) -> Response {
+    response::Html(markup.into_string()).into_response()
 }
 
 fn refusal() -> Response {

@@ -9,10 +9,11 @@ use crate::{
     store::{Attributes, Invalidation, Kind, NAME_BYTES_MAX, ROOT, now_ns},
 };
 use fuser::{
-    BsdFileFlags, Errno, FileAttr, FileHandle, FileType, Filesystem, FopenFlags, Generation, INodeNo,
-    InitFlags, IoctlFlags, KernelConfig, LockOwner, Notifier, OpenAccMode, OpenFlags, Owner, RenameFlags,
-    ReplyAttr, ReplyCreate, ReplyData, ReplyDirectory, ReplyEmpty, ReplyEntry, ReplyIoctl, ReplyLseek,
-    ReplyOpen, ReplyStatfs, ReplyStatx, ReplyWrite, ReplyXattr, Request, StatxMask, TimeOrNow, WriteFlags,
+    Errno, FallocateFlags, FileAttr, FileHandle, FileType, Filesystem, FopenFlags, Generation, INodeNo,
+    InitFlags, IoctlFlags, KernelConfig, LockOwner, Mode, Notifier, OpenAccMode, OpenFlags, Owner,
+    RenameFlags, ReplyAttr, ReplyCreate, ReplyData, ReplyDirectory, ReplyEmpty, ReplyEntry, ReplyIoctl,
+    ReplyLseek, ReplyOpen, ReplyStatfs, ReplyStatx, ReplyWrite, ReplyXattr, Request, SecurityContext,
+    SetAttr, StatxMask, TimeOrNow, Whence, WriteFlags, XattrFlags,
 };
 use futures::FutureExt;
 use holdfast_client_engine::error::{Error, Result};
@@ -22,7 +23,7 @@ use std::{
     os::unix::ffi::OsStrExt,
     path::Path,
     sync::{Arc, mpsc::Receiver},
-    time::{Duration, SystemTime},
+    time::Duration,
 };
 use tokio::runtime::Handle;
 
@@ -131,7 +132,7 @@ impl Filesystem for Adapter {
     }
 
     /// The kernel then uses `getattr`.
-    fn statx(&self, _: &Request, _: INodeNo, _: Option<FileHandle>, _: u32, _: StatxMask, reply: ReplyStatx) {
+    fn statx(&self, _: &Request, _: INodeNo, _: Option<FileHandle>, _: StatxMask, reply: ReplyStatx) {
         reply.error(Errno::ENOSYS);
     }
 
@@ -150,7 +151,7 @@ impl Filesystem for Adapter {
     }
 
     /// The kernel then takes the whole file for data.
-    fn lseek(&self, _: &Request, _: INodeNo, _: FileHandle, _: i64, _: i32, reply: ReplyLseek) {
+    fn lseek(&self, _: &Request, _: INodeNo, _: FileHandle, _: u64, _: Whence, reply: ReplyLseek) {
         reply.error(Errno::ENOSYS);
     }
 
@@ -158,22 +159,13 @@ impl Filesystem for Adapter {
         &self,
         _: &Request,
         inode: INodeNo,
-        mode: Option<u32>,
-        uid: Option<u32>,
-        gid: Option<u32>,
-        size: Option<u64>,
-        atime: Option<TimeOrNow>,
-        mtime: Option<TimeOrNow>,
-        _: Option<SystemTime>,
+        changes: SetAttr,
         handle: Option<FileHandle>,
-        _: Option<SystemTime>,
-        _: Option<SystemTime>,
-        _: Option<SystemTime>,
-        _: Option<BsdFileFlags>,
         drops_set_id: bool,
         reply: ReplyAttr,
     ) {
-        let now = now_ns();
+        let SetAttr { mode, uid, gid, size, atime, mtime, .. } = changes;
+        let (mode, now) = (mode.map(|mode| mode.bits().into()), now_ns());
         let time = |time| match time {
             TimeOrNow::SpecificTime(time) => nanoseconds(time),
             TimeOrNow::Now => now,
@@ -196,19 +188,25 @@ impl Filesystem for Adapter {
         _: &Request,
         parent: INodeNo,
         name: &OsStr,
-        mode: u32,
-        _: u32,
+        kind: FileType,
+        mode: Mode,
+        _: Mode,
         _: u32,
         owner: Owner,
+        _: &[SecurityContext<'_>],
         reply: ReplyEntry,
     ) {
         let (name, attributes) = (name.as_bytes().to_vec(), new_attributes(mode, owner));
         self.run(|files| async move {
-            let made = match mode & libc::S_IFMT {
-                libc::S_IFREG => files.make_file((parent.0, &name), Kind::File, attributes, &[]).await,
-                libc::S_IFIFO => files.make(parent.0, &name, Kind::Fifo, attributes).await,
-                libc::S_IFSOCK => files.make(parent.0, &name, Kind::Socket, attributes).await,
-                _ => errors::refuse(libc::EPERM),
+            let made = match kind {
+                FileType::RegularFile => {
+                    files.make_file((parent.0, &name), Kind::File, attributes, &[]).await
+                }
+                FileType::NamedPipe => files.make(parent.0, &name, Kind::Fifo, attributes).await,
+                FileType::Socket => files.make(parent.0, &name, Kind::Socket, attributes).await,
+                FileType::CharDevice | FileType::BlockDevice | FileType::Directory | FileType::Symlink => {
+                    errors::refuse(libc::EPERM)
+                }
             };
             send_entry(made, reply);
         });
@@ -219,9 +217,10 @@ impl Filesystem for Adapter {
         _: &Request,
         parent: INodeNo,
         name: &OsStr,
-        mode: u32,
-        _: u32,
+        mode: Mode,
+        _: Mode,
         owner: Owner,
+        _: &[SecurityContext<'_>],
         reply: ReplyEntry,
     ) {
         let (name, attributes) = (name.as_bytes().to_vec(), new_attributes(mode, owner));
@@ -237,10 +236,11 @@ impl Filesystem for Adapter {
         name: &OsStr,
         target: &Path,
         owner: Owner,
+        _: &[SecurityContext<'_>],
         reply: ReplyEntry,
     ) {
         let (name, target) = (name.as_bytes().to_vec(), target.as_os_str().as_bytes().to_vec());
-        let attributes = new_attributes(0o777, owner);
+        let attributes = new_attributes(Mode::from_bits_retain(0o777), owner);
         self.run(|files| async move {
             send_entry(files.make_file((parent.0, &name), Kind::Link, attributes, &target).await, reply);
         });
@@ -288,11 +288,12 @@ impl Filesystem for Adapter {
         _: &Request,
         parent: INodeNo,
         name: &OsStr,
-        mode: u32,
-        _: u32,
-        flags: i32,
+        mode: Mode,
+        _: Mode,
+        flags: OpenFlags,
         _: bool,
         owner: Owner,
+        _: &[SecurityContext<'_>],
         reply: ReplyCreate,
     ) {
         let (name, attributes) = (name.as_bytes().to_vec(), new_attributes(mode, owner));
@@ -302,7 +303,7 @@ impl Filesystem for Adapter {
                     reply.created(&TTL, &created, Generation(0), FileHandle(handle), OPEN_FLAGS)
                 }
                 // Another device has just created it. The kernel then looks it up, and opens it.
-                Err(Errno::EEXIST) if flags & libc::O_EXCL == 0 => reply.error(Errno::ESTALE),
+                Err(Errno::EEXIST) if flags.0 & libc::O_EXCL == 0 => reply.error(Errno::ESTALE),
                 Err(error) => reply.error(error),
             }
         });
@@ -386,12 +387,12 @@ impl Filesystem for Adapter {
         handle: FileHandle,
         offset: u64,
         length: u64,
-        mode: i32,
+        mode: FallocateFlags,
         reply: ReplyEmpty,
     ) {
         self.run(|files| async move {
             let allocated = async {
-                match mode {
+                match mode.bits() {
                     0 => files.resize(&*files.handle(handle.0)?, offset.saturating_add(length), true).await,
                     libc::FALLOC_FL_KEEP_SIZE => Ok(()),
                     _ => errors::refuse(libc::EOPNOTSUPP),
@@ -484,14 +485,29 @@ impl Filesystem for Adapter {
     }
 
     /// The kernel turns this into `EOPNOTSUPP`, and asks no more.
-    fn setxattr(&self, _: &Request, _: INodeNo, _: &OsStr, _: &[u8], _: i32, _: u32, reply: ReplyEmpty) {
+    fn setxattr(
+        &self,
+        _: &Request,
+        _: INodeNo,
+        _: &OsStr,
+        _: &[u8],
+        _: XattrFlags,
+        _: u32,
+        _: bool,
+        reply: ReplyEmpty,
+    ) {
         reply.error(Errno::ENOSYS);
     }
 }
 
 /// The kernel has applied the umask.
-fn new_attributes(mode: u32, owner: Owner) -> Attributes {
-    Attributes { mode: Some(mode), uid: Some(owner.uid), gid: Some(owner.gid), ..Attributes::default() }
+fn new_attributes(mode: Mode, owner: Owner) -> Attributes {
+    Attributes {
+        mode: Some(mode.bits().into()),
+        uid: Some(owner.uid),
+        gid: Some(owner.gid),
+        ..Attributes::default()
+    }
 }
 
 fn send_entry(result: Result<FileAttr>, reply: ReplyEntry) {

@@ -22,7 +22,7 @@ fn build_app(web: &Path) {
             Err(error) => format!("npm cannot be run ({error})"),
         };
         eprintln!(
-            "The web app cannot be built: {cause}. It needs npm and Node.js 20.19, 22.13 or newer. To install Holdfast \
+            "The web app cannot be built: {cause}. It needs npm and Node.js 26 or newer. To install Holdfast \
              without the web app, set HOLDFAST_WITHOUT_WEB=1."
         );
         exit(1);

@@ -51,7 +51,7 @@ pub fn read(path: &Path) -> io::Result<Watermark> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Watermark::default()),
         other => other?,
     };
-    let newest = bytes.chunks_exact(SLOT).filter_map(parse).max();
+    let newest = bytes.as_chunks::<SLOT>().0.iter().filter_map(|slot| parse(slot)).max();
     newest.map(Watermark).ok_or_else(|| {
         io::Error::new(
             io::ErrorKind::InvalidData,

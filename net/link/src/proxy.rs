@@ -140,7 +140,7 @@ impl fmt::Display for Via {
 
 impl Via {
     fn at(url: &str) -> Option<Self> {
-        Matcher::builder().all(url).build().intercept(&Uri::from_static("https://holdfast")).map(Self)
+        Matcher::builder().all(url).build_lossy().intercept(&Uri::from_static("https://holdfast")).map(Self)
     }
 
     fn is_socks(&self) -> bool {

@@ -242,7 +242,7 @@ impl HostConfig {
         }
         file.distinct_ports(&[
             // QUIC listens on UDP, and can share a number with a TCP port.
-            ("listen", Some(self.listen).filter(|_| self.transport == "tcp")),
+            ("listen", (self.transport == "tcp").then_some(self.listen)),
             ("metrics", Some(self.metrics)),
             ("s3", gateway.then_some(self.s3)),
             ("sync", self.sync.filter(|_| gateway)),

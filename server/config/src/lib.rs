@@ -434,7 +434,7 @@ impl Config {
                 "`advertise` is set without `listen`: set `listen` too, or remove `advertise`",
             );
         }
-        let advertise = Some(host::advertise(&mut file, listen)).filter(|_| listen.is_some());
+        let advertise = listen.is_some().then_some(host::advertise(&mut file, listen));
         let config = Self {
             cluster: single::ClusterPorts { listen, advertise, admin: file.parsed("admin", address) },
             search: file.search(&data),

@@ -124,7 +124,7 @@ pub async fn encrypt(secret: String, plain: Vec<u8>) -> Option<Vec<u8>> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rand::{Rng, SeedableRng, rngs::StdRng};
+    use rand::{RngExt, SeedableRng, rngs::StdRng};
 
     const SECRET: &str = "root-secret-1234";
 

@@ -29,7 +29,7 @@ impl SeekDetector {
             true => Some((score + WEIGHT).min(SCORE_MAX)),
             false => score.checked_sub(1),
         };
-        let _already_zero = self.0.fetch_update(Relaxed, Relaxed, next);
+        let _already_zero = self.0.try_update(Relaxed, Relaxed, next);
     }
 
     pub fn is_seeking(&self) -> bool {

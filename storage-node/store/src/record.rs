@@ -77,7 +77,7 @@ impl Header {
         bytes[76..80].copy_from_slice(&self.len.to_le_bytes());
         bytes[80..84].copy_from_slice(&(self.blocks.len() as u32).to_le_bytes());
         bytes[84] = self.shard;
-        for (slot, sum) in bytes[FIXED..].chunks_exact_mut(4).zip(&self.blocks) {
+        for (slot, sum) in bytes[FIXED..].as_chunks_mut::<4>().0.iter_mut().zip(&self.blocks) {
             slot.copy_from_slice(&sum.to_le_bytes());
         }
         let sum = header_sum(&bytes[..SUM_AT]);
@@ -103,7 +103,7 @@ impl Header {
         if count > BLOCKS_MAX {
             return Err(BadHeader);
         }
-        let sums = page[FIXED..FIXED + 4 * count].chunks_exact(4);
+        let sums = page[FIXED..FIXED + 4 * count].as_chunks::<4>().0.iter();
         let header = Self {
             device: Incarnation::from_slice(&page[8..24]).ok_or(BadHeader)?,
             segment: SegmentId(u32_at(page, 24)),

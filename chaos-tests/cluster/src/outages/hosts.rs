@@ -9,7 +9,7 @@ use crate::{
     load::Size,
     run::Plan,
 };
-use rand::{Rng, seq::SliceRandom};
+use rand::{RngExt, seq::SliceRandom};
 use serde_json::Value;
 
 /// An even spread of 8+4 puts at most two shards on a host, and five members keep their quorum without two.

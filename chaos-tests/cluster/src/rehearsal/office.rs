@@ -7,7 +7,7 @@ use crate::{
     lab::{self, run, until},
     workload::{object_body, object_size},
 };
-use rand::{Rng, rngs::StdRng, seq::IteratorRandom};
+use rand::{RngExt, rngs::StdRng, seq::IteratorRandom};
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs,

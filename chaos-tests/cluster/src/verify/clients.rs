@@ -11,7 +11,7 @@ use crate::{
     history::{Call, Operation, Outcome, is_linearizable},
     workload::{PAUSE, Registers, object_body, object_size, request_for},
 };
-use rand::{Rng, SeedableRng, rngs::StdRng};
+use rand::{RngExt, SeedableRng, rngs::StdRng};
 use std::{
     collections::BTreeMap,
     sync::{

@@ -108,7 +108,8 @@ fn assume_with_tokens(address: &str, client: &Client) -> Vec<String> {
     };
     let shared_secret = {
         let claims = json!({"iss": url, "sub": "repo:main", "aud": "builds", "exp": 4_000_000_000u64});
-        encode(&Header::default(), &claims, &EncodingKey::from_secret(b"builds")).expect("a token")
+        encode(&Header::default(), &claims, &EncodingKey::from_secret(b"builds").expect("a key"))
+            .expect("a token")
     };
     let unsigned = {
         let part = |value: Value| BASE64_URL_SAFE_NO_PAD.encode(value.to_string());

@@ -295,7 +295,7 @@ async fn http2_streams_with_open_windows_buffer_little_behind_a_slow_socket() {
     let (before, mut unread) = (server.peak_memory(), Vec::new());
     for _ in 0..6 {
         let (responses, requests) = connect_from(1, &server).await.into_split();
-        let (silence, never_written) = tokio::io::simplex(1);
+        let (silence, never_written) = tokio::io::duplex(1);
         let mut builder = h2::client::Builder::new();
         builder.initial_window_size(1 << 30).initial_connection_window_size(1 << 30);
         let shaken = builder.handshake::<_, bytes::Bytes>(tokio::io::join(silence, requests)).await;

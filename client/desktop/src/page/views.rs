@@ -3,11 +3,11 @@
 use super::choices::{Choices, MountChoice, SpaceChoice};
 use holdfast_client_api::Account;
 use holdfast_client_daemon::{Shown, mounts::Mount};
-use maud::{DOCTYPE, Markup, html};
+use maud::{DOCTYPE, Html, html};
 
 const STEPS: [&str; 4] = ["Server", "Sign in", "Folders", "Done"];
 
-fn frame(title: &str, step: Option<usize>, error: Option<String>, content: &Markup) -> Markup {
+fn frame(title: &str, step: Option<usize>, error: Option<String>, content: &Html) -> Html {
     html! {
         (DOCTYPE)
         html lang="en" {
@@ -36,14 +36,14 @@ fn frame(title: &str, step: Option<usize>, error: Option<String>, content: &Mark
     }
 }
 
-pub fn expired() -> Markup {
+pub fn expired() -> Html {
     let content =
         html! { p { "Start Holdfast again from your applications, or run " code { "hf setup" } "." } };
     frame("This address no longer works", None, None, &content)
 }
 
 /// `proxy` is the current setting, without credentials.
-pub fn server(session: &str, address: &str, proxy: &str, error: Option<String>) -> Markup {
+pub fn server(session: &str, address: &str, proxy: &str, error: Option<String>) -> Html {
     let content = html! {
         form method="post" action={ "/" (session) "/server" } {
             label for="address" { "Server address" }
@@ -72,7 +72,7 @@ pub fn folders(
     choices: &Choices,
     notices: &[String],
     error: Option<String>,
-) -> Markup {
+) -> Html {
     let content = html! {
         p.muted {
             "Signed in as " b { (account.user) } " at " (account.web.as_deref().unwrap_or(&account.server)) ". "
@@ -99,7 +99,7 @@ pub fn folders(
     frame("Choose what to sync", Some(2), error, &content)
 }
 
-fn mount_choice(mount: &MountChoice) -> Markup {
+fn mount_choice(mount: &MountChoice) -> Html {
     html! {
         div.card role="group" aria-label="Files on demand" {
             label.check {
@@ -116,14 +116,14 @@ fn mount_choice(mount: &MountChoice) -> Markup {
     }
 }
 
-fn mount_summary(mount: &Mount) -> Markup {
+fn mount_summary(mount: &Mount) -> Html {
     html! {
         b { "Files on demand: " (mount.contents()) @if mount.read_only { ", read-only" } }
         p.muted { (mount.directory.display()) }
     }
 }
 
-fn space_card(index: usize, space: &SpaceChoice) -> Markup {
+fn space_card(index: usize, space: &SpaceChoice) -> Html {
     let field = |name: &str| format!("{name}.{index}");
     html! {
         div.card role="group" aria-label=(space.name) {
@@ -168,7 +168,7 @@ fn space_card(index: usize, space: &SpaceChoice) -> Markup {
     }
 }
 
-pub fn done(account: &Account, folders: &[Shown], mounts: &[Mount], autostart: bool) -> Markup {
+pub fn done(account: &Account, folders: &[Shown], mounts: &[Mount], autostart: bool) -> Html {
     let content = html! {
         @for folder in folders {
             div.card {

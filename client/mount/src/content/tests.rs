@@ -15,7 +15,7 @@ use holdfast_proto::{
     LinkError,
     sync::{self, FilePart, Range, VersionOf, failure::Code},
 };
-use rand::{Rng, RngCore, SeedableRng, rngs::StdRng};
+use rand::{Rng, RngExt, SeedableRng, rngs::StdRng};
 use std::{
     collections::VecDeque,
     fs,

@@ -45,8 +45,13 @@ impl Layer {
 
     pub fn load(saved: SavedLayer, path: PathBuf) -> io::Result<Self> {
         let number = |bytes: &[u8]| bytes.try_into().map_or(0, u64::from_le_bytes);
-        let extents: BTreeMap<u64, u64> =
-            saved.extents.chunks_exact(16).map(|pair| (number(&pair[..8]), number(&pair[8..]))).collect();
+        let extents: BTreeMap<u64, u64> = saved
+            .extents
+            .as_chunks::<16>()
+            .0
+            .iter()
+            .map(|pair| (number(&pair[..8]), number(&pair[8..])))
+            .collect();
         if !is_consistent(&extents, saved.kept, saved.size) {
             return Err(io::Error::new(
                 io::ErrorKind::InvalidData,

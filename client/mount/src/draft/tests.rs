@@ -8,7 +8,7 @@ use crate::content::FileVersion;
 use bytes::Bytes;
 use holdfast_client_engine::error::Result;
 use holdfast_core::{chunker::ChunkerProfile, ids::ChunkId};
-use rand::{Rng, RngCore, SeedableRng, rngs::StdRng};
+use rand::{Rng, RngExt, SeedableRng, rngs::StdRng};
 use std::{
     path::Path,
     sync::{

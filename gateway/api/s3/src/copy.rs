@@ -417,7 +417,7 @@ pub async fn upload_part_copy(
         input.part_number,
         ingested,
         md5,
-        Some(checksum.clone()).filter(|_| keeps_checksums(&upload, &extra)),
+        keeps_checksums(&upload, &extra).then_some(checksum.clone()),
     )
     .await?;
     let mut result = CopyPartResult {
@@ -425,7 +425,7 @@ pub async fn upload_part_copy(
         last_modified: Some(second(holdfast_gateway_common::clock::unix_ms())),
         ..Default::default()
     };
-    set_checksum!(result, Some(&checksum).filter(|_| upload.checksum.is_some()));
+    set_checksum!(result, upload.checksum.is_some().then_some(&checksum));
     let mut output = UploadPartCopyOutput {
         copy_part_result: Some(result),
         copy_source_version_id: source.shown_version(&object),

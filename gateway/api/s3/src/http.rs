@@ -225,7 +225,7 @@ impl Front {
                 match self.door.look(name, None).await.map_err(|failed| refusal_of(&failed))?.0 {
                     Some(view) => {
                         let is_site = view.website.is_some();
-                        Place { foreign: true, ..by_host(name, Some(view).filter(|_| is_site)) }
+                        Place { foreign: true, ..by_host(name, is_site.then_some(view)) }
                     }
                     None => by_path(),
                 }

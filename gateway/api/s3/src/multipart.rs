@@ -178,13 +178,13 @@ pub async fn upload_part(
     check_length(length, ingested.bytes)?;
     door.engine.metrics().body_bytes_in.inc_by(ingested.bytes);
     let Verified { md5, shown, kept } = expected.verify(digest).await?;
-    let kept = Some(kept).filter(|_| is_kept);
+    let kept = is_kept.then_some(kept);
     door.recheck_before_commit(&scene, &input.key, Transfer::Write).await?;
     put_part(door, bucket, input.key.as_bytes(), id, input.part_number, ingested, md5, kept).await?;
     let mut output = UploadPartOutput { e_tag: Some(ETag::Strong(hex::encode(md5))), ..Default::default() };
     set_encryption!(output, &encryption);
     // Programs name with a part what they are told of it, and S3 knows no checksums of parts where none was asked for.
-    set_checksum!(output, Some(&shown).filter(|_| is_told));
+    set_checksum!(output, is_told.then_some(&shown));
     Ok(S3Response::new(output))
 }
 

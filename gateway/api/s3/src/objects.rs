@@ -266,7 +266,7 @@ fn known_checksum<'a>(version: &'a Version, range: &Range<u64>, part: Option<i32
     let whole = version.checksum.as_ref()?;
     match part.and_then(|number| usize::try_from(number).ok()?.checked_sub(1)) {
         Some(at) if !version.parts.is_empty() => version.parts.get(at)?.checksum.as_ref(),
-        Some(_) | None => Some(whole).filter(|_| *range == (0..version.bytes)),
+        Some(_) | None => (*range == (0..version.bytes)).then_some(whole),
     }
 }
 

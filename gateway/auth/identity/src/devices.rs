@@ -4,10 +4,7 @@ use super::{
     IdentityError, User,
     change::{change, invalid, random_text, read, write},
 };
-use argon2::{
-    Argon2, PasswordHash, PasswordHasher, PasswordVerifier,
-    password_hash::{SaltString, rand_core::OsRng},
-};
+use argon2::{Argon2, PasswordHash, PasswordHasher, PasswordVerifier};
 use holdfast_gateway_common::clock::is_from_future;
 use holdfast_meta_raft_server::Meta;
 use serde::{Deserialize, Serialize};
@@ -72,8 +69,7 @@ pub fn hash(password: &str) -> Result<String, IdentityError> {
     if !(PASSWORD_MIN..=PASSWORD_MAX).contains(&password.len()) {
         return invalid(format!("a password must be {PASSWORD_MIN} to {PASSWORD_MAX} bytes long"));
     }
-    let salt = SaltString::generate(&mut OsRng);
-    let hashed = Argon2::default().hash_password(password.as_bytes(), &salt);
+    let hashed = Argon2::default().hash_password(password.as_bytes());
     Ok(hashed.map_err(|error| IdentityError::Invalid(error.to_string()))?.to_string())
 }
 

@@ -74,7 +74,7 @@ pub(super) fn has_root(body: &[u8], name: &str) -> bool {
     loop {
         match reader.read_event() {
             Ok(Event::Start(root) | Event::Empty(root)) => {
-                return root.local_name().as_ref() == name.as_bytes();
+                return root.local_name().as_ref() == name;
             }
             Ok(Event::Text(text)) if text.trim_ascii().is_empty() => {}
             Ok(Event::Decl(_) | Event::Comment(_)) => {}
@@ -93,17 +93,15 @@ pub fn child_text(document: &str, name: &str) -> Option<String> {
                 depth += 1;
                 text.clear();
             }
-            Event::Text(piece) => text.push_str(&piece.decode().ok()?),
-            Event::CData(piece) => text.push_str(&piece.decode().ok()?),
-            Event::GeneralRef(entity) => {
-                text.push_str(&unescape(&format!("&{};", entity.decode().ok()?)).ok()?)
-            }
+            Event::Text(piece) => text.push_str(&piece),
+            Event::CData(piece) => text.push_str(&piece),
+            Event::GeneralRef(entity) => text.push_str(&unescape(&format!("&{};", &*entity)).ok()?),
             Event::End(element) => {
                 depth = depth.checked_sub(1)?;
                 if depth == 0 {
                     return found;
                 }
-                if depth == 1 && found.is_none() && element.local_name().as_ref() == name.as_bytes() {
+                if depth == 1 && found.is_none() && element.local_name().as_ref() == name {
                     found = Some(text.trim().to_owned());
                 }
             }

@@ -268,7 +268,7 @@ impl Md5 {
         padding.extend_from_slice(&bits);
         self.update(&padding);
         let mut digest = [0; 16];
-        for (bytes, word) in digest.chunks_exact_mut(4).zip(self.state) {
+        for (bytes, word) in digest.as_chunks_mut::<4>().0.iter_mut().zip(self.state) {
             bytes.copy_from_slice(&word.to_le_bytes());
         }
         digest

@@ -34,7 +34,7 @@ impl Median {
             Some(if micros > estimate { estimate + step } else { estimate.saturating_sub(step) })
         };
         // Where another thread was faster, its reading counts.
-        let _newest = self.0.fetch_update(Ordering::Relaxed, Ordering::Relaxed, step);
+        let _newest = self.0.try_update(Ordering::Relaxed, Ordering::Relaxed, step);
     }
 
     fn get(&self) -> Duration {
@@ -97,7 +97,7 @@ impl HedgeBudget {
         let by_time = (now.as_millis() / HEDGE_EVERY.as_millis()) as u64;
         let earned = HEDGE_BURST + by_time + self.reads.load(Ordering::Relaxed) / READS_PER_HEDGE;
         let take = |spent: u64| (spent < earned).then(|| spent.max(earned - HEDGE_BURST) + 1);
-        self.spent.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take).is_ok()
+        self.spent.try_update(Ordering::Relaxed, Ordering::Relaxed, take).is_ok()
     }
 }
 

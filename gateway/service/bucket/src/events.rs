@@ -171,7 +171,7 @@ pub fn events<'a>(
         let follows = *gone == Some(of);
         // Directories that go, come or lose their time with a name are told of in between.
         if ![Change::Make, Change::Vanish, Change::TouchDirectory].contains(&record.change) {
-            *gone = Some(of).filter(|_| [Change::Remove, Change::Prune].contains(&record.change));
+            *gone = [Change::Remove, Change::Prune].contains(&record.change).then_some(of);
         }
         let is_apart = record.change == Change::Move || record.change.is_aside();
         let is_new = !is_apart && record.version.0 >= fresh_from;

@@ -181,7 +181,7 @@ impl Kind {
                 let text = canonical(text).ok_or_else(malformed)?;
                 let is_empty =
                     matches!(removal, Removal::Put(empty) if canonical(empty).as_ref() == Some(&text));
-                Ok(Some(text).filter(|_| !is_empty))
+                Ok((!is_empty).then_some(text))
             }
             Input::Value(codec) => (codec.parse)(text, config),
             Input::Elsewhere(how) => Err(format!("this setting is changed with {how}")),

@@ -50,16 +50,15 @@ pub fn normalize(bytes: &[u8]) -> Result<Normalized, XmlError> {
     loop {
         match reader.read_event().map_err(invalid)? {
             Event::Start(start) | Event::Empty(start) => writer.start(&start)?,
-            Event::End(end) => writer.end(utf8(end.local_name().into_inner())?),
-            Event::Text(text) => writer.text(utf8(&text)?),
+            Event::End(end) => writer.end(end.local_name().into_inner()),
+            Event::Text(text) => writer.text(&text),
             Event::CData(text) => {
                 writer.differs = true;
-                writer.text(utf8(&text)?);
+                writer.text(&text);
             }
             Event::GeneralRef(reference) => writer.reference(&reference)?,
             Event::DocType(definition) => {
                 // An external DTD is never fetched. These declarations would change the document's content.
-                let definition = utf8(&definition)?;
                 if ["<!ENTITY", "<!ATTLIST"].iter().any(|declaration| definition.contains(declaration)) {
                     return Err(invalid("entity and attribute definitions are not accepted"));
                 }
@@ -71,10 +70,6 @@ pub fn normalize(bytes: &[u8]) -> Result<Normalized, XmlError> {
     }
 }
 
-fn utf8(bytes: &[u8]) -> Result<&str, XmlError> {
-    str::from_utf8(bytes).map_err(invalid)
-}
-
 /// The lowercase encoding in the XML declaration at the start of `bytes`, and whether the version is 1.1.
 fn declaration(bytes: &[u8]) -> (Option<String>, bool) {
     if !bytes.starts_with(b"<?xml") {
@@ -82,8 +77,8 @@ fn declaration(bytes: &[u8]) -> (Option<String>, bool) {
     }
     let Ok(Event::Decl(declared)) = Reader::from_reader(bytes).read_event() else { return (None, false) };
     let encoding = declared.encoding().and_then(Result::ok);
-    let encoding = encoding.map(|name| String::from_utf8_lossy(&name).to_ascii_lowercase());
-    (encoding, declared.version().is_ok_and(|version| *version == *b"1.1"))
+    let encoding = encoding.map(|name| name.to_ascii_lowercase());
+    (encoding, declared.version().is_ok_and(|version| version == "1.1"))
 }
 
 /// Decodes a document and normalizes its line ends (XML 1.0, sections 2.11 and 4.3.3).
@@ -137,7 +132,7 @@ impl Writer {
         let mut types = Vec::new();
         for attribute in start.attributes().with_checks(false) {
             let attribute = attribute.map_err(invalid)?;
-            let (name, written) = (utf8(attribute.key.into_inner())?, utf8(&attribute.value)?);
+            let (name, written) = (attribute.key.into_inner(), &attribute.value);
             let value = || unescape(written).map(Cow::into_owned).map_err(invalid);
             match name.split_once(':') {
                 Some(("xmlns", prefix)) => {
@@ -151,7 +146,7 @@ impl Writer {
                 return Err(invalid(format!("more than {PREFIXES_MAX} namespace prefixes are in use")));
             }
         }
-        let name = self.local_name(utf8(start.name().into_inner())?)?;
+        let name = self.local_name(start.name().into_inner())?;
         self.out.extend(["<", name]);
         // The type of a grantee is the only attribute that S3 reads. Its value is a name, and may have a prefix too.
         let is_xsi = |prefix: &str| prefix == "xsi" || self.namespace(prefix) == Some(XSI_NAMESPACE);
@@ -204,7 +199,7 @@ impl Writer {
     }
 
     fn reference(&mut self, reference: &BytesRef<'_>) -> Result<(), XmlError> {
-        let name = utf8(reference)?;
+        let name: &str = reference;
         match reference.resolve_char_ref().map_err(invalid)? {
             Some(letter @ ('\t' | '\n' | '\r' | ' '..='\u{fffd}' | '\u{10000}'..)) => {
                 self.differs |= letter > '\u{ffff}';

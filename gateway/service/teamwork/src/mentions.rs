@@ -38,7 +38,7 @@ pub(crate) fn mentioned_login(word: &str, is_user: impl Fn(&str) -> bool) -> Opt
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rand::{Rng, SeedableRng, rngs::StdRng};
+    use rand::{RngExt, SeedableRng, rngs::StdRng};
 
     fn logins(text: &str) -> Vec<String> {
         let is_user = |name: &str| ["bob", "bob.", "eve", "a+b@example.com"].contains(&name);

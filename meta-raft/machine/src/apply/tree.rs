@@ -117,7 +117,7 @@ impl Walk {
     /// The directory that `path` names, which ends in `/` or is empty, and how many names are in it.
     pub(super) fn directory(&self, path: &[u8]) -> Option<(NodeId, u64)> {
         let last = self.directories.last().map_or((NodeId::ROOT, 0), |above| (above.node, above.children));
-        Some(last).filter(|_| self.is_whole(path))
+        self.is_whole(path).then_some(last)
     }
 }
 

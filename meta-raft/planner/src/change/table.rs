@@ -36,8 +36,8 @@ pub(super) fn is_vacant(pg: &Pg, devices: &BTreeMap<DeviceId, Device>) -> bool {
 ///
 /// Multiples of the golden ratio are evenly distributed, so the errors of all partitions nearly cancel.
 fn rounding_offset(partition: PartitionId, device: DeviceId) -> f64 {
-    const GOLDEN_RATIO: f64 = 1.618_033_988_749_895;
-    let phase = (-1.0 / score(PgId(0), device, 1)).exp() + f64::from(partition.number()) * GOLDEN_RATIO;
+    let phase = (-1.0 / score(PgId(0), device, 1)).exp()
+        + f64::from(partition.number()) * std::f64::consts::GOLDEN_RATIO;
     if partition.is_root() { 0.0 } else { (phase.fract() - 0.5) * 0.98 }
 }
 

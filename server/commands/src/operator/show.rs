@@ -30,7 +30,7 @@ pub(super) fn rows_of<T: Serialize>(rows: &[T]) -> Vec<Value> {
 /// Prints a table: a line for each object of `rows`, a column for each of `columns`.
 fn table(columns: &[&str], rows: &[Value]) {
     let mut table = Table::new();
-    table.load_preset(presets::NOTHING).set_header(columns.iter().map(|column| column.to_uppercase()));
+    table.load_style(presets::NOTHING).set_header(columns.iter().map(|column| column.to_uppercase()));
     for row in rows {
         table.add_row(columns.iter().map(|column| {
             match &row[*column] {

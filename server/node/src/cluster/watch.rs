@@ -86,7 +86,7 @@ impl Watch {
         let median_slowness = AtomicU32::new(0);
         let look = async {
             let mut taken: Option<Arc<Topology>> = None;
-            for turn in 0.. {
+            for turn in 0..usize::MAX {
                 ticks.tick().await;
                 match self.meta.refresh().await {
                     // The pipeline also reads topologies itself, and may have taken an older one last.

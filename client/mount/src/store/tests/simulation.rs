@@ -2,7 +2,7 @@
 
 use super::*;
 use holdfast_proto::sync::{NameChange, Outcome, name_change};
-use rand::{Rng, SeedableRng, rngs::StdRng, seq::IndexedRandom};
+use rand::{RngExt, SeedableRng, rngs::StdRng, seq::IndexedRandom};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Each path, with a number that stands for a file's content.

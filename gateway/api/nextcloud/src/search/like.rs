@@ -56,7 +56,7 @@ fn split_first(text: &str) -> Option<(char, &str)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rand::{Rng, SeedableRng, rngs::StdRng};
+    use rand::{RngExt, SeedableRng, rngs::StdRng};
 
     fn matches_by_definition(parts: &[Part], text: &[char]) -> bool {
         match parts.split_first() {

@@ -278,7 +278,7 @@ impl Condition {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rand::{Rng, SeedableRng, rngs::StdRng};
+    use rand::{RngExt, SeedableRng, rngs::StdRng};
 
     fn parse(condition: &str) -> Parsed<Condition> {
         let xml = format!("<basicsearch><from><scope/></from><where>{condition}</where></basicsearch>");

@@ -147,7 +147,7 @@ impl<K: Ord, T> Best<K, T> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rand::{Rng, SeedableRng, rngs::StdRng};
+    use rand::{RngExt, SeedableRng, rngs::StdRng};
 
     #[test]
     fn the_best_are_complete_with_their_ties_unless_they_exceed_the_capacity() {

@@ -155,7 +155,7 @@ impl Notification {
                 kind: NotificationKind::UnusualChanges,
                 by_name: Some(identities.display_name(&user)),
                 by: Some(identities.shown_login(&user)),
-                device: Some(device).filter(|_| identities.alias_of(&user).is_none()),
+                device: identities.alias_of(&user).is_none().then_some(device),
                 files: Some(files),
                 since_ms: Some(since_ms),
                 ..base

@@ -12,7 +12,7 @@ use futures::TryStreamExt;
 use holdfast_gateway_files::{GatewayError, OpenFile};
 use holdfast_gateway_preview::is_photo_or_video;
 use hyper::StatusCode;
-use maud::{Markup, html};
+use maud::{Html, html};
 use percent_encoding::{NON_ALPHANUMERIC, percent_encode};
 
 /// The largest file that is shown as text.
@@ -23,7 +23,7 @@ pub(super) fn is_pdf(name: &str) -> bool {
 }
 
 /// A wide page. `action` is the address and the label of its button.
-fn layout(visit: &Visit, data: Content, action: Option<(String, String)>, content: Markup) -> Reply {
+fn layout(visit: &Visit, data: Content, action: Option<(String, String)>, content: Html) -> Reply {
     let model = Model::new(visit, data);
     let markup = html! {
         @if !model.parents.is_empty() {
@@ -46,11 +46,11 @@ fn used_up(visit: &Visit) -> Reply {
     html::used_up(&visit.site, if visit.wants_json() { StatusCode::GONE } else { StatusCode::OK })
 }
 
-fn placeholder(symbol: Icon, text: &str) -> Markup {
+fn placeholder(symbol: Icon, text: &str) -> Html {
     html! { div class="card empty" { span class="badge" { (icon(symbol)) } p class="muted" { (text) } } }
 }
 
-fn row(texts: &Texts, entry: &Entry) -> Markup {
+fn row(texts: &Texts, entry: &Entry) -> Html {
     html! {
         @if let Some(bytes) = entry.bytes {
             li {
@@ -136,7 +136,7 @@ pub(super) async fn file(visit: &Visit, file: &OpenFile) -> Result<Reply, Gatewa
 }
 
 /// Browsers run nothing that is in an `<img>`, `<audio>` or `<video>` element, not even the scripts of an SVG image.
-async fn preview(texts: &Texts, file: &OpenFile, entry: &Entry) -> Result<Markup, GatewayError> {
+async fn preview(texts: &Texts, file: &OpenFile, entry: &Entry) -> Result<Html, GatewayError> {
     let (label, source) = (fill(texts.preview_of, &entry.name), format!("{}?preview", entry.url));
     let thumbnail = html! { img src={ (entry.url) "?thumbnail=large" } alt=(label); };
     if is_pdf(&entry.name) || entry.has_pdf {

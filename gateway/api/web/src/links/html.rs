@@ -15,7 +15,7 @@ use hyper::{
     header::{self, HeaderValue},
     http::request::Parts,
 };
-use maud::{DOCTYPE, Markup, html};
+use maud::{DOCTYPE, Html, html};
 
 const POLICY: &str = "default-src 'none'; style-src 'self'; img-src 'self' blob: data:; media-src 'self' blob:; \
     base-uri 'none'; form-action 'self'; frame-ancestors 'none'";
@@ -55,7 +55,7 @@ pub(super) enum Icon {
     User,
 }
 
-pub(super) fn icon(icon: Icon) -> Markup {
+pub(super) fn icon(icon: Icon) -> Html {
     let path = match icon {
         Icon::Alert => "M3 12a9 9 0 1 0 18 0 9 9 0 1 0-18 0M12 7.5v5M12 16v.1",
         Icon::Check => "M5 12.5l4.5 4.5L19 7",
@@ -80,14 +80,14 @@ pub(super) fn visible(name: &str) -> String {
 }
 
 /// A time in UTC, because the server does not know the reader's time zone.
-fn time(texts: &Texts, unix_ms: u64) -> Option<Markup> {
+fn time(texts: &Texts, unix_ms: u64) -> Option<Html> {
     let full = rfc3339_s(unix_ms);
     let shown = format!("{} {} {} UTC", full.get(..10)?, texts.at, full.get(11..16)?);
     Some(html! { time datetime=(full) { (shown) } })
 }
 
 /// The owner, the expiry and the remaining downloads of a link.
-pub(super) fn facts(visit: &Visit) -> Markup {
+pub(super) fn facts(visit: &Visit) -> Html {
     let (found, texts) = (&visit.found, visit.site.texts);
     let by = if found.kind == LinkKind::Upload { texts.requested_by } else { texts.shared_by };
     let expiry = found.link.until_ms.and_then(|until_ms| time(texts, until_ms));
@@ -104,7 +104,7 @@ pub(super) fn facts(visit: &Visit) -> Markup {
 }
 
 /// A whole page. With a `model` in JSON, it loads the script that takes it over.
-fn page(site: &Site, status: StatusCode, title: &str, content: Markup, model: Option<String>) -> Reply {
+fn page(site: &Site, status: StatusCode, title: &str, content: Html, model: Option<String>) -> Reply {
     let prefix = format!("{}{LINK_PREFIX}", site.base);
     let app = |file: &str| format!("{prefix}{APP_FOLDER}/{file}");
     let bundle = BUNDLE.as_ref().filter(|_| model.is_some());
@@ -171,7 +171,7 @@ pub(super) fn app_page(
     status: StatusCode,
     title: &str,
     model: &Model,
-    content: Markup,
+    content: Html,
 ) -> Reply {
     let json = serde_json::to_string(model).unwrap_or_default();
     if visit.wants_json() {
@@ -192,12 +192,12 @@ pub(super) fn protect(headers: &mut HeaderMap) {
 }
 
 /// The content of a narrow page with a heading.
-pub(super) fn narrow(symbol: Icon, title: &str, body: Markup) -> Markup {
+pub(super) fn narrow(symbol: Icon, title: &str, body: Html) -> Html {
     html! { div class="card narrow" { span class="badge" { (icon(symbol)) } h1 { (visible(title)) } (body) } }
 }
 
 /// A narrow page without a script.
-pub(super) fn card(site: &Site, status: StatusCode, symbol: Icon, title: &str, body: Markup) -> Reply {
+pub(super) fn card(site: &Site, status: StatusCode, symbol: Icon, title: &str, body: Html) -> Reply {
     page(site, status, title, narrow(symbol, title, body), None)
 }
 

@@ -1,5 +1,5 @@
 use super::{PageFile, PagedMap};
-use rand::{Rng, SeedableRng, rngs::StdRng};
+use rand::{RngExt, SeedableRng, rngs::StdRng};
 use std::{collections::BTreeMap, os::unix::fs::FileExt, sync::Arc};
 
 fn file() -> Arc<PageFile> {

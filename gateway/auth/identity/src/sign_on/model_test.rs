@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{Identities, Record, administrators::AdminRole};
 use holdfast_gateway_common::clock::unix_ms;
-use rand::{Rng, SeedableRng, rngs::StdRng};
+use rand::{RngExt, SeedableRng, rngs::StdRng};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -106,7 +106,7 @@ pub(crate) fn free_name(records: &Records, wanted: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rand::{Rng, SeedableRng, rngs::StdRng};
+    use rand::{RngExt, SeedableRng, rngs::StdRng};
 
     #[test]
     fn spellings_of_a_dn_are_equal_and_other_dns_are_not() {

@@ -165,7 +165,7 @@ fn is_equal(value: &Value, wanted: &Value, is_exact: bool) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rand::{Rng, SeedableRng, rngs::StdRng};
+    use rand::{RngExt, SeedableRng, rngs::StdRng};
     use serde_json::json;
 
     #[test]

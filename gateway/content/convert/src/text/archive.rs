@@ -4,12 +4,13 @@ use std::{
     cell::{Cell, OnceCell},
     collections::HashMap,
     fs::File,
-    io::{self, BufRead, BufReader, Cursor, Read},
+    io::{self, BufReader, Read},
     ops::ControlFlow,
     os::unix::fs::FileExt,
 };
 
-use encoding_rs::{Encoding, UTF_8};
+use encoding_rs::UTF_8;
+use encoding_rs_io::DecodeReaderBytesBuilder;
 use flate2::read::DeflateDecoder;
 use quick_xml::events::{BytesStart, Event};
 use rawzip::{CompressionMethod, ReaderAt, ZipArchive, ZipArchiveEntryWayfinder, ZipLocator};
@@ -31,7 +32,7 @@ const DEPTH_MAX: usize = 1000;
 pub(super) enum Node<'a> {
     Open(&'a BytesStart<'a>),
     /// Has the name without its prefix.
-    Close(&'a [u8]),
+    Close(&'a str),
     Text(&'a str),
 }
 
@@ -130,12 +131,12 @@ impl<'a> Archive<'a> {
         name: &str,
         visit: &mut dyn FnMut(Node<'_>) -> ControlFlow<()>,
     ) -> Result<(), Refusal> {
-        let mut source: Box<dyn BufRead> = Box::new(BufReader::new(self.reader(name)?));
-        let bom = Encoding::for_bom(source.fill_buf().map_err(|_| Refusal::Damaged)?);
-        if let Some((encoding, _)) = bom.filter(|&(encoding, _)| encoding != UTF_8) {
-            source = Box::new(Cursor::new(encoding.decode(&self.read(name)).0.into_owned()));
-        }
-        let mut reader = quick_xml::Reader::from_reader(source.take(0));
+        // The parser reads only valid UTF-8, and one wrong byte should not cost the rest of the text.
+        let source = DecodeReaderBytesBuilder::new()
+            .encoding(Some(UTF_8))
+            .bom_override(true)
+            .build(self.reader(name)?);
+        let mut reader = quick_xml::Reader::from_reader(BufReader::new(source).take(0));
         reader.config_mut().expand_empty_elements = true;
         reader.config_mut().allow_dangling_amp = true;
         let mut buffer = Vec::new();
@@ -156,10 +157,10 @@ impl<'a> Archive<'a> {
                     depth = depth.saturating_sub(1);
                     visit(Node::Close(element.local_name().as_ref()))
                 }
-                Event::Text(text) => visit(Node::Text(&String::from_utf8_lossy(&text))),
-                Event::CData(text) => visit(Node::Text(&String::from_utf8_lossy(&text))),
+                Event::Text(text) => visit(Node::Text(&text)),
+                Event::CData(text) => visit(Node::Text(&text)),
                 Event::GeneralRef(entity) => {
-                    let entity = format!("&{};", String::from_utf8_lossy(&entity));
+                    let entity = format!("&{};", &*entity);
                     visit(Node::Text(quick_xml::escape::unescape(&entity).as_deref().unwrap_or(" ")))
                 }
                 Event::Eof if depth > 0 => return Err(Refusal::Damaged),
@@ -198,9 +199,9 @@ pub(super) fn attribute(element: &BytesStart<'_>, name: &str) -> Option<String> 
     let mut attributes = element.attributes();
     let all = attributes.with_checks(false).map_while(Result::ok);
     let found = all
-        .filter(|found| found.key.local_name().as_ref() == name.as_bytes())
+        .filter(|found| found.key.local_name().as_ref() == name)
         .max_by_key(|found| found.key.prefix().is_some())?;
-    Some(quick_xml::escape::unescape(&String::from_utf8_lossy(&found.value)).ok()?.into_owned())
+    Some(quick_xml::escape::unescape(&found.value).ok()?.into_owned())
 }
 
 /// The normalized name of the part that a link in the part `base` points to. Case does not matter.

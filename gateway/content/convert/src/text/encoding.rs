@@ -86,7 +86,8 @@ fn utf16(sample: &[u8]) -> Option<&'static Encoding> {
     }
     // White space counts more, because letters in the other byte order are Chinese characters: `N` is `一`.
     let score = |low: usize| -> usize {
-        let ascii = sample.chunks_exact(2).filter(|unit| is_ascii_text(unit[low]) && unit[1 - low] == 0);
+        let ascii =
+            sample.as_chunks::<2>().0.iter().filter(|unit| is_ascii_text(unit[low]) && unit[1 - low] == 0);
         ascii.map(|unit| if unit[low].is_ascii_whitespace() { 16 } else { 1 }).sum()
     };
     let (little, big) = (score(0), score(1));

@@ -18,8 +18,8 @@ pub(super) fn extract(archive: &Archive<'_>, sink: &mut Sink) {
     let encrypted: HashSet<String> = linked_parts(archive, ENCRYPTION, "URI").into_iter().collect();
     let (mut items, mut spine) = (HashMap::new(), Vec::new());
     archive.elements(&package, |element| match element.local_name().as_ref() {
-        b"item" => items.extend(attribute(element, "id").zip(attribute(element, "href"))),
-        b"itemref" => spine.extend(attribute(element, "idref")),
+        "item" => items.extend(attribute(element, "id").zip(attribute(element, "href"))),
+        "itemref" => spine.extend(attribute(element, "idref")),
         _ => {}
     });
     for link in spine.iter().filter_map(|id| items.remove(id)) {

@@ -1,6 +1,6 @@
 //! Reads a MIME message, or a mailbox in mbox format.
 
-use mail_parser::{Address, Encoding, Message, MessageParser, MessagePart, MimeHeaders, PartType};
+use mail_parser::{AddressList, Encoding, MessageParser, MessagePart, MessageRef, PartKind};
 use serde::Serialize;
 use std::ops::ControlFlow;
 use utoipa::ToSchema;
@@ -42,7 +42,7 @@ pub(super) fn read(bytes: &[u8], visit: Visit<'_>) -> Result<(), Refusal> {
     let (parser, mut is_empty) = (MessageParser::new(), true);
     let mut read_one = |bytes: &[u8]| {
         let Some(message) = parser.parse(bytes) else { return ControlFlow::Continue(()) };
-        read_message(&message, 0, &mut |mail| {
+        read_message(message.root(), 0, &mut |mail| {
             if mail == Mail::default() {
                 return ControlFlow::Continue(());
             }
@@ -98,13 +98,13 @@ pub(super) fn person(name: &str, address: &str) -> Option<String> {
     }
 }
 
-fn people(list: Option<&Address<'_>>) -> Vec<String> {
-    let all = list.into_iter().flat_map(Address::iter);
+fn people(list: Option<AddressList<'_>>) -> Vec<String> {
+    let all = list.into_iter().flat_map(|list| list.mailboxes());
     all.filter_map(|one| person(one.name().unwrap_or_default(), one.address().unwrap_or_default())).collect()
 }
 
-fn read_message(message: &Message<'_>, depth: usize, visit: Visit<'_>) -> ControlFlow<()> {
-    if depth > DEPTH_MAX || message.parts.is_empty() {
+fn read_message(message: MessageRef<'_>, depth: usize, visit: Visit<'_>) -> ControlFlow<()> {
+    if depth > DEPTH_MAX {
         return ControlFlow::Continue(());
     }
     let mut mail = Mail {
@@ -122,40 +122,36 @@ fn read_message(message: &Message<'_>, depth: usize, visit: Visit<'_>) -> Contro
     };
     // Mail programs show the HTML alternative, and the plain one is often a stub. This list has the plain
     // parts if there is no HTML.
-    for part in message.html_body.iter().filter_map(|&id| message.part(id)) {
-        add_body(message, part, &mut mail);
-    }
+    message.html_body().for_each(|part| add_body(part, &mut mail));
     if mail.words.trim().is_empty() {
-        message
-            .text_bodies()
-            .filter(|part| !part.is_text_html())
-            .for_each(|part| add_body(message, part, &mut mail));
+        message.text_body().filter(|part| !is_html(*part)).for_each(|part| add_body(part, &mut mail));
     }
-    for (id, part) in (0..).zip(&message.parts) {
+    for part in message.parts() {
         // An attachment without a name, such as an invitation, is listed by its type.
-        let kind = part.content_type().filter(|_| !part.is_message() && message.attachments.contains(&id));
+        let kind = part.content_type().filter(|_| !part.is_message() && part.is_attachment());
         let kind = kind.map(|kind| format!("{}/{}", kind.ctype(), kind.subtype().unwrap_or_default()));
         mail.attachments.extend(part.attachment_name().map(str::to_owned).or(kind));
     }
     visit(mail)?;
-    for part in &message.parts {
-        if let PartType::Message(attached) = &part.body {
-            read_message(attached, depth + 1, visit)?;
-        }
-    }
-    ControlFlow::Continue(())
+    message
+        .parts()
+        .filter_map(|part| part.nested())
+        .try_for_each(|attached| read_message(attached, depth + 1, visit))
 }
 
-fn add_body(message: &Message<'_>, part: &MessagePart<'_>, mail: &mut Mail) {
-    let (PartType::Text(text) | PartType::Html(text)) = &part.body else { return };
+fn is_html(part: MessagePart<'_>) -> bool {
+    matches!(part.kind(), PartKind::Html)
+}
+
+fn add_body(part: MessagePart<'_>, mail: &mut Mail) {
+    let Some(text) = part.text().filter(|_| part.is_text()) else { return };
     // The parser assumes UTF-8 where no charset is declared.
-    let is_misread = part.encoding == Encoding::None
+    let is_misread = part.encoding() == Encoding::None
         && text.contains(char::REPLACEMENT_CHARACTER)
         && !part.content_type().is_some_and(|content| content.has_attribute("charset"));
-    let raw = message.raw_message.get(part.offset_body as usize..part.offset_end as usize);
-    let detected = raw.filter(|_| is_misread).and_then(|raw| encoding::decode(raw, None));
-    let text: &str = detected.as_deref().unwrap_or(text);
-    if part.is_text_html() { mail.add_html(text) } else { mail.add_text(text) }
+    let detected = is_misread.then(|| encoding::decode(part.raw_body(), None)).flatten();
+    let text: &str = detected.as_deref().unwrap_or(&text);
+    if is_html(part) { mail.add_html(text) } else { mail.add_text(text) }
 }
 
 impl Mail {

@@ -58,16 +58,16 @@ pub(super) fn extract(archive: &Archive<'_>, sink: &mut Sink) -> Result<(), Refu
     if main.ends_with(".bin") {
         return Err(Refusal::Unsupported);
     }
-    let mut root = Vec::new();
+    let mut root = String::new();
     archive.walk(main, |node| {
         let Node::Open(element) = node else { return ControlFlow::Continue(()) };
-        root = element.local_name().as_ref().to_vec();
+        root = element.local_name().as_ref().to_owned();
         ControlFlow::Break(())
     });
-    match root.as_slice() {
-        b"workbook" => package.push_workbook(main, sink),
-        b"presentation" => {
-            for (_, slide) in package.listed_parts(main, b"sldId") {
+    match root.as_str() {
+        "workbook" => package.push_workbook(main, sink),
+        "presentation" => {
+            for (_, slide) in package.listed_parts(main, "sldId") {
                 package.push_with_related(&slide, 0, sink);
             }
         }
@@ -81,7 +81,7 @@ impl Package<'_> {
         let related = self.relationships(main);
         let workbook =
             Workbook::read(self.archive, main, target(&related, "sharedStrings"), target(&related, "styles"));
-        for (name, sheet) in self.listed_parts(main, b"sheet") {
+        for (name, sheet) in self.listed_parts(main, "sheet") {
             sink.push_lines(&name);
             if !sink.is_full() && self.visited.insert(sheet.clone()) {
                 workbook.push_sheet(self.archive, &sheet, sink);
@@ -117,7 +117,7 @@ impl Package<'_> {
     }
 
     /// The titles and parts of the sheets or slides, in the order in which the document shows them.
-    fn listed_parts(&self, main: &str, element_name: &[u8]) -> Vec<(String, String)> {
+    fn listed_parts(&self, main: &str, element_name: &str) -> Vec<(String, String)> {
         let mut targets: HashMap<_, _> =
             self.relationships(main).into_iter().map(|found| (found.id, found.target)).collect();
         let mut parts = Vec::new();
@@ -155,15 +155,15 @@ fn target<'a>(relationships: &'a [Relationship], kind: &str) -> Option<&'a str> 
 /// Field codes have an element of their own, so they need no rule.
 fn role(element: &BytesStart<'_>) -> Role {
     match element.local_name().as_ref() {
-        b"t" => Role::Run,
+        "t" => Role::Run,
         // `text` is a comment, and `v` a label in a chart.
-        b"text" | b"v" => Role::Paragraph,
-        b"p" | b"br" | b"cr" => Role::Block,
-        b"tab" | b"ptab" => Role::Literal(" "),
-        b"noBreakHyphen" => Role::Literal("-"),
-        b"txbxContent" => Role::Aside,
+        "text" | "v" => Role::Paragraph,
+        "p" | "br" | "cr" => Role::Block,
+        "tab" | "ptab" => Role::Literal(" "),
+        "noBreakHyphen" => Role::Literal("-"),
+        "txbxContent" => Role::Aside,
         // `Fallback` repeats a text box for older programs. `rt` and `rPh` are pronunciation guides.
-        b"del" | b"moveFrom" | b"Fallback" | b"rt" | b"rPh" | b"numCache" => Role::Hidden,
+        "del" | "moveFrom" | "Fallback" | "rt" | "rPh" | "numCache" => Role::Hidden,
         _ => Role::Transparent,
     }
 }

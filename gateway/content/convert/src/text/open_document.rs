@@ -14,9 +14,8 @@ const STYLES: &str = "styles.xml";
 pub(super) fn is_encrypted(archive: &Archive<'_>) -> bool {
     let mut is_encrypted = false;
     if archive.contains(MANIFEST) {
-        archive.elements(MANIFEST, |element| {
-            is_encrypted |= element.local_name().as_ref() == b"encryption-data"
-        });
+        archive
+            .elements(MANIFEST, |element| is_encrypted |= element.local_name().as_ref() == "encryption-data");
     }
     is_encrypted
 }
@@ -25,11 +24,11 @@ pub(super) fn extract(archive: &Archive<'_>, sink: &mut Sink) {
     let (mut is_text, mut is_spreadsheet) = (false, false);
     push_part(archive, "content.xml", sink, |element| {
         match element.local_name().as_ref() {
-            b"text" => is_text = true,
-            b"spreadsheet" => is_spreadsheet = true,
-            b"table" if is_spreadsheet => return Role::Title(attribute(element, "name").unwrap_or_default()),
+            "text" => is_text = true,
+            "spreadsheet" => is_spreadsheet = true,
+            "table" if is_spreadsheet => return Role::Title(attribute(element, "name").unwrap_or_default()),
             // The frames of a slide are its main text.
-            b"frame" | b"custom-shape" if is_text => return Role::Aside,
+            "frame" | "custom-shape" if is_text => return Role::Aside,
             _ => {}
         }
         role(element)
@@ -42,11 +41,11 @@ pub(super) fn extract(archive: &Archive<'_>, sink: &mut Sink) {
 
 fn role(element: &BytesStart<'_>) -> Role {
     match element.local_name().as_ref() {
-        b"p" | b"h" | b"desc" => Role::Paragraph,
-        b"s" | b"tab" => Role::Literal(" "),
-        b"line-break" => Role::Block,
-        b"note" | b"annotation" => Role::Aside,
-        b"tracked-changes" | b"ruby-text" | b"binary-data" | b"script" => Role::Hidden,
+        "p" | "h" | "desc" => Role::Paragraph,
+        "s" | "tab" => Role::Literal(" "),
+        "line-break" => Role::Block,
+        "note" | "annotation" => Role::Aside,
+        "tracked-changes" | "ruby-text" | "binary-data" | "script" => Role::Hidden,
         _ => Role::Transparent,
     }
 }

@@ -52,7 +52,7 @@ impl Workbook {
         let (mut value, mut bytes) = (Value::default(), 0);
         archive.walk(part, |node| {
             value.visit(&node);
-            if matches!(node, Node::Close(b"si")) {
+            if matches!(node, Node::Close("si")) {
                 bytes += value.text.len();
                 self.strings.push(value.take().into());
             }
@@ -66,11 +66,11 @@ impl Workbook {
         archive.elements(part, |element| {
             let format = attribute(element, "numFmtId").and_then(|id| id.parse::<u32>().ok());
             match element.local_name().as_ref() {
-                b"numFmt" if attribute(element, "formatCode").is_some_and(|code| is_date_format(&code)) => {
+                "numFmt" if attribute(element, "formatCode").is_some_and(|code| is_date_format(&code)) => {
                     date_formats.extend(format)
                 }
-                b"cellXfs" => is_cell_style = true,
-                b"xf" if is_cell_style => {
+                "cellXfs" => is_cell_style = true,
+                "xf" if is_cell_style => {
                     self.date_styles.push(format.is_some_and(|id| date_formats.contains(&id)))
                 }
                 _ => {}
@@ -85,10 +85,10 @@ impl Workbook {
         archive.walk(part, |node| {
             value.visit(&node);
             match node {
-                Node::Open(cell) if cell.local_name().as_ref() == b"c" => {
+                Node::Open(cell) if cell.local_name().as_ref() == "c" => {
                     (kind, style) = (attribute(cell, "t"), attribute(cell, "s"))
                 }
-                Node::Close(b"c") => {
+                Node::Close("c") => {
                     let text = value.take();
                     match kind.as_deref() {
                         Some("s") => sink.push(lookup(&self.strings, &text).map_or("", |text| text)),
@@ -99,7 +99,7 @@ impl Workbook {
                     }
                     sink.end_word();
                 }
-                Node::Close(b"row") => sink.end_line(),
+                Node::Close("row") => sink.end_line(),
                 Node::Close(name) if is_header_or_footer(name) => {
                     sink.push_lines(&without_codes(&value.take()))
                 }
@@ -146,12 +146,12 @@ impl Value {
         match node {
             Node::Open(element) => {
                 let name = element.local_name().into_inner();
-                self.is_text = matches!(name, b"t" | b"v") || is_header_or_footer(name);
-                self.is_phonetic |= name == b"rPh";
+                self.is_text = matches!(name, "t" | "v") || is_header_or_footer(name);
+                self.is_phonetic |= name == "rPh";
             }
             Node::Close(name) => {
                 self.is_text = false;
-                self.is_phonetic &= *name != b"rPh";
+                self.is_phonetic &= *name != "rPh";
             }
             Node::Text(text) if self.is_text && !self.is_phonetic && self.text.len() < CELL_BYTES_MAX => {
                 self.text.push_str(text)
@@ -172,11 +172,8 @@ impl Value {
     }
 }
 
-fn is_header_or_footer(name: &[u8]) -> bool {
-    matches!(
-        name,
-        b"oddHeader" | b"oddFooter" | b"evenHeader" | b"evenFooter" | b"firstHeader" | b"firstFooter"
-    )
+fn is_header_or_footer(name: &str) -> bool {
+    matches!(name, "oddHeader" | "oddFooter" | "evenHeader" | "evenFooter" | "firstHeader" | "firstFooter")
 }
 
 /// Whether a number format has a day or a year outside its quoted, bracketed and escaped parts.

@@ -256,7 +256,7 @@ pub fn widen(words: &[Word]) -> Vec<Word> {
 mod tests {
     use super::*;
     use crate::syntax::{Clock, Name, parse};
-    use rand::{Rng, SeedableRng, rngs::StdRng};
+    use rand::{RngExt, SeedableRng, rngs::StdRng};
 
     fn wide(typed: &str) -> Vec<Word> {
         parse(typed, Clock { now_ms: 0, utc_offset_minutes: 0 })

@@ -1,7 +1,7 @@
 //! Tests of the search syntax.
 
 use super::*;
-use rand::{Rng, SeedableRng, rngs::StdRng};
+use rand::{RngExt, SeedableRng, rngs::StdRng};
 
 const DAY: i64 = 86_400_000;
 

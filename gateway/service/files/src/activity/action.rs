@@ -12,7 +12,7 @@ impl Space {
 
     /// Who makes this handle's changes. The metadata groups a sync client's commits into actions.
     pub(crate) fn actor(&self) -> Option<Actor> {
-        let action = Some(self.action?).filter(|_| self.caller.via != Via::Sync);
+        let action = (self.caller.via != Via::Sync).then_some(self.action?);
         Some(Actor { author: self.auth.author().to_document(), action })
     }
 

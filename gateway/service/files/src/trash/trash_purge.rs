@@ -27,7 +27,7 @@ impl Space {
             let parts = page.entries.into_iter().filter(|entry| entry.action == item.action);
             let files: BTreeMap<Vec<u8>, VersionId> =
                 parts.filter_map(|entry| Some((entry.key, entry.marker?))).collect();
-            let mut next = Some(after).filter(|_| !files.is_empty());
+            let mut next = (!files.is_empty()).then_some(after);
             while let Some(from) = next {
                 let report = space.purge_files(&item.key, from, Some(&files)).await?;
                 total.removed = total.removed.saturating_add(report.removed);

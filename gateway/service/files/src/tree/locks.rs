@@ -457,7 +457,7 @@ impl Space {
                 return Ok(result);
             }
             let json = serde_json::to_vec(&locks).ok().filter(|json| json.len() <= VALUE_BYTES_MAX);
-            let value = Some(json.ok_or_else(too_many)?).filter(|_| !locks.is_empty());
+            let value = (!locks.is_empty()).then_some(json.ok_or_else(too_many)?);
             if self.gateway().swap_expiring(&key, record, value, LIFETIME_MAX).await? {
                 return Ok(result);
             }

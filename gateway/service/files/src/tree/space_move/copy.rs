@@ -145,7 +145,7 @@ impl SpaceMove {
             {
                 continue;
             }
-            let saved_ms = Some(version.modified_ms).filter(|_| keeps_time || depth > 0);
+            let saved_ms = (keeps_time || depth > 0).then_some(version.modified_ms);
             let kept = [AUTHOR, VERSION_NAME]
                 .map(|name| Some((name.to_owned(), described.documents.get(name)?.clone())));
             let content = self.source.for_copy(key, (version, described));

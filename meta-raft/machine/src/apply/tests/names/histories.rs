@@ -7,7 +7,7 @@ fn histories_that_may_be_locked_or_fit_nowhere_else_keep_their_names_when_direct
     for (locks, length) in [(true, 1), (false, 1), (false, KEY_BYTES_MAX - 3)] {
         let mut machine = Machine::new();
         machine.run(0, Command::RaiseClusterVersion { version: CLUSTER_VERSION });
-        let locked = Some(ConfigChange::ObjectLock).filter(|_| locks);
+        let locked = locks.then_some(ConfigChange::ObjectLock);
         for change in [ConfigChange::Versioning(Versioning::Enabled)].into_iter().chain(locked) {
             machine.run(0, Command::ConfigureBucket { bucket: BUCKET, change });
         }
