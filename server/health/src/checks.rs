@@ -203,7 +203,13 @@ impl<'a> Checks<'a> {
             return None;
         }
         if !self.live.is_up(id) {
-            let action = format!("check the mount and the host's log; {replace}");
+            let action = if self.facts.topology.host(device.host).is_some_and(|host| host.revoked) {
+                format!(
+                    "if its host is to return with its disks, let it join with its old name; otherwise run `holdfast device remove {id}`"
+                )
+            } else {
+                format!("check the mount and the host's log; {replace}")
+            };
             let cause = self.live.open_error(device.host, id).map(|error| format!(": {error}"));
             return reason(
                 Code::DeviceDown,

@@ -178,6 +178,15 @@ impl Recovering {
     }
 }
 
+impl Drop for Recovering {
+    /// An unfinished copy is large, and holds all secrets. The next attempt starts again anyway.
+    fn drop(&mut self) {
+        if let Err(error) = remove(&self.meta.dir) {
+            println!("Warning: delete the unfinished metadata yourself: {error}.");
+        }
+    }
+}
+
 pub(crate) fn recovery_key(path: &Path) -> Result<RecoveryKey, SystemError> {
     let text = text::decode(&std::fs::read(path).map_err(io_at(path))?);
     let key = text.and_then(|text| text.parse::<RecoveryKey>().map_err(|error| error.to_string()));

@@ -103,6 +103,7 @@ fn a_restore_names_the_point_that_works_or_the_buckets_that_are_lost() {
 
     earlier.iter().for_each(|piece| flip_both(&part, piece));
     offsite.refused(&data, &["--force"], "Its buckets: other");
+    offsite.refused(&data, &["--force", "--accept-missing", "--keep-disks"], "may have its last copy");
     assert!(offsite.recover(&data, &["--force", "--accept-missing"]).contains("Lost: partition 1"));
     let restored = Server::start(&data, &OPTIONS);
     let client = restored.client();

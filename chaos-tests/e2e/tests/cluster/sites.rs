@@ -46,6 +46,8 @@ fn a_hand_over_stops_all_changes_until_it_is_cancelled_or_taken() {
     // Without the target, the site cannot know whether the other has taken over.
     fs::rename(&target, &away).expect("a move");
     refused(&["backup", "hand-over", "--cancel", "--timeout", "2s"], "still refuses changes");
+    // A restore there would still report that nothing was lost.
+    refused(&["backup", "disable", "--force"], "Run the command again in");
     assert_eq!(server.client().request("PUT", "/box/new", &[], b"").status, 503);
     // An older copy of the target would not show that either.
     fs::rename(&older, &target).expect("a move");
@@ -184,6 +186,7 @@ fn a_lost_cluster_comes_back_with_its_disks_after_it_has_named_its_unsaved_files
         fs::read_to_string(hosts[0].data().join("unsaved-files.txt")).expect("a list"),
         "box/unsaved\n"
     );
+    assert!(!hosts[0].data().join("meta.recovering").exists(), "a refusal leaves no metadata behind");
     backup::order(&server, &["hand-over"]);
     let (succeeded, text) = come_back(&["--keep-disks", "--discard-unsaved"]);
     assert!(succeeded, "{text}");
@@ -195,6 +198,9 @@ fn a_lost_cluster_comes_back_with_its_disks_after_it_has_named_its_unsaved_files
     }
     let [first, others @ ..] = &mut hosts;
     first.start(&[]);
+    operator.until_shown("the advice for the absent hosts", &["status"], |status| {
+        status.to_string().contains("join with its old name")
+    });
     for host in others {
         fs::remove_dir_all(host.data().join("meta"))
             .and_then(|()| fs::remove_file(host.data().join("identity.toml")))
@@ -216,5 +222,33 @@ fn a_lost_cluster_comes_back_with_its_disks_after_it_has_named_its_unsaved_files
     for number in 0..FILES {
         let seed = if number == 0 { FILES + 1 } else { number };
         assert!(client.get(&format!("/box/{number}")) == noise(seed, LARGE), "file {number} is wrong");
+    }
+}
+
+mod long {
+    use super::*;
+    use std::{thread, time::Duration};
+
+    #[test]
+    fn after_a_forced_end_without_the_target_no_restore_claims_to_be_whole() {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let [data, target, away, new] = ["data", "target", "away", "new"].map(|name| dir.path().join(name));
+        let server = Server::start(&data, &THREE_DISKS);
+        server.client().create_bucket("box");
+        backup::enable(&server, &target, &[]);
+        let offsite = Offsite::of(&server, &target);
+        backup::order(&server, &["hand-over"]);
+        fs::rename(&target, &away).expect("a move");
+        while let (false, text) = operate(&data, &["backup", "disable", "--force"]) {
+            assert!(text.contains("Run the command again in"), "{text}");
+            thread::park_timeout(Duration::from_secs(1));
+        }
+        server.client().put("/box/lost", b"text");
+        fs::rename(&away, &target).expect("a move");
+        let restored = offsite.recover(&new, &["--force"]);
+        assert!(
+            restored.contains("Changes are lost only if") && !restored.contains("no change was lost"),
+            "{restored}"
+        );
     }
 }

@@ -21,6 +21,10 @@ pub struct HandOver {
 record!(HandOver, "the hand-over to another site");
 
 impl HandOver {
+    /// For this long after a checkpoint, a restore trusts that the site is still in the hand-over. So a site that cannot
+    /// withdraw it on the target stays read-only for as long. A running site writes a checkpoint at least every 75 seconds.
+    pub const TRUSTED_MS: u64 = 120_000;
+
     /// Whether a generation's marker shows that a site other than `sites` has taken over.
     pub fn is_taken_by(self, marker: Generation, sites: &[u64]) -> bool {
         marker.number > self.generation && !sites.contains(&marker.site)

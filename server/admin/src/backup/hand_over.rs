@@ -2,8 +2,12 @@
 
 use super::{BackupState, BackupStatus};
 use crate::{Admin, AdminError, Code, error::fail};
+use holdfast_gateway_common::clock::unix_ms;
 use holdfast_meta_raft_machine::{
-    ask::HandOverNow, cluster_version::HAND_OVER, command::BackupChange, records::HandOver,
+    ask::{BackupStateNow, HandOverNow},
+    cluster_version::HAND_OVER,
+    command::BackupChange,
+    records::HandOver,
 };
 use std::time::{Duration, Instant};
 use tokio::time::sleep;
@@ -42,7 +46,7 @@ impl Admin {
         .await
     }
 
-    /// Comes before a forced end of a hand-over. If the target answers, no other site can then take the hand-over as whole.
+    /// Comes before a forced end of a hand-over. Afterwards, no restore reports that the hand-over lost nothing.
     pub(super) async fn try_to_withdraw(&self, status: &BackupStatus) -> Result<(), AdminError> {
         if status.hand_over.is_none() || !status.state.ships() {
             return Ok(());
@@ -58,7 +62,22 @@ impl Admin {
                 "another site has taken over. To make this one writable too, run the command again",
             );
         }
-        Ok(())
+        if status.hand_over.is_none() {
+            return Ok(());
+        }
+        let state = self.metadata().ask(BackupStateNow { queued_from: u64::MAX }).await?;
+        let written_ms = state.and_then(|state| state.progress.checkpoint).map_or(0, |last| last.written_ms);
+        match HandOver::TRUSTED_MS.checked_sub(unix_ms().abs_diff(written_ms)) {
+            Some(left_ms) => fail(
+                Code::Conflict,
+                format!(
+                    "the hand-over cannot be withdrawn on the target, and another site may be taking it now. Run the command again \
+                     in {} s",
+                    left_ms / 1000 + 1
+                ),
+            ),
+            None => Ok(()),
+        }
     }
 
     /// Asks the metadata leader to withdraw the hand-over. Changes resume when the status no longer shows it.

@@ -26,9 +26,9 @@ async fn newest(repository: &Repository) -> Result<Option<Checkpoint>, SystemErr
     Ok(repository.catalog().await.map_err(failed)?.chains.pop().map(|chain| chain.checkpoint))
 }
 
-/// Whether a checkpoint was written a moment ago, by both hosts' clocks.
+/// Whether a checkpoint's hand-over can be trusted, by both hosts' clocks.
 pub fn is_recent(checkpoint: &Checkpoint) -> bool {
-    Duration::from_millis(unix_ms().abs_diff(checkpoint.written_ms)) < RUNNING
+    unix_ms().abs_diff(checkpoint.written_ms) < HandOver::TRUSTED_MS
 }
 
 /// Whether a site has written to the backup a moment ago, and may have handed over. Only the replay can show that.
