@@ -219,8 +219,7 @@ async fn minio_defaults(door: &S3Door, scene: &Scene) -> S3Result<Option<MinioDe
 }
 
 fn created(name: &str) -> S3Response<CreateBucketOutput> {
-    let mut response =
-        S3Response::new(CreateBucketOutput { location: Some(format!("/{name}")), bucket_arn: None });
+    let mut response = S3Response::new(CreateBucketOutput { location: Some(format!("/{name}")) });
     add_arn(&mut response.headers, name);
     response
 }
@@ -367,7 +366,6 @@ pub async fn list_buckets(
     let page: Vec<_> = wanted.by_ref().take(limit).collect();
     let continuation_token = wanted.peek().and_then(|_| page.last().map(|(bucket, _)| bucket.name.clone()));
     let buckets = page.into_iter().map(|(bucket, config)| Bucket {
-        bucket_arn: None,
         bucket_region: Some(region_of(&config)),
         creation_date: Some(second(bucket.created_ms)),
         name: Some(bucket.name),

@@ -121,13 +121,6 @@ impl S3Door {
         let mut config = S3Config::default();
         config.presigned_url_max_skew_time_secs = SKEW.as_secs() as u32;
         config.xml_max_body_size = XML_BYTES_MAX;
-        config.enable_sig_v2 = true;
-        // The gateway has its own limits and messages for these.
-        config.put_object_max_size = None;
-        config.custom_route_max_body_size = None;
-        config.normalize_content_length = false;
-        // The gateway reads a request's operation from its method and query, and s3s must come to the same one.
-        config.operation_id_routing = false;
         builder.set_config(Arc::new(StaticConfigProvider::new(Arc::new(config))));
         builder
     }

@@ -122,7 +122,7 @@ impl Front {
     /// A page, as nobody in particular gets it.
     async fn fetch(&self, visit: &Visit<'_>, bucket: &str, key: &str, whole: bool) -> Answer {
         let path = format!("/{bucket}/{}", utf8_percent_encode(key, PATH));
-        let uri: Uri = path.parse().map_err(|error| s3s::HttpError::from_std_error(Box::new(error)))?;
+        let uri: Uri = path.parse().map_err(|error| s3s::HttpError::new(Box::new(error)))?;
         let mut request = Request::new(s3s::Body::empty());
         *request.method_mut() = visit.method.clone();
         *request.uri_mut() = uri;
