@@ -118,7 +118,7 @@ fn links_follow_their_files_through_renames_on_another_computer() {
     disk.device.kill();
     disk.device.shell(
         "mv public old; mv private public; mv bob swap; mv eve bob; mv swap eve
-        mkdir copy; cp -p plan/text copy; echo the final text > plan/text",
+        mkdir copy; cp -p plan/text copy; echo the final text > plan/text; touch -r eve plan/text",
     );
     disk.mounted = None;
     disk.mounted = disk.image.mount();

@@ -1,6 +1,6 @@
 //! The nodes that may have been moved to a path. Whether one was is decided by [evidence](super::evidence).
 
-use super::Scan;
+use super::{Scan, evidence::has_content};
 use crate::{
     error::Result,
     state::Local,
@@ -66,10 +66,12 @@ impl Scan<'_> {
     fn has_left(&self, local: &Local, before: &Names) -> Result<bool> {
         Ok(match self.disk.stat(before) {
             Ok(None) => true,
-            Ok(Some(there)) => {
-                !local.info.looks_like(&there)
-                    && !self.store.by_size_and_time(there.size, there.mtime_ns)?.is_empty()
-            }
+            Ok(Some(there)) if local.info.looks_like(&there) => false,
+            // Times are coarse here, so an edit can give it the size and time of another file.
+            Ok(Some(there)) => (self.store.by_size_and_time(there.size, there.mtime_ns)?.into_iter())
+                .filter_map(|(_, other)| other.content)
+                .take(ENTRIES_MAX)
+                .any(|content| has_content(self.store, self.disk, before, content)),
             Err(_) => false,
         })
     }
