@@ -34,8 +34,9 @@ pub fn binary(name: &str) -> PathBuf {
     path
 }
 
-/// Cargo puts test and benchmark executables in `<profile>/deps`.
+/// Cargo puts test and benchmark executables below `<profile>/build`.
 fn profile_dir() -> PathBuf {
     let executable = std::env::current_exe().expect("the path of the running executable");
-    executable.ancestors().nth(2).expect("the executable is in <profile>/deps").to_owned()
+    let build = executable.ancestors().find(|dir| dir.ends_with("build"));
+    build.and_then(Path::parent).expect("the executable is below <profile>/build").to_owned()
 }

@@ -47,7 +47,7 @@ export function LinkFields({ kind, rules, link, draft, onChange }: Props) {
 
   // The longest lifetime counts from the link's creation. A link without an expiry gets it.
   const [now] = useState(Date.now);
-  const lifetime = rules.max_lifetime_seconds ?? undefined;
+  const lifetime = rules.max_lifetime_seconds;
   const latest = lifetime === undefined ? Infinity : (link?.created_ms ?? now) + lifetime * 1000;
   const longest =
     lifetime === undefined

@@ -21,7 +21,7 @@ export function parseXml(document: string | null): Element | undefined {
 }
 
 export function textOf(element: Element | undefined, selector: string): string | undefined {
-  return element?.querySelector(selector)?.textContent ?? undefined;
+  return element?.querySelector(selector)?.textContent;
 }
 
 export function textsOf(element: Element, selector: string): string[] {
