@@ -92,17 +92,25 @@ pub fn find(
 
 /// The number of files that a burst has affected, if that is unusual.
 fn affected_files(log: Log<'_>, burst: &[(u64, UndoRecord)]) -> Result<Option<u64>, KvError> {
-    let (mut added, mut copies, mut deleted) = (BTreeSet::new(), BTreeSet::new(), 0);
+    let (mut added, mut copies, mut deleted) = (BTreeSet::new(), BTreeMap::new(), 0);
+    // Whether each file is one that the burst itself has created.
+    let mut is_own = BTreeMap::new();
     for (_, record) in burst {
+        is_own.entry(record.node).or_insert(record.before.is_none());
         match (record.files(), &record.after) {
             ([None, Some(file)], Some(after)) => {
                 added.insert(record.node);
-                copies.insert((file.etag.to_string(), &after.location.name));
+                copies.insert(record.node, (file.etag.to_string(), &after.location.name));
             }
-            ([Some(_), None], _) => deleted += 1,
+            ([Some(_), None], _) => {
+                deleted += 1;
+                // A copy that is deleted too excuses nothing.
+                copies.remove(&record.node);
+            }
             _ => {}
         }
     }
+    let copies = BTreeSet::from_iter(copies.into_values());
     let files_now = nodes::folder(log.view, log.bucket, NodeId::ROOT)?.unwrap_or_default().totals.files;
     let files = files_now.max((files_now + deleted).saturating_sub(added.len() as u64));
     let (mut affected, mut markers) = (BTreeSet::new(), BTreeMap::new());
@@ -111,7 +119,7 @@ fn affected_files(log: Log<'_>, burst: &[(u64, UndoRecord)]) -> Result<Option<u6
         let name = &location.name;
         let is_affected = match &record.after {
             // S3 clients move a file by copying it.
-            None => !copies.contains(&(file.etag.to_string(), name)),
+            None => !is_own[&record.node] && !copies.contains(&(file.etag.to_string(), name)),
             Some(after) => {
                 after.location.name != *name
                     || after.file.as_ref().is_some_and(|new| new.digest != file.digest)

@@ -570,7 +570,18 @@ fn only_damage_to_many_files_is_unusual() {
     type Work = fn(&mut Space, &str);
     let rewrite: Work = |space, name| drop(space.put(name, 66));
     let lock: Work = |space, name| space.rename(name, &format!("{name}.locked"));
-    let cases: [(&str, usize, Work, bool); 9] = [
+    fn write_and_delete(space: &mut Space, name: &str) {
+        space.put(name, 1);
+        space.delete(name);
+    }
+    let move_and_delete: Work = |space, name| {
+        space.put(&format!("old/{name}"), 1);
+        space.delete(name);
+        space.delete(&format!("old/{name}"));
+    };
+    let cases: [(&str, usize, Work, bool); 11] = [
+        ("readme", 60, move_and_delete, true),
+        ("readme", 60, |space, name| write_and_delete(space, &format!("temporary/{name}")), false),
         ("readme", 60, rewrite, true),
         ("readme", 40, rewrite, false),
         ("readme", 60, lock, true),
