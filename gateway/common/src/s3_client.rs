@@ -6,7 +6,7 @@ mod origin;
 mod refusal;
 mod signer;
 
-pub use refusal::{Refusal, child_text};
+pub use refusal::{Refusal, child_text, has_root};
 pub use signer::{BadHeader, QUERY, Signer, store_address};
 
 use crate::outbound;
@@ -187,7 +187,8 @@ impl Client {
             .ok()
             .and_then(Result::ok)
             .unwrap_or_default();
-        Err(Failure::Refused(Refusal::new(status.as_u16(), response.headers(), &body)))
+        let refusal = Refusal::new(status.as_u16(), response.headers(), &body);
+        Err(Failure::Refused(Refusal { is_of_read: method.is_safe(), ..refusal }))
     }
 }
 

@@ -20,6 +20,8 @@ pub struct Refusal {
     pub message: String,
     /// The bucket's region, if the store names it.
     pub region: String,
+    /// The request only read, so it cannot show that the store is full.
+    pub is_of_read: bool,
 }
 
 impl Refusal {
@@ -33,16 +35,21 @@ impl Refusal {
         };
         let field = |name: &str| line(&child_text(&document, name).unwrap_or_default());
         let region = header(headers, "x-amz-bucket-region").map_or_else(|| field("Region"), line);
-        Self { status, code: field("Code"), message: field("Message"), region }
+        Self { status, code: field("Code"), message: field("Message"), region, is_of_read: false }
     }
 
     /// Whether the store is out of space or over a quota.
     pub fn is_full(&self) -> bool {
-        self.status == 507
-            || ["StorageFull", "QuotaExceeded", "InsufficientCapacity"]
-                .iter()
-                .any(|part| self.code.contains(*part))
-            || self.message.to_ascii_lowercase().contains("cap exceeded")
+        let codes = ["StorageFull", "QuotaExceeded", "InsufficientCapacity"];
+        !self.is_of_read
+            && (self.status == 507
+                || codes.iter().any(|part| self.code.contains(*part))
+                || self.message.to_ascii_lowercase().contains("storage cap exceeded"))
+    }
+
+    /// Whether one of B2's caps is reached, such as that on a day's downloads.
+    pub fn is_capped(&self) -> bool {
+        self.message.to_ascii_lowercase().contains("cap exceeded")
     }
 
     pub fn is_throttled(&self) -> bool {
@@ -69,7 +76,7 @@ impl fmt::Display for Refusal {
 }
 
 /// Whether the root of an XML document has this name.
-pub(super) fn has_root(body: &[u8], name: &str) -> bool {
+pub fn has_root(body: &[u8], name: &str) -> bool {
     let mut reader = Reader::from_reader(body);
     loop {
         match reader.read_event() {
@@ -114,6 +121,15 @@ pub fn child_text(document: &str, name: &str) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_write_beyond_the_storage_cap_shows_a_full_store() {
+        let is_full = |status, message: &str, is_of_read| {
+            Refusal { status, message: message.to_owned(), is_of_read, ..Refusal::default() }.is_full()
+        };
+        assert!(is_full(403, "Cannot upload files, storage cap exceeded.", false) && is_full(507, "", false));
+        assert!(!is_full(403, "Transaction cap exceeded", false) && !is_full(507, "", true));
+    }
 
     #[test]
     fn responses_are_parsed_as_xml() {

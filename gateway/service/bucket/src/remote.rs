@@ -74,7 +74,9 @@ impl Fault {
     /// Whether others would fare no better, as long as something is wrong there: there is no room, or too little is up.
     pub fn is_of_all(&self) -> bool {
         match self {
-            Self::Refused(refusal) => refusal.status == 503 || refusal.is_throttled() || refusal.is_full(),
+            Self::Refused(refusal) => {
+                refusal.status == 503 || refusal.is_throttled() || refusal.is_full() || refusal.is_capped()
+            }
             Self::Unreachable(_)
             | Self::Response(_)
             | Self::Setup(_)

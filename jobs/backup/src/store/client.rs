@@ -189,17 +189,18 @@ fn explain(request: &Request, failure: s3_client::Failure) -> Failure {
 }
 
 fn explain_refusal(request: &Request, refusal: Refusal) -> Failure {
-    let (is_full, is_throttled) = (refusal.is_full(), refusal.is_throttled());
+    let (is_full, is_capped, is_throttled) = (refusal.is_full(), refusal.is_capped(), refusal.is_throttled());
     // The backup's digests are right, so a mismatch is damage on the way.
     let is_failing = refusal.is_temporary()
         || refusal.status == 200
         || ["BadDigest", "IncompleteBody"].contains(&refusal.code.as_str());
-    let Refusal { status, code, message, region } = refusal;
+    let Refusal { status, code, message, region, .. } = refusal;
     let problem = match code.as_str() {
         _ if is_full => &format!("is full or over its quota: {FULL_ADVICE}"),
         _ if is_throttled => {
             "is throttling requests: limit the backup's bandwidth or raise the store's rate limit"
         }
+        _ if is_capped => "has reached a cap on downloads or requests: raise it, or wait until it resets",
         "NoSuchBucket" => "has no such bucket: create the bucket or correct its name",
         "InvalidAccessKeyId" => "does not know the access key: check the credentials",
         "SignatureDoesNotMatch" => "rejects the signature: check the secret key",

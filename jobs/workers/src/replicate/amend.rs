@@ -7,7 +7,7 @@ use holdfast_gateway_bucket::{
 };
 use holdfast_gateway_common::{
     clock::{rfc3339, unix_ms},
-    s3_client::{Refusal, child_text},
+    s3_client::{Refusal, child_text, has_root},
 };
 use holdfast_meta_raft_machine::records::{Extra, Retention};
 use reqwest::{Body, Method, Response, header::HeaderMap};
@@ -104,7 +104,9 @@ impl Replica<'_> {
             });
             self.set("retention", format!("<Retention>{}</Retention>", said.unwrap_or_default())).await?;
         }
-        if lacks.contains("tagging") {
+        if lacks.contains("tagging") && !self.has_tags().await? {
+            tracing::warn!(key = self.key, "the destination has no tags, so the object's tags are not sent");
+        } else if lacks.contains("tagging") {
             let tags = tagging_text(&extra.tags).map_err(|error| Fault::Source(error.to_string()))?;
             match self.set("tagging", tags).await {
                 Err(fault)
@@ -117,6 +119,25 @@ impl Replica<'_> {
             }
         }
         self.check_locks(extra).await
+    }
+
+    /// Whether the store knows tags. One that does not may take a request that sets them for an upload.
+    async fn has_tags(&self) -> Result<bool, Fault> {
+        if self.target.is_holdfast().await {
+            return Ok(true);
+        }
+        match self.send(Method::GET, "tagging", Pairs::new(), (Body::default(), 0)).await {
+            // With an ETag, it is the object.
+            Ok(answer) if answer.headers().contains_key("etag") => Ok(false),
+            Ok(answer) => match text_of(answer).await {
+                Err(Fault::Response(_)) => Ok(false),
+                text => Ok(has_root(text?.as_bytes(), "Tagging")),
+            },
+            // The key may only set them. Where versions are kept, a misread request replaces nothing.
+            Err(Fault::Refused(Refusal { status: 403, .. })) => Ok(self.target.probe().await?.keeps_versions),
+            Err(fault) if is_unsupported(&fault) => Ok(false),
+            Err(fault) => Err(fault),
+        }
     }
 
     /// Some stores accept the headers of a lock, and ignore them.

@@ -121,6 +121,13 @@ impl Outgoing<'_> {
         }
     }
 
+    /// Whether the copy gets the version's own parts. Some stores, such as R2, demand equal ones and a last one that is no larger.
+    fn keeps_parts(&self) -> bool {
+        let Some((last, others)) = self.version.parts.split_last() else { return false };
+        self.to_holdfast
+            || others.iter().all(|part| part.bytes == others[0].bytes && part.bytes >= last.bytes)
+    }
+
     /// The checksum that goes with the copy: one that the other cluster can compute from what it is sent.
     fn checksum(&self, is_whole: bool) -> Option<&Checksum> {
         let checksum = self.version.checksum.as_ref()?;
@@ -129,7 +136,7 @@ impl Outgoing<'_> {
         };
         let parts = &self.version.parts;
         let can_be_had = match checksum.composite_parts {
-            Some(_) => !is_whole && !parts.is_empty() && parts.iter().all(is_same),
+            Some(_) => self.keeps_parts() && parts.iter().all(is_same),
             // Of a whole that comes in parts, a CRC alone.
             None => is_whole || Joiner::new(checksum.algorithm).is_some(),
         };
@@ -317,7 +324,7 @@ impl Outgoing<'_> {
 
     /// The parts' lengths, with their checksums where they are of the same kind as that of the whole.
     fn lengths(&self, of_whole: Option<&Checksum>) -> Vec<(u64, Option<&Checksum>)> {
-        if self.version.parts.is_empty() {
+        if !self.keeps_parts() {
             // A part copied whole from an object of several parts has none of its own.
             let part = PART_BYTES.max(self.version.bytes.div_ceil(PARTS_MAX));
             let rest = self.version.bytes % part;
