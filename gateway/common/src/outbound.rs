@@ -143,20 +143,32 @@ pub fn client_with_proxy(patience: Duration, url: &str, ca: Option<&str>) -> Res
     }
 }
 
-/// A client for S3 stores, without a time limit. Its proxy has a variable of its own: `HTTPS_PROXY` is often set for other
-/// purposes, and must not divert a cluster's data.
+/// A client for the identity provider and for the token of the mail server.
+///
+/// # Errors
+/// If its proxy is not valid, or TLS cannot be set up.
+pub fn sign_on_client(patience: Duration) -> Result<Client, String> {
+    with_own_proxy("HOLDFAST_SIGN_ON_PROXY", || builder_with_proxy(patience))
+}
+
+/// A client for S3 stores, without a time limit.
 pub(crate) fn store_client() -> Result<Client, String> {
+    with_own_proxy("HOLDFAST_S3_PROXY", base_builder)
+}
+
+/// Uses only the proxy in the variable `name`: `HTTPS_PROXY` is often set for other purposes, and must not divert data or tokens.
+fn with_own_proxy(name: &str, start: impl Fn() -> ClientBuilder) -> Result<Client, String> {
     let variable = |name: &str| std::env::var(name).ok().filter(|value| !value.trim().is_empty());
-    let Some(address) = variable("HOLDFAST_S3_PROXY") else {
-        return build(|| base_builder().no_proxy()).map_err(explain);
-    };
+    let Some(address) = variable(name) else { return build(|| start().no_proxy()).map_err(explain) };
     let url = Url::parse(&address).ok().filter(|url| ["http", "https"].contains(&url.scheme()));
     // The address may hold a password, so the error does not repeat it.
     let proxy = url.and_then(|url| Proxy::all(url).ok());
-    let proxy = proxy.ok_or("HOLDFAST_S3_PROXY is not valid: use http://[USER:PASSWORD@]HOST:PORT, with a percent-encoded password")?;
+    let proxy = proxy.ok_or(format!(
+        "{name} is not valid: use http://[USER:PASSWORD@]HOST:PORT, with a percent-encoded password"
+    ))?;
     let listed = variable("NO_PROXY").or_else(|| variable("no_proxy")).unwrap_or_default();
     let proxy = proxy.no_proxy(NoProxy::from_string(&format!("localhost,127.0.0.0/8,::1,{listed}")));
-    build(|| base_builder().proxy(proxy.clone())).map_err(explain)
+    build(|| start().proxy(proxy.clone())).map_err(explain)
 }
 
 fn is_loopback(url: &str) -> bool {

@@ -5,8 +5,8 @@ use std::{collections::BTreeMap, ffi::OsString};
 const PREFIX: &str = "HOLDFAST_";
 
 /// Variables of the `holdfast` command that are no configuration keys.
-const OTHERS: [&str; 7] =
-    ["log", "log_format", "operator", "join_token", "admin_token", "manual_dir", "s3_proxy"];
+const OTHERS: [&str; 8] =
+    ["log", "log_format", "operator", "join_token", "admin_token", "manual_dir", "s3_proxy", "sign_on_proxy"];
 
 /// Values by configuration key.
 pub type Variables = BTreeMap<String, String>;

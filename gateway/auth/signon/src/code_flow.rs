@@ -85,16 +85,16 @@ impl Attempt {
             return Err(ProviderError::Rejected("the ID token is not for this sign-in".to_owned()));
         };
         let mut more = Value::Null;
+        let says_verified = claims.get("email_verified").or(claims.get("xms_edov")).is_some();
+        // Okta says that only in its user info.
+        let has_address = claims.get("email").is_some() && (says_verified || settings.is_entra());
         // Many providers put only the subject into the ID token.
         let is_complete =
             [settings.username_claim.as_str(), settings.groups_claim.as_str(), settings.identifying_claim()]
                 .iter()
                 .all(|name| claim(&claims, name).is_some())
-                && (settings.allowed_domains.is_empty()
-                    || claims.get("email_verified").or(claims.get("xms_edov")).is_some());
-        if let Some(url) =
-            endpoints.userinfo_endpoint.as_ref().filter(|_| !is_complete || claims.get("email").is_none())
-        {
+                && (settings.allowed_domains.is_empty() || says_verified);
+        if let Some(url) = endpoints.userinfo_endpoint.as_ref().filter(|_| !is_complete || !has_address) {
             let sent = send(url, client(true)?.get(url).bearer_auth(&tokens.access_token)).await;
             // A sign-in does not fail for an address alone.
             more = if is_complete {
@@ -183,7 +183,10 @@ fn profile(settings: &Oidc, sub: &str, claims: &Value, more: &Value) -> Result<P
         None => Some(Vec::new()),
     };
     // Entra ID says `xms_edov` in place of `email_verified`.
-    let is_verified = find("email_verified").or_else(|| find("xms_edov")).map(|value| {
+    // The user info vouches only for its own address.
+    let is_same = claims.get("email").zip(more.get("email")).is_none_or(|(one, other)| one == other);
+    let flag = |name| claim(claims, name).or_else(|| claim(more, name).filter(|_| is_same));
+    let is_verified = flag("email_verified").or_else(|| flag("xms_edov")).map(|value| {
         *value == true || value.as_str().is_some_and(|text| text == "1" || text.eq_ignore_ascii_case("true"))
     });
     let domain = match settings.is_google() {

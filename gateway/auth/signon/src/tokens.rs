@@ -254,8 +254,8 @@ pub(crate) async fn fetch<T: DeserializeOwned>(url: &str, trusted: bool) -> Resu
 }
 
 pub(crate) fn client(trusted: bool) -> Result<reqwest::Client, ProviderError> {
-    let client = if trusted { outbound::client(PATIENCE) } else { outbound::public_client(PATIENCE) };
-    client.map_err(|error| ProviderError::Unavailable(error.to_string()))
+    let public = || outbound::public_client(PATIENCE).map_err(|error| error.to_string());
+    if trusted { outbound::sign_on_client(PATIENCE) } else { public() }.map_err(ProviderError::Unavailable)
 }
 
 pub(crate) async fn send<T: DeserializeOwned>(

@@ -1,6 +1,6 @@
 //! Gets the access token for a mail server with OAuth's client credentials grant (RFC 6749, section 4.4).
 
-use holdfast_gateway_common::outbound::{client, explain};
+use holdfast_gateway_common::outbound::{explain, sign_on_client};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::time::Duration;
@@ -40,7 +40,7 @@ impl OAuth {
             ("scope", &self.scope),
         ];
         let form = Serializer::new(String::new()).extend_pairs(fields).finish();
-        let request = client(TIMEOUT).map_err(explain)?.post(&self.token_url).body(form);
+        let request = sign_on_client(TIMEOUT)?.post(&self.token_url).body(form);
         let request = request.header("content-type", "application/x-www-form-urlencoded");
         let (mut response, mut body) = (request.send().await.map_err(explain)?, Vec::new());
         while body.len() <= RESPONSE_BYTES_MAX
