@@ -13,7 +13,8 @@ RUN apt-get update \
     && groupadd --gid 10001 holdfast \
     && useradd --uid 10001 --gid 10001 --home-dir /data holdfast \
     && install -d -o holdfast -g holdfast /data
-COPY --from=server /usr/bin/holdfast /usr/bin/holdfast
+# The two scripts let the health checks of a Compose file for MinIO work.
+COPY --from=server /usr/bin/holdfast /usr/bin/mc /usr/bin/curl /usr/bin/
 COPY --from=server /usr/share/doc/holdfast /usr/share/doc/holdfast
 
 # The same settings as in image.json.

@@ -70,6 +70,8 @@ listenAddress: 0.0.0.0
 
 service:
   type: ClusterIP
+  # ClientIP keeps each client on one gateway, which spares hf reconnections. S3 clients then spread their load less.
+  sessionAffinity: None
   annotations: {}
 
 sync:
@@ -80,6 +82,8 @@ sync:
     enabled: false
     type: LoadBalancer
     port: 9002
+    # ClientIP is better here, but some load balancers refuse it.
+    sessionAffinity: None
     # Adds UDP for QUIC. Some load balancers refuse a Service with both TCP and UDP.
     udp: false
     annotations: {}

@@ -12,6 +12,7 @@ metadata:
   {{- end }}
 spec:
   type: {{ .Values.service.type }}
+  sessionAffinity: {{ .Values.service.sessionAffinity | default "None" }}
   selector:
     {{- include "holdfast.selector" . | nindent 4 }}
   ports:
@@ -36,6 +37,7 @@ metadata:
   {{- end }}
 spec:
   type: {{ $sync.type | default "LoadBalancer" }}
+  sessionAffinity: {{ $sync.sessionAffinity | default "None" }}
   selector:
     {{- include "holdfast.selector" . | nindent 4 }}
   ports:
