@@ -31,6 +31,8 @@ pub struct Facts {
     pub named_bucket: String,
     pub object: String,
     pub error: String,
+    /// The message that the caller got with the error.
+    pub reason: String,
     /// The latest authorization decision, if it was negative. Many decisions only ask what a caller could do.
     pub refusal: Option<Denial>,
     /// A refusal that has failed the request, or a part of it.

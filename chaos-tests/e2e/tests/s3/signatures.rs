@@ -379,3 +379,27 @@ fn heads_of_chunks_that_are_bent_are_refused() {
         refused(&server, &request.by_header(as_it_is).0);
     }
 }
+
+#[test]
+fn a_presigned_url_can_carry_headers_in_its_query() {
+    let (_dir, server) = server();
+    let mut request = put(&server);
+    request.query.push(("x-amz-meta-team".to_owned(), "legal".to_owned()));
+    assert_eq!(request.by_query("60", as_it_is).send().0, 200);
+    assert_eq!(server.client().request("HEAD", "/box/new", &[], b"").headers["x-amz-meta-team"], "legal");
+}
+
+#[test]
+fn empty_headers_count_as_absent_unless_they_would_protect_the_object() {
+    let (_dir, server) = server();
+    let put = |name| server.client().with_headers("PUT", "/box/new", &[(name, "")], b"new").status;
+    assert_eq!(["x-amz-security-token", "x-amz-storage-class", "x-amz-acl"].map(put), [200; 3]);
+    assert_eq!(put("x-amz-server-side-encryption-customer-key"), 400);
+}
+
+#[test]
+fn a_key_with_a_control_character_is_listed() {
+    let (_dir, server) = server();
+    server.client().put("/box/a\u{1}b", b"text");
+    assert!(server.client().request("GET", "/box", &[], b"").text().contains("<Key>a&#1;b</Key>"));
+}

@@ -83,6 +83,21 @@ const READ: [(&str, Kind); 15] = [
     ("content-language", Kind::Text),
 ];
 
+/// Programs send these empty if a variable is. Others stay errors: an empty key must not store an object unencrypted.
+const ABSENT_IF_EMPTY: [&str; 5] = [
+    "x-amz-acl",
+    "x-amz-checksum-algorithm",
+    "x-amz-object-ownership",
+    "x-amz-storage-class",
+    "x-amz-website-redirect-location",
+];
+
+fn empty_headers(headers: &HeaderMap) -> Vec<&'static str> {
+    let is_empty =
+        |name: &&str| headers.contains_key(*name) && headers.get_all(*name).iter().all(HeaderValue::is_empty);
+    ABSENT_IF_EMPTY.into_iter().filter(is_empty).collect()
+}
+
 impl Kind {
     fn is_read(&self, value: &HeaderValue) -> bool {
         let text = || value.to_str().unwrap_or_default();
@@ -235,6 +250,7 @@ impl S3Route for Routes {
     fn is_match(&self, method: &Method, uri: &Uri, headers: &HeaderMap, extensions: &mut Extensions) -> bool {
         self.control.is_match(method, uri, headers, extensions)
             || is_odd(headers)
+            || !empty_headers(headers).is_empty()
             || is_completion(method, uri)
             || has_odd_parameter(uri)
             || needs_normalizing(extensions)
@@ -258,8 +274,10 @@ impl S3Route for Routes {
         if self.is_of_control(&mut request) {
             return self.control.call(request).await;
         }
-        let S3Request { input, method, uri, headers, extensions, credentials, trailing_headers, .. } =
+        let S3Request { input, method, uri, mut headers, extensions, credentials, trailing_headers, .. } =
             request;
+        // Policies must not see them either.
+        empty_headers(&headers).into_iter().for_each(|name| drop(headers.remove(name)));
         let rewrites_body = is_completion(&method, &uri) || needs_normalizing(&extensions);
         let original = Original { uri, headers, credentials, trailing_headers };
         let mut again = original.again(method, input, extensions);

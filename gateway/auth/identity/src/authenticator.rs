@@ -58,7 +58,7 @@ impl Authenticator {
         secret: &SecretKey,
         token: Option<&str>,
     ) -> Result<Who, AuthenticationError> {
-        let who = match (access.starts_with(session::PREFIX), token) {
+        let who = match (access.starts_with(session::PREFIX), token.filter(|token| !token.is_empty())) {
             (false, None) => self.directory.holder(access, secret).ok_or(AuthenticationError::UnknownKey),
             (false, Some(_)) | (true, None) => Err(AuthenticationError::InvalidToken),
             (true, Some(token)) => {

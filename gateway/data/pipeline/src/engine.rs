@@ -283,6 +283,10 @@ impl Engine {
         if self.shared.placement.table().is_empty() { self.refresh_placement().await } else { Ok(()) }
     }
 
+    pub fn spool(&self) -> &Spool {
+        &self.shared.spool
+    }
+
     pub fn meta(&self) -> &Meta {
         &self.shared.meta
     }

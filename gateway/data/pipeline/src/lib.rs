@@ -28,6 +28,7 @@ pub use fallback::{BackupCopy, BackupMode, BackupSource, REFILL_AT_ONCE};
 pub use metrics::GatewayMetrics;
 pub use placement::{DeviceSlots, Placement};
 pub use read_cache::ReadCacheConfig;
+pub use spool::{Spool, Spooled};
 pub use transfer::SegmentSource;
 
 /// A boxed future on the read path. It is `Sync` because the body of an S3 response must be.

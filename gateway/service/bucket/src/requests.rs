@@ -227,6 +227,7 @@ impl Ended<'_> {
             method: request.method.to_owned(),
             status: self.status,
             error: shortened(&facts.error),
+            reason: shortened(&facts.reason),
             user: shortened(&facts.user),
             access_key: shortened(&facts.access_key),
             device: shortened(&facts.device),

@@ -88,11 +88,12 @@ fn describe(record: &Record) -> String {
         .as_ref()
         .map(|denial| format!("  denied {} on {}: {}", denial.action, denial.resource, denial.rule));
     let limit = record.limit.as_ref().map(|limit| format!("  throttled by {limit}"));
-    let error = record
-        .error
-        .as_ref()
-        .filter(|_| denial.is_none() && limit.is_none())
-        .map(|error| format!("  error: {error}"));
+    let error = record.error.as_ref().filter(|_| denial.is_none() && limit.is_none()).map(|error| {
+        format!(
+            "  error: {error}{}",
+            record.reason.as_ref().map(|text| format!(": {text}")).unwrap_or_default()
+        )
+    });
     [Some(first), denial, limit, error]
         .into_iter()
         .flatten()

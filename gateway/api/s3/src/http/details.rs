@@ -141,7 +141,16 @@ pub async fn complete(
         let name = code.as_deref().unwrap_or_default();
         let element = |(name, value): &Detail| format!("<{name}>{}</{name}>", escaped(value));
         let details: String = failed.all(name, text, given).iter().map(element).collect();
-        with_message(text, name).replacen("</Error>", &(details + "</Error>"), 1)
+        let text = with_message(text, name);
+        // s3s quotes a malformed value after the second colon, and that may be a secret.
+        let message = child_text(&text, "Message").unwrap_or_default();
+        let reason = Vec::from_iter(message.split(": ").take(if message.starts_with("invalid ") {
+            2
+        } else {
+            usize::MAX
+        }));
+        holdfast_gateway_common::meter::Meter::note(|facts| facts.reason = reason.join(": "));
+        text.replacen("</Error>", &(details + "</Error>"), 1)
     };
     (rewritten(response, edit).await, code)
 }

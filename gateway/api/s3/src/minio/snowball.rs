@@ -15,6 +15,7 @@ use crate::{
 use bytes::Bytes;
 use futures::{StreamExt, TryStreamExt, stream};
 use holdfast_boxed::boxed;
+use holdfast_gateway_pipeline::Spooled;
 use holdfast_meta_raft_machine::records::Etag;
 use hyper::HeaderMap;
 use s3s::{
@@ -133,17 +134,25 @@ async fn unpack(
         ))
     };
     let length = length.ok_or_else(too_large)?;
-    door.admit_memory(&scene, length).await?;
-    let (mut digest, mut archive) =
-        (expected.digest(&door.engine, Some(length)), Vec::with_capacity(length as usize));
+    // A slow archive waits in the spool. It takes the memory that listings and previews need only to be unpacked.
+    let (mut digest, mut spooled) = (expected.digest(&door.engine, Some(length)), Spooled::default());
+    let mut is_admitted = false;
     while let Some(piece) = body.try_next().await.map_err(|failed| error::body(&*failed))? {
-        if (archive.len() + piece.len()) as u64 > length {
+        if (spooled.bytes() + piece.len()) as u64 > length {
             return Err(error::incomplete());
         }
         digest.update(&piece).await;
+        spooled.push(door.engine.spool(), &piece).await.map_err(error::engine)?;
+        if !is_admitted && (spooled.bytes() as u64 == length || spooled.overflows()) {
+            door.admit_memory(&scene, length).await?;
+            is_admitted = true;
+        }
+    }
+    check_length(Some(length), spooled.bytes() as u64)?;
+    let mut archive = Vec::with_capacity(length as usize);
+    while let Some(piece) = spooled.pop().await.map_err(error::engine)? {
         archive.extend_from_slice(&piece);
     }
-    check_length(Some(length), archive.len() as u64)?;
     let md5 = expected.verify(digest).await?.md5;
 
     let prefix = header(&request.headers, PREFIX)?.unwrap_or_default();

@@ -44,6 +44,8 @@ pub struct Record {
     /// The HTTP status, or its equivalent for sync. 499 if the client left first.
     pub status: u16,
     pub error: Option<String>,
+    /// The message of an S3 error.
+    pub reason: Option<String>,
     /// Null for an anonymous request.
     pub user: Option<String>,
     pub access_key: Option<String>,
