@@ -211,7 +211,7 @@ unpack nats-server || unavailable nats-server
 lint="$cache/lint"
 python_packages=(
     'ruff==0.14.*' 'mypy==1.18.*' 'pytest==8.4.*'
-    'confluent-kafka==2.*' 'nats-py==2.*' 'opentelemetry-proto==1.*' 'PyYAML==6.*' 'types-PyYAML==6.*'
+    'confluent-kafka==2.*' 'nats-py==2.*' 'opentelemetry-proto==1.*' 'pika==1.5.*' 'PyYAML==6.*' 'types-PyYAML==6.*'
 )
 if [ "$(cat "$lint/installed" 2>/dev/null)" != "${python_packages[*]}" ]; then
     pip3 install --quiet --disable-pip-version-check --upgrade --target "$lint" "${python_packages[@]}" >&2

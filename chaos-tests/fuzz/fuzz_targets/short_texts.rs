@@ -1,4 +1,4 @@
-//! Short texts from users: a backup's address, a base path, `Accept-Language`, mentions in comments, and chunk names.
+//! Short texts from users: a backup's or a broker's address, a base path, `Accept-Language`, mentions in comments, and chunk names.
 #![no_main]
 
 // What the included files import from their crates.
@@ -7,6 +7,8 @@ extern crate url as reqwest;
 
 #[path = "../../../gateway/common/src/base_path.rs"]
 mod base_path;
+#[path = "../../../gateway/auth/identity/src/targets/broker.rs"]
+mod broker;
 #[path = "../../../gateway/service/files/src/uploads/chunk_names.rs"]
 mod chunk_names;
 #[path = "../../../gateway/service/inbox/src/language.rs"]
@@ -48,6 +50,11 @@ fn check_location(text: &str) {
 libfuzzer_sys::fuzz_target!(|data: &[u8]| {
     let text = String::from_utf8_lossy(data);
     check_location(&text);
+    if let Ok(Some(address)) = broker::BrokerAddress::parse(&text) {
+        let (host, port) = address.host_and_port();
+        assert!(address.servers[0].contains(host) && address.servers[0].ends_with(&format!(":{port}")));
+        assert!(address.topic.len() <= 255);
+    }
     if let Some(name) = ChunkName::parse(&text) {
         assert_eq!(ChunkName::from_bytes(name.to_bytes()), Some(name));
         assert_eq!(name.to_string(), text);

@@ -1,9 +1,8 @@
-"""Checks that bucket events reach a real NATS server and the mock Kafka broker of librdkafka."""
+"""Checks that bucket events reach real NATS, RabbitMQ, Mosquitto and Redis servers, and the mock Kafka broker of librdkafka."""
 
 import asyncio
 import json
 import os
-import secrets
 import signal
 import ssl
 import subprocess
@@ -16,9 +15,9 @@ import nats
 import pytest
 from confluent_kafka import Consumer, TopicPartition
 
+from support.brokers import PASSWORD, Broker, Mosquitto, RabbitMq, Redis
 from support.sandbox import BINARY, ROOT_KEY, eventually, expect, run, s3, spawn, start_server
 
-PASSWORD = secrets.token_hex(8)
 KEYS = 5
 ROUNDS = 4
 
@@ -65,7 +64,7 @@ def expect_logged(work: Path, text: str) -> None:
 
 
 def start_nats(work: Path, tls: bool) -> subprocess.Popen[bytes]:
-    certificate = ["--tls", "--tlscert", str(work / "nats.pem"), "--tlskey", str(work / "nats.key")] if tls else []
+    certificate = ["--tls", "--tlscert", str(work / "broker.pem"), "--tlskey", str(work / "broker.key")] if tls else []
     login = ["--user", "events", "--pass", PASSWORD]
     log = work / "nats.log"
     log.write_text("")
@@ -74,38 +73,47 @@ def start_nats(work: Path, tls: bool) -> subprocess.Popen[bytes]:
     return broker
 
 
-def read_nats(tls: bool, bucket: str) -> list[bytes]:
+def read_nats(tls: bool, bucket: str | None, subject: str = "s3.events") -> list[bytes]:
     """Creates the stream if it does not exist."""
 
     async def read() -> list[bytes]:
         url, context = ("tls://localhost:4222", ssl.create_default_context()) if tls else ("nats://localhost:4222", None)
         client = await nats.connect(url, user="events", password=PASSWORD, tls=context)
         streams = client.jetstream()
-        info = await streams.add_stream(name="events", subjects=["s3.events"])
-        messages = [(await streams.get_msg("events", number + 1)).data or b"" for number in range(info.state.messages)]
+        name = subject.replace(".", "-")
+        info = await streams.add_stream(name=name, subjects=[subject])
+        messages = [(await streams.get_msg(name, number + 1)).data or b"" for number in range(info.state.messages)]
         await client.close()
         return messages
 
-    return [message for message in asyncio.run(read()) if json.loads(message)["Records"][0]["s3"]["bucket"]["name"] == bucket]
+    return [message for message in asyncio.run(read()) if bucket in (None, json.loads(message)["Records"][0]["s3"]["bucket"]["name"])]
 
 
 def subscribe_to_nats(work: Path, tls: bool, bucket: str, servers: str = "localhost") -> None:
     subscribe(work, bucket, f"{'nats+tls' if tls else 'nats'}://events@{servers}/s3.events", "--secret", PASSWORD)
 
 
+def start_kafka(work: Path) -> tuple[subprocess.Popen[bytes], str]:
+    """Returns the mock and its brokers' addresses."""
+    log = work / "kafka.log"
+    broker = spawn(log, sys.executable, "-c", MOCK_KAFKA)
+    eventually(lambda: expect("\nbrokers " in "\n" + log.read_text(), "the mock broker runs"))
+    return broker, next(line.split()[1] for line in log.read_text().splitlines() if line.startswith("brokers "))
+
+
 def make_certificates(work: Path) -> None:
     request = ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"]
     authority = ["-subj", "/CN=ca", "-addext", "keyUsage=keyCertSign"]
     run(*request, *authority, "-keyout", work / "ca.key", "-out", work / "ca.pem")
-    leaf = ["-subj", "/CN=nats", "-addext", "subjectAltName=DNS:localhost", "-addext", "basicConstraints=CA:FALSE"]
+    leaf = ["-subj", "/CN=broker", "-addext", "subjectAltName=DNS:localhost", "-addext", "basicConstraints=CA:FALSE"]
     signer = ["-CA", str(work / "ca.pem"), "-CAkey", str(work / "ca.key")]
-    run(*request, *leaf, *signer, "-keyout", work / "nats.key", "-out", work / "nats.pem")
+    run(*request, *leaf, *signer, "-keyout", work / "broker.key", "-out", work / "broker.pem")
     os.environ["SSL_CERT_FILE"] = str(work / "ca.pem")
 
 
 @pytest.fixture
 def server(work: Path) -> subprocess.Popen[bytes]:
-    """A server that trusts the certificate of NATS."""
+    """A server that trusts the brokers' certificate."""
     make_certificates(work)
     return start_server(work, "data", 9000)
 
@@ -152,10 +160,7 @@ def test_nats_delivery_never_fails_while_one_of_two_servers_is_down(work: Path, 
 @pytest.mark.usefixtures("server")
 @pytest.mark.parametrize("brokers_hang", [pytest.param(False, id="healthy"), pytest.param(True, id="hanging", marks=pytest.mark.long)])
 def test_kafka_gets_every_event_in_order(work: Path, brokers_hang: bool) -> None:
-    log = work / "kafka.log"
-    broker = spawn(log, sys.executable, "-c", MOCK_KAFKA)
-    eventually(lambda: expect("\nbrokers " in "\n" + log.read_text(), "the mock broker runs"))
-    address = next(line.split()[1] for line in log.read_text().splitlines() if line.startswith("brokers "))
+    broker, address = start_kafka(work)
 
     def read() -> list[bytes]:
         consumer = Consumer({"bootstrap.servers": address, "group.id": "check"})
@@ -179,3 +184,43 @@ def test_kafka_gets_every_event_in_order(work: Path, brokers_hang: bool) -> None
         expect_logged(work, "the broker did not answer")
         broker.send_signal(signal.SIGCONT)
     expect_rounds(read, ROUNDS)
+
+
+@pytest.mark.usefixtures("server")
+@pytest.mark.parametrize(
+    "kind",
+    [
+        pytest.param(Mosquitto, marks=pytest.mark.needs("mosquitto")),
+        pytest.param(Redis, marks=pytest.mark.needs("redis")),
+        pytest.param(RabbitMq, marks=[pytest.mark.needs("rabbitmq"), pytest.mark.long]),
+    ],
+)
+def test_a_broker_gets_every_event_in_order_despite_an_outage(work: Path, kind: type[Broker]) -> None:
+    broker = kind(work)
+    broker.start()
+    taken: dict[str, list[bytes]] = {"plain": [], "secure": []}
+
+    def read(bucket: str) -> list[bytes]:
+        taken[bucket] += [json.dumps(event).encode() for event in broker.take(bucket)]
+        return taken[bucket]
+
+    for bucket in taken:
+        assert kind is RabbitMq or read(bucket) == []
+        subscribe(work, bucket, broker.url(bucket, tls=bucket == "secure"), "--secret", "wrong" if bucket == "plain" else PASSWORD)
+        write_round(bucket, 1)
+    expect_logged(work, 'bucket="plain"')
+    if kind is RabbitMq:
+        expect_logged(work, "no queue is bound")
+    run(BINARY, "webhook", "--data", work / "data", "create", "plain", broker.url("plain", tls=False), "--secret", PASSWORD)
+    for bucket in taken:
+        expect_rounds(partial(read, bucket), 1)
+
+    broker.stop()
+    for number in range(2, ROUNDS + 1):
+        for bucket in taken:
+            write_round(bucket, number)
+    expect_logged(work, "Connection refused")
+    broker.start()
+    for bucket in taken:
+        expect_rounds(partial(read, bucket), ROUNDS)
+    expect(PASSWORD not in (work / "data.log").read_text(), "no password in the log")

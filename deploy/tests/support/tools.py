@@ -20,6 +20,11 @@ PACKAGES = ROOT / "deploy/packages.sh"
 SUDO = [] if os.getuid() == 0 else ["sudo"]
 RELEASES = ["1606d9e", "2dfbba0", "8042028", "fb4116e3"]
 
+# The brokers are unpacked with what they need, because installing them would start them as services.
+MOSQUITTO_LIBRARIES = ["libmosquitto1", "libdlt2", "libwebsockets17", "libcjson1", "libwrap0", "libnsl2"]
+ERLANG_PARTS = ["base", "asn1", "crypto", "eldap", "inets", "mnesia", "os-mon", "parsetools", "public-key", "runtime-tools", "ssl"]
+ERLANG_PARTS += ["syntax-tools", "tools", "xmerl"]
+
 # Carries the outcome for each tool into the sandbox, as JSON.
 OUTCOMES_VARIABLE = "HOLDFAST_TEST_TOOLS"
 
@@ -125,11 +130,14 @@ TOOLS: dict[str, Callable[[], Path]] = {
     "mc": partial(from_conda, "minio-client", ["mc"], "minio-client"),
     "mdbook": lambda: Path(install(ROOT / "deploy/manual.sh", "--install")),
     "minio": partial(from_conda, "minio-server", ["minio"], "minio-server"),
+    "mosquitto": partial(unpacked, "usr", "mosquitto", "mosquitto-clients", *MOSQUITTO_LIBRARIES),
     "nats-server": partial(unpacked, "usr/sbin", "nats-server"),
     # Debian 13 has promtool in a separate package.
     "prometheus": partial(unpacked, "usr/bin", "prometheus", "promtool"),
     "qemu": partial(on_path, f"qemu-{platform.machine()}"),
+    "rabbitmq": partial(unpacked, "usr", "rabbitmq-server", *(f"erlang-{part}" for part in ERLANG_PARTS)),
     "rclone": partial(unpacked, "usr/bin", "rclone"),
+    "redis": partial(unpacked, "usr", "redis-tools", "libjemalloc2", "liblzf1", "libatomic1"),
     "rustc": rustc,
     "windows-installer": windows_installer,
     "wine": partial(from_apt, "wine"),

@@ -4,11 +4,10 @@
 //! taken. What was taken is read again where a member stopped in between: at least once, and in order for each key.
 
 mod delays;
-mod renamed;
 
 pub use delays::{Progress, Work};
 pub use holdfast_gateway_bucket::events::Entry;
-pub use renamed::{Ahead, Moved, Part, Renamed, parts};
+pub use holdfast_gateway_bucket::events::renamed::{Ahead, Moved, Part, Renamed, parts};
 
 use crate::pause::is_paused;
 use delays::{Backlog, Reporter};

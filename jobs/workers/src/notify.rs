@@ -1,18 +1,22 @@
 //! Reads events from a bucket's journal and sends them to webhooks and brokers: at least once, and in order for each key.
 
+mod amqp;
 mod delivery;
 mod kafka;
+mod mqtt;
 mod nats;
+mod redis;
+mod transport;
 
 use crate::journal::{
-    Ahead, Entry, Follower, Follows, Moved, Page, Part, Progress, Renamed, Taken, Work, identity_record,
-    lanes, leads, parts,
+    Ahead, Entry, Follower, Follows, Page, Part, Progress, Renamed, Taken, Work, identity_record, lanes,
+    leads, parts,
 };
 use delivery::{Failure, Sender, TIMEOUT};
 use futures::future::join_all;
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_bucket::{
-    events::{COPIED, Event, Fresh, events, message, minio},
+    events::{Event, Fresh, events, message, minio},
     notification::{Subscription, cursors, subscriptions},
 };
 use holdfast_gateway_common::{
@@ -23,9 +27,9 @@ use holdfast_gateway_identity::targets::{EventFormat, Webhook};
 use holdfast_meta_raft_machine::{
     ask::CursorOf,
     command::{Command, Request},
-    records::{Bucket, BucketConfig, Change, Made},
+    records::{Bucket, BucketConfig},
 };
-use holdfast_meta_raft_server::{MetaError, MetaHandle, delivery::DeliveryKind};
+use holdfast_meta_raft_server::{Meta, MetaError, MetaHandle, delivery::DeliveryKind};
 use holdfast_net_timers::Backoff;
 use hyper::Uri;
 use serde_json::json;
@@ -104,7 +108,7 @@ pub fn send_test(target: Webhook) -> futures::future::BoxFuture<'static, Result<
     Box::pin(async move {
         let sender = Sender::new(target, outbound::client(TIMEOUT).map_err(outbound::explain)?);
         let event = json!({ "Service": "Amazon S3", "Event": "s3:TestEvent", "Time": rfc3339_ms(unix_ms()) });
-        match sender.send("test", event.to_string()).await {
+        match sender.send("test", &event).await {
             Ok(()) => Ok(()),
             Err(Failure::Refused(reason) | Failure::Unavailable(reason)) => Err(reason),
         }
@@ -184,7 +188,7 @@ impl Follower for Teller {
         for part in parts(&entries) {
             refused = match part {
                 Part::Renamed(old, line) => {
-                    self.tell_renamed(&mut ahead, (old, line), webhook.as_deref()).await?
+                    self.tell_renamed((&mut ahead, &new), (old, line), webhook.as_deref()).await?
                 }
                 Part::Left(old) => Some(old.number),
                 Part::Others(part) => {
@@ -222,7 +226,10 @@ impl Teller {
             return Ok(known.clone());
         }
         let target = &self.subscription.target;
-        let (number, webhook) = identity_record::<Webhook>(&self.meta, Webhook::path(target)).await?;
+        let (number, mut webhook) = identity_record::<Webhook>(&self.meta, Webhook::path(target)).await?;
+        if let (None, Some(former)) = (&webhook, &self.subscription.former_target) {
+            webhook = identity_record(&self.meta, Webhook::path(former)).await?.1;
+        }
         // Addresses of their own choice are for those whose host this is.
         let is_kept = holdfast_gateway_bucket::root_access::keeps_target(&self.config, target);
         let by_address = target.contains("://") && (self.config.owner.is_empty() || is_kept);
@@ -257,24 +264,15 @@ impl Teller {
     /// then has lines of its own, under the new name. The first of its lines, if something was not taken.
     async fn tell_renamed(
         &mut self,
-        ahead: &mut Ahead,
+        (ahead, fresh): (&mut Ahead, &Fresh),
         (old, line): (Option<Entry<'_>>, Entry<'_>),
         webhook: Option<&Sender>,
     ) -> Result<Option<u64>, MetaError> {
         let first = old.map_or(line.number, |old| old.number);
-        let mut inside = Renamed::find((&self.meta, &self.bucket), ahead, old, line).await?;
+        let mut inside =
+            Renamed::find((Meta::Local(self.meta.clone()), &self.bucket), ahead, old, line).await?;
         while let Some(moved) = inside.next().await? {
-            let moved = moved.iter().filter(|moved| !moved.object.extra.marker);
-            let events = moved.flat_map(|Moved { records, object }| {
-                records.iter().map(|record| Event {
-                    number: line.number,
-                    record,
-                    name: if record.change == Change::Move { COPIED } else { "ObjectRemoved:Delete" },
-                    version: Some((&object.version, &object.extra)),
-                    made: Some(Made::of(&object.version, &object.extra)),
-                    is_own: record.change == Change::Move,
-                })
-            });
+            let events = moved.iter().flat_map(|moved| moved.events(line.number, fresh));
             let (events, mut tries): (Vec<Event<'_>>, _) = (events.collect(), 0);
             // To begin with the directory again would tell of all that is in it once more.
             loop {
@@ -301,7 +299,11 @@ impl Teller {
         let mut told = Told::default();
         for event in lane {
             let key = String::from_utf8_lossy(&event.record.key);
-            if self.subscription.wants(event.name, &key) && !self.taken.contains(&event.number) {
+            let is_minio = webhook.is_none_or(|webhook| webhook.format() == EventFormat::Minio);
+            let wants = |name| self.subscription.wants(name, &key);
+            if (wants(event.name) || is_minio && minio::selected_as(&event).is_some_and(wants))
+                && !self.taken.contains(&event.number)
+            {
                 let posted = match webhook {
                     Some(webhook) if leads(&self.meta).await => self.post(webhook, &event).await,
                     Some(_) => Posted::Later,
@@ -332,15 +334,14 @@ impl Teller {
 
     async fn post(&self, sender: &Sender, event: &Event<'_>) -> Posted {
         let (bucket, subscription) = (&self.bucket.name, &self.subscription.id);
-        let body = message(&self.bucket, &self.config, event, subscription);
         let object = format!("{bucket}/{}", String::from_utf8_lossy(&event.record.key));
         let body = match sender.format() {
-            EventFormat::S3 => body,
+            EventFormat::S3 => message(&self.bucket, &self.config, event, subscription),
             EventFormat::Minio => {
-                minio::convert(body, &object, event.version.map(|(version, _)| &version.attributes))
+                minio::message(&self.bucket, &self.config, event, minio::Reader::Target(subscription))
             }
         };
-        let (posted, error) = match sender.send(&object, body.to_string()).await {
+        let (posted, error) = match sender.send(&object, &body).await {
             Ok(()) => return Posted::Taken,
             Err(Failure::Refused(error)) => (Posted::Refused, error),
             Err(Failure::Unavailable(error)) => (Posted::Later, error),

@@ -320,14 +320,20 @@ impl Copier {
         line: Entry<'_>,
     ) -> Result<Done, MetaError> {
         let number = old.map_or(line.number, |old| old.number);
-        let mut inside = Renamed::find((&self.meta, &self.bucket.bucket), ahead, old, line).await?;
+        let mut inside = Renamed::find(
+            (holdfast_meta_raft_server::Meta::Local(self.meta.clone()), &self.bucket.bucket),
+            ahead,
+            old,
+            line,
+        )
+        .await?;
         let mut done = Done::default();
         while let Some(moved) = inside.next().await? {
             // A directory may have more than fits into one command.
             let _outcomes = self.meta.submit(std::mem::take(&mut done.told)).await?;
             // What rules delete stays where it was copied to.
             let moved = moved.iter().filter(|moved| !moved.object.extra.documents.contains_key(EXPIRED));
-            let tasks = moved.flat_map(|Moved { records, object }| {
+            let tasks = moved.flat_map(|Moved { records, object, .. }| {
                 let (version, extra) = (&object.version, &object.extra);
                 let key = records.last().map(|record| record.key.as_slice()).unwrap_or_default();
                 records.iter().map(move |record| (key, Task { number, record, version, extra }))

@@ -325,3 +325,6 @@ pub const LEGAL_HOLDS: u32 = 30;
 
 /// Folders can be [restricted](crate::restrictions), and a space's shares and links can belong to its team.
 pub const RESTRICTED_FOLDERS: u32 = 30;
+
+/// The journal has the details of events also for [listeners](crate::records::LISTENED).
+pub const LISTENER_EVENTS: u32 = 30;

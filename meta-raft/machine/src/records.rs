@@ -109,8 +109,8 @@ pub use time::{Jump, TimeState};
 pub use trash::{Acted, DeletedFolder, DeletedTotals, LastAction};
 pub use versions::{
     ACL, AMENDED, ANOTHER_FILE, AUTHOR, BucketConfig, CONTENT, ENCRYPTION, ENDED_IN, EXPIRED, Extra,
-    FILE_SINCE, INITIATOR, LockMode, MADE, NOTIFICATION, PLAIN_CHUNK, READERS, REPLICATION, RESTORES,
-    Retention, STORAGE_CLASS, UNCOPIED, VersionName, Versioning,
+    FILE_SINCE, INITIATOR, LISTENED, LockMode, MADE, NOTIFICATION, PLAIN_CHUNK, READERS, REPLICATION,
+    RESTORES, Retention, STORAGE_CLASS, UNCOPIED, VersionName, Versioning,
 };
 
 /// What the machine itself keeps between entries.

@@ -51,7 +51,7 @@ impl From<Webhook> for WebhookShown {
 #[derive(Serialize, Deserialize, ToSchema)]
 pub struct WebhookOrder {
     pub name: String,
-    /// An `http`, `https`, `nats`, `nats+tls`, `kafka` or `kafka+tls` URL.
+    /// An `http`, `https`, `amqp`, `kafka`, `mqtt`, `nats` or `redis` URL. For TLS to a broker, add `+tls` to the scheme.
     pub url: String,
     /// A webhook's bearer token, or a broker's password or token.
     pub token: Option<String>,

@@ -1,6 +1,7 @@
 //! `holdfast migrate`: problems and the summary go to standard output, progress to standard error.
 
 mod args;
+mod event_targets;
 mod quotas;
 
 pub use args::{EXAMPLES, MigrateArgs};
@@ -60,6 +61,7 @@ pub async fn run(server: TargetOptions, json: bool, args: MigrateArgs) -> Result
         transfers: args.transfers.into(),
         mirror,
         quick,
+        events: args.events,
         renames: renames.clone(),
         sse_s3: args.sse_s3.as_deref().map(|choice| if choice == "drop" { SseS3::Drop } else { SseS3::Keep }),
     };
@@ -93,10 +95,17 @@ pub async fn run(server: TargetOptions, json: bool, args: MigrateArgs) -> Result
         }
         Some(Ok(client))
     } else {
-        names_server.then(connect)
+        (names_server || args.events).then(connect)
     };
     let raised_quotas = match &admin {
         Some(Ok(client)) if mirror && mode == Mode::Copy => quotas::raise(&migration, &renames, client).await,
+        Some(_) | None => 0,
+    };
+    let new_targets = match &admin {
+        Some(Ok(client)) if args.events => event_targets::carry(&migration, client).await,
+        Some(Err(error)) if args.events => {
+            return Err(failed(format!("--events needs the admin API: {error}")));
+        }
         Some(_) | None => 0,
     };
     let result = tokio::select! {
@@ -105,7 +114,7 @@ pub async fn run(server: TargetOptions, json: bool, args: MigrateArgs) -> Result
     };
     let changed_quotas = quotas::carry(&migration, &renames, admin.as_ref(), mode, mirror).await;
     let mut totals = migration.report.totals();
-    totals.settings += raised_quotas + changed_quotas;
+    totals.settings += raised_quotas + changed_quotas + new_targets;
     totals.identities += imported.identities;
     totals.problems += imported.problems.len() as u64;
     if json {

@@ -124,6 +124,7 @@ pub fn single_host(server: &ServerArgs) -> Result<Config, ConfigError> {
         let mut config =
             Config::read(File::with_variables("the environment", "", Some(settings))).map(Checked::logged)?;
         config.door.minio_defaults = Some(defaults);
+        config.door.event_targets = crate::minio::event_targets();
         config
     };
     if server.join.is_some() {

@@ -114,6 +114,8 @@ pub struct DoorConfig {
     pub encrypt: bool,
     /// Set by `holdfast server DIR`.
     pub minio_defaults: Option<MinioDefaults>,
+    /// From the variables of `holdfast server DIR`.
+    pub event_targets: Vec<holdfast_gateway_identity::targets::Webhook>,
     /// How long a client may leave an upload silent or a download unread.
     pub client_timeout: Duration,
     pub idle_timeout: Duration,
@@ -205,6 +207,7 @@ impl File<'_> {
             public_url: self.parsed("public_url", url),
             encrypt: self.boolean("encrypt").unwrap_or(false),
             minio_defaults: None,
+            event_targets: Vec::new(),
             client_timeout: self.parsed("client_timeout", client_timeout).unwrap_or(CLIENT_TIMEOUT),
             idle_timeout: self.parsed("idle_timeout", proxies::idle_timeout).unwrap_or(IDLE_TIMEOUT),
             proxies: self.proxies(),
@@ -330,6 +333,7 @@ impl Config {
                 public_url: dev.public_url,
                 encrypt: dev.encrypt,
                 minio_defaults: None,
+                event_targets: Vec::new(),
                 client_timeout: dev.client_timeout.unwrap_or(CLIENT_TIMEOUT),
                 idle_timeout: dev.proxy.idle_timeout.unwrap_or(IDLE_TIMEOUT),
                 proxies: dev.proxy.proxies(),

@@ -8,6 +8,7 @@ use crate::{
 use holdfast_gateway_bucket::minio_defaults::{
     CORS_VARIABLE, ENCRYPTION_VARIABLE, EXPIRY_VARIABLE, MinioDefaults,
 };
+use holdfast_gateway_identity::targets::{Webhook, minio as targets};
 use holdfast_storage_node_server::ask_disks;
 use std::{
     collections::BTreeMap,
@@ -110,6 +111,14 @@ impl Unused {
     }
 }
 
+/// The targets that the `MINIO_NOTIFY_*` variables define. One that cannot be used is logged, and does not stop the server.
+pub(crate) fn event_targets() -> Vec<Webhook> {
+    let variables =
+        std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
+    let found = targets::targets(&variables.collect()).into_iter();
+    found.filter_map(|target| target.inspect_err(|error| tracing::warn!("{error}")).ok()).collect()
+}
+
 /// Moves Holdfast's other listeners off the ports that were `chosen` in MinIO's way.
 fn free_ports(settings: &mut Variables, chosen: &[(&str, SocketAddr)], warnings: &mut Vec<String>) {
     let get = |settings: &Variables, key: &str| settings.get(key)?.parse::<SocketAddr>().ok();
@@ -186,6 +195,7 @@ impl MinioArgs {
         free_ports(&mut settings, &chosen, &mut warnings);
         unused.0.retain(|name, _| {
             ![CORS_VARIABLE, ENCRYPTION_VARIABLE, EXPIRY_VARIABLE].contains(&name.as_str())
+                && !name.starts_with(targets::PREFIX)
         });
         warnings.extend(unused.0.keys().map(|name| format!("{name} is ignored: see {GUIDE}")));
         Ok((settings, warnings))

@@ -108,6 +108,9 @@ pub async fn migrate(migration: &Arc<Migration>, name: &str, exists: bool) -> Re
             );
         }
     }
+    if migration.options.events {
+        settings::carry_notifications(migration, name).await;
+    }
     settings::report_unsupported(migration, name, Some(&migration.target)).await;
     migration.report_contents(name, product, &tally).await;
     Ok(())

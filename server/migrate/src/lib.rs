@@ -72,6 +72,8 @@ pub struct Options {
     pub mirror: bool,
     /// Does not compare the tags and locks of versions that are already copied.
     pub quick: bool,
+    /// Copies MinIO's notification rules.
+    pub events: bool,
     pub renames: Renames,
     /// Without a choice, SSE-S3 is kept, with a note for AWS's default encryption.
     pub sse_s3: Option<SseS3>,

@@ -320,6 +320,7 @@ mod tests {
             transfers: 1,
             mirror: false,
             quick: false,
+            events: false,
             renames,
             sse_s3,
         };

@@ -21,6 +21,8 @@ const VERSIONING: Setting = Setting { subresource: "versioning", title: "version
 const OBJECT_LOCK: Setting = Setting { subresource: "object-lock", title: "Object Lock configuration" };
 const ENCRYPTION: Setting = Setting { subresource: "encryption", title: "default encryption" };
 
+const NOTIFICATION: Setting = Setting { subresource: "notification", title: "event notifications" };
+
 pub const BEFORE_OBJECTS: &[Setting] = &[VERSIONING, OBJECT_LOCK, ENCRYPTION];
 
 /// Lifecycle rules would act on histories that are half copied, and a policy might forbid the copy.
@@ -36,7 +38,7 @@ pub const AFTER_OBJECTS: &[Setting] = &[
 /// These name targets that exist only in the source.
 const UNSUPPORTED: [Setting; 3] = [
     Setting { subresource: "logging", title: "access logs" },
-    Setting { subresource: "notification", title: "event notifications" },
+    NOTIFICATION,
     Setting { subresource: "replication", title: "replication rules" },
 ];
 
@@ -250,12 +252,34 @@ async fn set_each_rule(
     Ok(())
 }
 
+/// Copies MinIO's notification rules to a bucket that has none. Call it after the objects, whose copies would be events.
+/// [`report_unsupported`] reports the rules that are still missing, such as those whose target does not exist.
+#[boxed]
+pub async fn carry_notifications(migration: &Migration, bucket: &str) {
+    let name = migration.options.renames.target(bucket);
+    if let Ok(Some(rules)) = read(&migration.source, bucket, &NOTIFICATION).await
+        && let Ok(None) = read(&migration.target, name, &NOTIFICATION).await
+    {
+        let request = Request::new(name, "").query(NOTIFICATION.subresource, "");
+        match migration.target.set(Method::PUT, request, rules).await {
+            Ok(_) => migration.report.count().settings += 1,
+            Err(error) => {
+                migration.report.note(bucket, format!("its notification rules are refused: {error}"))
+            }
+        }
+    }
+}
+
 /// Lists the settings that must be set up by hand, unless the bucket in `target` has them.
 #[boxed]
 pub async fn report_unsupported(run: &Run, bucket: &str, target: Option<&Target>) {
     for setting in &UNSUPPORTED {
         let problem = match read(&run.source, bucket, setting).await {
             Ok(None) => continue,
+            Ok(Some(_)) if setting.subresource == NOTIFICATION.subresource && !run.options.events => {
+                "the event notifications are not carried over: from MinIO, add --events to the last run"
+                    .to_owned()
+            }
             Ok(Some(_)) => format!("the {} are not carried over: set them up in Holdfast", setting.title),
             Err(error) => format!("the {} cannot be read: {error}", setting.title),
         };

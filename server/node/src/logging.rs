@@ -5,7 +5,8 @@ use std::io::IsTerminal;
 use tracing_subscriber::EnvFilter;
 
 /// These crates log whole requests and frames, with signatures and keys.
-const QUIET: &str = "s3s=off,tungstenite=info,tokio_tungstenite=info,async_nats=warn,rskafka=off";
+const QUIET: &str =
+    "s3s=off,tungstenite=info,tokio_tungstenite=info,async_nats=warn,rskafka=off,lapin=off,rumqttc=off";
 
 pub fn init() {
     let wanted = std::env::var("HOLDFAST_LOG")

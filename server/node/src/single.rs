@@ -164,6 +164,11 @@ impl SingleHost {
             }
         }
         self.apply_pools(meta).await?;
+        for target in &self.config.door.event_targets {
+            if let Err(error) = holdfast_gateway_identity::change::put_webhook(meta, target).await {
+                tracing::warn!(name = target.name, %error, "cannot create the event target from MINIO_NOTIFY_*");
+            }
+        }
         directory_buckets::create(&self.config, meta).await;
         Ok(())
     }

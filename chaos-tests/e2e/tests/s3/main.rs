@@ -7,6 +7,7 @@ mod encryption;
 mod federation;
 mod hostile;
 mod identity_cache;
+mod listeners;
 mod migrate;
 mod minio;
 mod notifications;

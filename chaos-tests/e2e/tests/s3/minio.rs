@@ -4,6 +4,7 @@ use crate::common::{
     ACCESS_KEY, Client, SECRET_KEY, Server,
     client::{Response, exchange},
     eventually, holdfast,
+    hook::Hook,
     minio::{Mc, Minio, holdfast_as_minio},
     suites::{libraries, run},
 };
@@ -341,6 +342,31 @@ fn a_migration_from_another_product_keeps_leading_slashes() {
     run(migration(&source.s3, &["--to", &format!("http://{}", target.s3)]));
     let client = Client::with_keys(&target.s3, ACCESS_KEY, SECRET_KEY);
     ["/box//a", "/box/a"].iter().for_each(|path| assert_eq!(client.get(path), path.as_bytes()));
+}
+
+#[test]
+fn a_migration_carries_event_targets_and_rules_on_request() {
+    let (dir, hook) = (tempfile::tempdir().expect("a temporary directory"), Hook::start("127.0.0.1:0"));
+    let url = format!("http://{}", hook.address);
+    let variables = [("ENABLE", "on"), ("ENDPOINT", &url), ("AUTH_TOKEN", "the-token")];
+    let variables = variables.map(|(name, value)| (format!("MINIO_NOTIFY_WEBHOOK_{name}_APP"), value));
+    let Some(source) = Minio::start(&variables.each_ref().map(|(name, value)| (name.as_str(), *value)))
+    else {
+        return;
+    };
+    let mc = Mc::new(&source.s3, ROOT).expect("mc");
+    mc.run("mc mb s/box && echo text | mc pipe s/box/old && mc event add s/box arn:minio:sqs::APP:webhook");
+    let server = Server::start(&dir.path().join("data"), &[]);
+    let options =
+        ["--to", &format!("http://{}", server.s3), "--data", &server.data.display().to_string(), "--events"];
+    run(migration(&source.s3, &options));
+    // MinIO has reported the reads of the migration.
+    drop(source);
+    hook.taken.lock().expect("a lock").clear();
+    server.client().put("/box/new", b"text");
+    eventually("the event arrives", || !hook.events().is_empty());
+    let (token, event) = hook.taken.lock().expect("a lock")[0].clone();
+    assert_eq!((token.as_str(), event["Key"].as_str()), ("Bearer the-token", Some("box/new")));
 }
 
 #[test]

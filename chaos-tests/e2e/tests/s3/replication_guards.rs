@@ -148,3 +148,25 @@ fn a_later_rule_cannot_write_into_the_bucket_of_the_backup() {
     assert!(warning.contains("backup. Replicate to"), "{warning}");
     assert!(far.client().list("offsite", "stray").is_empty());
 }
+
+#[test]
+fn a_store_that_would_take_tags_for_the_content_gets_none() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let server = Server::start(&dir.path().join("data"), &[]);
+    let client = server.client();
+    keep_versions(&client, "box");
+    let (url, requests) = unversioned_store("\"d41d8cd98f00b204e9800998ecf8427e\"".to_owned());
+    server.order(&["remote", "create", "far", "--url", &url, "--access-key", "a", "--secret-key", "s"]);
+    let rule = "<ReplicationConfiguration><Role>any</Role><Rule><Prefix></Prefix><Status>Enabled</Status>\
+        <Destination><Bucket>arn:aws:s3:far::copy</Bucket></Destination></Rule></ReplicationConfiguration>";
+    assert_eq!(client.request("PUT", "/box", &[("replication", "")], rule.as_bytes()).status, 200);
+    let has_got = |start: &str| requests.lock().expect("a lock").iter().any(|line| line.starts_with(start));
+    let is_complete =
+        || client.request("HEAD", "/box/file", &[], b"").headers["x-amz-replication-status"] == "COMPLETED";
+    client.put("/box/file", b"");
+    eventually("the copy is made", is_complete);
+    let tags = b"<Tagging><TagSet><Tag><Key>k</Key><Value>v</Value></Tag></TagSet></Tagging>";
+    assert_eq!(client.request("PUT", "/box/file", &[("tagging", "")], tags).status, 200);
+    eventually("the tags are dealt with", || has_got("GET /copy/file?tagging") && is_complete());
+    assert!(!has_got("PUT /copy/file?tagging"));
+}

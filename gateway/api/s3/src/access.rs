@@ -454,7 +454,11 @@ impl S3Door {
         if let Some(bucket) = scene.auth.bucket() {
             self.check_owner(context.headers(), "x-amz-expected-bucket-owner", bucket)?;
         }
-        scene.check(rule, key.as_deref(), version.is_some())?;
+        if context.s3_op().name() == "ListObjects" && crate::minio::listen::is_wanted(scene.query()) {
+            scene.may_listen().then_some(()).ok_or_else(error::denied)?;
+        } else {
+            scene.check(rule, key.as_deref(), version.is_some())?;
+        }
         scene.check_stranger(context.s3_op().name())?;
         self.charge_bucket(&scene, rule.target).await?;
         if !context.method().is_safe() {

@@ -52,6 +52,17 @@ const EVENTS: [(&str, &[&str]); 10] = [
     ("ReducedRedundancyLostObject", &[""]),
 ];
 
+/// The events that targets in MinIO's format get under other names.
+const MINIO_EVENTS: [&str; 4] = [
+    "ObjectCreated:PutTagging",
+    "ObjectCreated:DeleteTagging",
+    "ObjectTransition:*",
+    "ObjectTransition:Complete",
+];
+
+/// Reads send no events. `mc event add` names them by default, so a rule may have them beside others.
+const READS: &str = "ObjectAccessed:";
+
 /// Whether some event would be told twice.
 fn overlap(wanted: &[Subscription]) -> bool {
     wanted.iter().enumerate().any(|(at, one)| wanted[at + 1..].iter().any(|other| one.overlaps(other)))
@@ -62,15 +73,22 @@ fn overlap(wanted: &[Subscription]) -> bool {
 fn check(door: &S3Door, scene: &Scene, wanted: &[Subscription], targets: bool) -> S3Result<()> {
     let known = |event: &String| {
         let (kind, name) = event.split_once(':').unwrap_or((event, ""));
-        EVENTS.iter().any(|(known, names)| {
-            *known == kind && (names.contains(&name) || name == "*" && !names[0].is_empty())
-        })
+        MINIO_EVENTS.contains(&event.as_str())
+            || EVENTS.iter().any(|(known, names)| {
+                *known == kind && (names.contains(&name) || name == "*" && !names[0].is_empty())
+            })
     };
     if wanted.len() > CONFIGURATIONS_MAX {
         return Err(malformed());
     }
-    if let Some(event) = wanted.iter().flat_map(|wanted| &wanted.events).find(|event| !known(event)) {
-        return Err(s3_error!(InvalidArgument, "The event 's3:{event}' is not supported for notifications"));
+    for Subscription { events, .. } in wanted {
+        let is_tolerated = |event: &String| event.starts_with(READS) && events.iter().any(known);
+        if let Some(event) = events.iter().find(|event| !known(event) && !is_tolerated(event)) {
+            return Err(s3_error!(
+                InvalidArgument,
+                "The event 's3:{event}' is not supported for notifications"
+            ));
+        }
     }
     if wanted.iter().any(|wanted| wanted.events.is_empty()) {
         return Err(malformed());
@@ -95,7 +113,7 @@ fn check(door: &S3Door, scene: &Scene, wanted: &[Subscription], targets: bool) -
     let by_name = |name: &str| identities.records.contains_key(&Webhook::path(name));
     let known = |wanted: &Subscription| match is_address(wanted) {
         true => is_owner,
-        false => !targets || by_name(&wanted.target),
+        false => !targets || wanted.target_names().any(by_name),
     };
     match wanted.iter().all(known) {
         true => Ok(()),

@@ -502,16 +502,18 @@ pub async fn put_webhook(meta: &Meta, webhook: &Webhook) -> Result<(), IdentityE
     match BrokerAddress::parse(&webhook.url).map_err(IdentityError::Invalid)? {
         None if !is_http => {
             return invalid(
-                "a webhook's URL must begin with http://, https://, nats:// or kafka:// and name a host",
+                "a webhook's URL must begin with http://, https://, amqp://, kafka://, mqtt://, nats:// or redis:// and name a host",
             );
         }
         Some(broker) if broker.user.is_some() && webhook.token.is_none() => {
             return invalid("the URL names a user: pass the password with --secret");
         }
-        Some(broker)
-            if broker.kind != BrokerKind::Nats && broker.user.is_none() && webhook.token.is_some() =>
-        {
-            return invalid("Kafka needs a user for the password: write kafka://USER@HOST/TOPIC");
+        Some(BrokerAddress {
+            kind: BrokerKind::Kafka(_) | BrokerKind::Amqp(_) | BrokerKind::Mqtt,
+            user: None,
+            ..
+        }) if webhook.token.is_some() => {
+            return invalid("this broker needs a user for the password: write USER@HOST in the URL");
         }
         Some(_) | None => {}
     }

@@ -106,6 +106,14 @@ pub struct Principal {
 }
 
 impl Principal {
+    /// Whether a statement denies the request, as opposed to a limit that only does not allow it.
+    pub fn has_denial(&self, request: &impl Request) -> bool {
+        self.limits
+            .iter()
+            .chain([&self.policies])
+            .any(|policies| together(policies, request) == Some(Effect::Deny))
+    }
+
     /// The principal of a whole account.
     pub fn account(canonical: &str, account: &str, policies: Vec<Read>) -> Self {
         Self {

@@ -1,8 +1,9 @@
 //! Outside systems that an operator has registered: webhooks and brokers for events, and remote clusters for replication.
 
 mod broker;
+pub mod minio;
 
-pub use broker::{BrokerAddress, BrokerKind, Sasl};
+pub use broker::{BrokerAddress, BrokerKind, Exchange, RedisFormat, Sasl};
 use holdfast_gateway_common::s3_client::store_address;
 use holdfast_meta_raft_machine::{ask::BackupPackAccess, records::BackupTarget};
 use holdfast_meta_raft_server::{Meta, MetaError};
@@ -28,6 +29,13 @@ pub struct Webhook {
     pub token: Option<String>,
     #[serde(default)]
     pub format: EventFormat,
+}
+
+/// The URL and the token can be secrets.
+impl std::fmt::Debug for Webhook {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Webhook").field("name", &self.name).finish_non_exhaustive()
+    }
 }
 
 impl Webhook {

@@ -21,13 +21,16 @@ const OPERATIONS: [(&str, &str); 9] = [
     ("s3:UploadPart", "s3:PutObject"),
 ];
 
+/// The one action that only MinIO defines and Holdfast checks.
+const MINIO_LISTEN: (&str, &str) = ("s3:ListenBucketNotification", "bucket");
+
 /// The characters of an unknown action that are compared and shown.
 const SHOWN_MAX: usize = 80;
 
 /// Each action of S3, IAM, STS and KMS, with its resource type if a bucket policy may name it.
 fn catalogue() -> impl Iterator<Item = (&'static str, &'static str)> {
     let lines = include_str!("aws_actions.txt").lines().filter(|line| !line.starts_with('#'));
-    lines.map(|line| line.split_once(' ').unwrap_or((line, "")))
+    lines.map(|line| line.split_once(' ').unwrap_or((line, ""))).chain([MINIO_LISTEN])
 }
 
 /// Whether the pattern matches actions, and all of them act on objects.

@@ -276,6 +276,17 @@ impl AuthContext {
         by_bucket || by_object_owner || by_identity
     }
 
+    /// Whether the caller may listen for the bucket's events. They name the keys, so a Deny of listing forbids that too.
+    pub fn may_listen(&self) -> bool {
+        let Some(bucket) = &self.bucket else { return false };
+        let resource = bucket.resource(None);
+        let listing = PolicyRequest::new(self, Action::ListBucket, &resource, None);
+        let is_denied = says(&listing, bucket) == Some(Effect::Deny)
+            || matches!(&self.who, Who::User(principal) if principal.has_denial(&listing));
+        self.is_allowed(Action::ListBucket, Grant::Read, None, None)
+            || !is_denied && self.is_allowed(Action::ListenBucketNotification, Grant::None, None, None)
+    }
+
     fn decide(
         &self,
         action: Action,

@@ -1,6 +1,7 @@
 //! Turns the lines of a bucket's journal into S3's events, for notifications and for clients that listen.
 
 pub mod minio;
+pub mod renamed;
 
 use crate::{origin::Origin, versions::version_id};
 use holdfast_core::ids::NodeId;
@@ -12,7 +13,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
 use std::{collections::BTreeMap, net::Ipv4Addr};
 
-pub const COPIED: &str = "ObjectCreated:Copy";
+const COPIED: &str = "ObjectCreated:Copy";
 
 /// Who does what lifecycle rules say, and from where, in S3's events.
 const SERVICE: &str = "s3.amazonaws.com";

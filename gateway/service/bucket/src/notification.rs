@@ -1,6 +1,7 @@
 //! A bucket's event subscriptions, as its notification configuration states them.
 
 use crate::xml::from_xml;
+use holdfast_gateway_identity::targets::minio as minio_targets;
 use holdfast_meta_raft_machine::records::{BucketConfig, NOTIFICATION};
 use s3s::dto::{NotificationConfiguration, NotificationConfigurationFilter};
 use std::collections::BTreeSet;
@@ -17,6 +18,10 @@ pub struct Subscription {
     pub id: String,
     /// An operator's webhook by its name, or the address of one.
     pub target: String,
+    /// The name that released versions read from a MinIO ARN. It counts if no webhook is called `target`.
+    pub former_target: Option<String>,
+    /// The target is named by a MinIO ARN. MinIO sends one event to several targets.
+    pub has_minio_arn: bool,
     /// Without `s3:`; the last part may be `*`.
     pub events: Vec<String>,
     pub prefix: String,
@@ -24,6 +29,11 @@ pub struct Subscription {
 }
 
 impl Subscription {
+    /// The names to look the target up by, in order.
+    pub fn target_names(&self) -> impl Iterator<Item = &str> {
+        std::iter::once(&self.target).chain(&self.former_target).map(String::as_str)
+    }
+
     /// What it is called where nobody has named it: the same whenever the same is wanted, so that it goes on where it was.
     pub fn own_id(&self) -> String {
         let texts = [&self.target, &self.prefix, &self.suffix].into_iter().chain(&self.events);
@@ -44,7 +54,8 @@ impl Subscription {
             (None, Some(kind)) => one.starts_with(kind),
             (None, None) => one == other,
         };
-        begins(&self.prefix, &other.prefix)
+        (self.target == other.target || !self.has_minio_arn || !other.has_minio_arn)
+            && begins(&self.prefix, &other.prefix)
             && ends(&self.suffix, &other.suffix)
             && self.events.iter().any(|one| other.events.iter().any(|other| same(one, other)))
     }
@@ -96,8 +107,20 @@ pub fn read(config: &NotificationConfiguration) -> Option<Vec<Subscription>> {
         let events: Option<BTreeSet<String>> =
             events.into_iter().map(|event| event.strip_prefix("s3:").map(str::to_owned)).collect();
         let events = events?.into_iter().collect();
-        let (target, id) = (target_of(arn).to_owned(), id.clone().unwrap_or_default());
-        found.push(Subscription { id, target, events, prefix, suffix });
+        let (name, id) = (target_of(arn).to_owned(), id.clone().unwrap_or_default());
+        let (target, former_target) = match minio_targets::name_in(arn).filter(|exact| *exact != name) {
+            Some(exact) => (exact, Some(name)),
+            None => (name, None),
+        };
+        found.push(Subscription {
+            id,
+            target,
+            former_target,
+            has_minio_arn: minio_targets::name_in(arn).is_some(),
+            events,
+            prefix,
+            suffix,
+        });
         Some(())
     };
     for wanted in config.queue_configurations.iter().flatten() {
@@ -130,7 +153,15 @@ mod tests {
     fn a_subscription_is_about_its_events_and_keys() {
         let events = vec!["ObjectCreated:*".to_owned(), "ObjectRemoved:Delete".to_owned()];
         let (prefix, suffix) = ("in/".to_owned(), ".jpg".to_owned());
-        let wanted = Subscription { id: String::new(), target: String::new(), events, prefix, suffix };
+        let wanted = Subscription {
+            id: String::new(),
+            target: String::new(),
+            former_target: None,
+            has_minio_arn: false,
+            events,
+            prefix,
+            suffix,
+        };
         assert!(wanted.wants("ObjectCreated:Copy", "in/a.jpg"));
         assert!(wanted.wants("ObjectRemoved:Delete", "in/a.jpg"));
         assert!(!wanted.wants("ObjectRemoved:DeleteMarkerCreated", "in/a.jpg"));
@@ -159,6 +190,8 @@ mod tests {
         let about = |event: &str, prefix: &str, suffix: &str| Subscription {
             id: String::new(),
             target: String::new(),
+            former_target: None,
+            has_minio_arn: false,
             events: vec![event.to_owned()],
             prefix: prefix.to_owned(),
             suffix: suffix.to_owned(),
@@ -182,5 +215,14 @@ mod tests {
             assert_eq!(target_of(arn), "hook", "{arn}");
         }
         assert_eq!(target_of("http://127.0.0.1:8080/x"), "http://127.0.0.1:8080/x");
+    }
+
+    #[test]
+    fn a_brokers_arn_also_names_the_target_that_released_versions_took() {
+        let queue_arn = "arn:minio:sqs::APP:kafka".to_owned();
+        let wanted = s3s::dto::QueueConfiguration { events: Vec::new(), filter: None, id: None, queue_arn };
+        let config =
+            NotificationConfiguration { queue_configurations: Some(vec![wanted]), ..Default::default() };
+        assert_eq!(Vec::from_iter(read(&config).expect("a rule")[0].target_names()), ["APP.kafka", "kafka"]);
     }
 }

@@ -17,7 +17,7 @@ use holdfast_gateway_common::RequestIds;
 use holdfast_gateway_pipeline::upload::Ingested;
 use holdfast_meta_raft_machine::{
     command::{Command, Condition, NewObject, TreeChange},
-    records::{AUTHOR, Attributes, ChecksumAlgorithm, Extra, MADE, Period, Versioning},
+    records::{AUTHOR, Attributes, ChecksumAlgorithm, Extra, LISTENED, MADE, Period, Versioning},
 };
 
 /// The bucket's marker that some of its objects belong to another account. Listings read owners only if it is set.
@@ -103,7 +103,7 @@ impl Gateway {
             extra.documents.insert(AUTHOR.to_owned(), auth.author().to_document());
         }
         if let Writer::Client { auth, operation, request_ids } = writer
-            && bucket.notifies
+            && bucket.has_event_readers()
         {
             let origin = Self::origin_document(auth, operation, request_ids);
             extra.documents.insert(MADE.to_owned(), origin);
@@ -119,6 +119,17 @@ impl Gateway {
         self.set_marker(bucket, HAS_CLASSES).await
     }
 
+    /// Makes the bucket's journal keep the details that listeners need.
+    ///
+    /// # Errors
+    /// If the metadata service fails.
+    pub async fn allow_listeners(&self, bucket: &BucketView) -> Result<()> {
+        if self.is_before(holdfast_meta_raft_machine::cluster_version::LISTENER_EVENTS).await? {
+            return Ok(());
+        }
+        self.set_marker(bucket, LISTENED).await
+    }
+
     /// The document from which an event learns which request made a version.
     fn origin_document(auth: &AuthContext, operation: &str, ids: Option<&RequestIds>) -> String {
         let requester = crate::auth::requester(&auth.who);
@@ -129,6 +140,13 @@ impl Gateway {
             ids: ids.cloned(),
         };
         serde_json::to_string(&origin).unwrap_or(origin.operation)
+    }
+}
+
+impl BucketView {
+    /// Whether the bucket has a notification rule, or has had a listener.
+    pub fn has_event_readers(&self) -> bool {
+        self.notifies || self.config.documents.contains_key(LISTENED)
     }
 }
 

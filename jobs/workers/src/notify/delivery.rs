@@ -1,8 +1,9 @@
-//! Sends one event to its target: a webhook, NATS JetStream or Kafka.
+//! Sends one event to its target: a webhook or a broker.
 
-use super::{kafka::Kafka, nats::Nats};
+use super::{amqp::Amqp, kafka::Kafka, mqtt::Mqtt, nats::Nats, redis::Redis};
 use holdfast_gateway_common::outbound;
 use holdfast_gateway_identity::targets::{BrokerAddress, BrokerKind, EventFormat, Webhook};
+use serde_json::Value;
 use std::{error::Error, time::Duration};
 use tokio::{sync::OnceCell, time::timeout};
 
@@ -52,6 +53,9 @@ impl Failure {
 enum Broker {
     Nats(Box<Nats>),
     Kafka(Box<Kafka>),
+    Amqp(Box<Amqp>),
+    Mqtt(Mqtt),
+    Redis(Box<Redis>),
 }
 
 /// A target and its connection. A failed connection stays failed: make a new `Sender` to try again.
@@ -76,12 +80,17 @@ impl Sender {
     }
 
     /// Returns when the target has stored the event. `object` is `BUCKET/KEY`.
-    pub async fn send(&self, object: &str, body: String) -> Result<(), Failure> {
-        let late = |_| Failure::timed_out();
+    pub async fn send(&self, object: &str, event: &Value) -> Result<(), Failure> {
+        let (body, late) = (event.to_string(), |_| Failure::timed_out());
         let connect = || async { timeout(TIMEOUT, self.connect()).await.map_err(late)? };
         match self.broker.get_or_init(connect).await.as_ref().map_err(Failure::clone)? {
             Some(Broker::Nats(nats)) => timeout(TIMEOUT, nats.publish(body)).await.map_err(late)?,
             Some(Broker::Kafka(kafka)) => kafka.publish(object, body).await,
+            Some(Broker::Amqp(amqp)) => timeout(TIMEOUT, amqp.publish(event)).await.map_err(late)?,
+            Some(Broker::Mqtt(mqtt)) => timeout(TIMEOUT, mqtt.publish(body)).await.map_err(late)?,
+            Some(Broker::Redis(redis)) => {
+                timeout(TIMEOUT, redis.publish(object, event)).await.map_err(late)?
+            }
             None => self.post(body).await,
         }
     }
@@ -92,10 +101,17 @@ impl Sender {
         };
         let secret = self.target.token.clone();
         let tls = outbound::tls_config("").await.map_err(Failure::Unavailable)?;
-        Ok(Some(match address.kind {
+        Ok(Some(match address.kind.clone() {
             BrokerKind::Nats => Broker::Nats(Box::new(Nats::connect(address, secret, tls).await?)),
             BrokerKind::Kafka(sasl) => {
                 Broker::Kafka(Box::new(Kafka::connect(address, sasl, secret, tls).await?))
+            }
+            BrokerKind::Amqp(exchange) => {
+                Broker::Amqp(Box::new(Amqp::connect(address, exchange, secret, tls).await?))
+            }
+            BrokerKind::Mqtt => Broker::Mqtt(Mqtt::connect(address, secret, tls).await?),
+            BrokerKind::Redis { database, format } => {
+                Broker::Redis(Box::new(Redis::connect(address, (database, format), secret, tls).await?))
             }
         }))
     }

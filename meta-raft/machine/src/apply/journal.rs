@@ -5,7 +5,9 @@ use crate::{
     cluster_version,
     command::{FORGOTTEN, Outcome, Rejection},
     keys,
-    records::{BucketConfig, Change, Dated, JournalLine, JournalRecord, Made, READERS},
+    records::{
+        BucketConfig, Change, Dated, JournalLine, JournalRecord, LISTENED, Made, NOTIFICATION, READERS,
+    },
 };
 use holdfast_core::{
     ids::{BucketId, NodeId, VersionId},
@@ -42,6 +44,13 @@ impl<V: View + ?Sized> Tx<'_, V> {
     pub(super) fn tells_aside(&self, config: &BucketConfig, document: &str) -> bool {
         self.header.cluster_version >= cluster_version::JOURNAL_EVENTS
             && config.documents.contains_key(document)
+    }
+
+    /// Whether a rule or a listener needs the details of the bucket's events.
+    pub(super) fn records_events(&self, config: &BucketConfig) -> bool {
+        self.tells_aside(config, NOTIFICATION)
+            || self.header.cluster_version >= cluster_version::LISTENER_EVENTS
+                && config.documents.contains_key(LISTENED)
     }
 
     /// Adds a line to a bucket's journal, of a name in the directory `parent`.

@@ -11,7 +11,7 @@ use crate::{
     command::{Changed, Condition, Guarded, Outcome, Precondition, Rejection, TreeChange, Within},
     keys::{self, Tree},
     query,
-    records::{Change, DirEntry, Extra, FILE, NOTIFICATION, REPLICATION, Record, Versioning},
+    records::{Change, DirEntry, Extra, FILE, REPLICATION, Record, Versioning},
 };
 use holdfast_core::{
     ids::{BucketId, NodeId, VersionId},
@@ -361,9 +361,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
                 self.move_hidden(bucket, from, to, looks)?;
                 self.move_readers(bucket, from, Some(to))?;
                 let tells_others = self.header.cluster_version >= cluster_version::DIRECTORY_RENAME_EVENTS;
-                if self.tells_aside(&config, REPLICATION)
-                    || tells_others && self.tells_aside(&config, NOTIFICATION)
-                {
+                if self.tells_aside(&config, REPLICATION) || tells_others && self.records_events(&config) {
                     self.journal(bucket, Change::Leave, (node, VersionId(0)), parent, from)?;
                 }
                 self.journal_rename(bucket, Change::Move, (node, VersionId(0)), parent, (Some(from), to))?;

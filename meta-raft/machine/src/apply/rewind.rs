@@ -7,7 +7,7 @@ use crate::{
     keys::{self, Tree},
     protection::Section,
     query,
-    records::{Change, DirEntry, Extra, FILE, FILE_SINCE, HeldVersion, NOTIFICATION, REPLICATION, RESTORES},
+    records::{Change, DirEntry, Extra, FILE, FILE_SINCE, HeldVersion, REPLICATION, RESTORES},
     trash,
 };
 use holdfast_core::{
@@ -67,9 +67,10 @@ impl<V: View + ?Sized> Tx<'_, V> {
                     }
                 };
                 // Replicas and subscribers hear only of new versions.
-                let documents = self.config(bucket)?.documents;
+                let config = self.config(bucket)?;
                 if current != Some(version)
-                    || [REPLICATION, NOTIFICATION].iter().any(|name| documents.contains_key(*name))
+                    || config.documents.contains_key(REPLICATION)
+                    || self.records_events(&config)
                 {
                     return self.repeat_version(bucket, &key, (node, version), extra, may_replace_original);
                 }

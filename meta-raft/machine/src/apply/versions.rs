@@ -13,9 +13,8 @@ use crate::{
     keys::{self, Tree},
     records::{
         ACL, AMENDED, Attributes, BucketConfig, BucketUsage, Change, Checksum, Content, DirEntry, EXPIRED,
-        Etag, Extra, FILE_SINCE, IMPORTED, Import, LockMode, MADE, Made, NOTIFICATION, PartSummary,
-        REPLICATION, Record, Retention, STORAGE_CLASS, SegmentRef, Summary, UNCOPIED, Version, VersionName,
-        Versioning,
+        Etag, Extra, FILE_SINCE, IMPORTED, Import, LockMode, MADE, Made, PartSummary, REPLICATION, Record,
+        Retention, STORAGE_CLASS, SegmentRef, Summary, UNCOPIED, Version, VersionName, Versioning,
     },
 };
 use holdfast_core::{
@@ -172,7 +171,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         let (version, saved_ms) = (self.next_version(), draft.saved_ms.unwrap_or(modified_ms));
         let summary = self.write_version(bucket, (node, version), draft, &extra, saved_ms, &mut usage);
         let is_told = self.header.cluster_version >= cluster_version::JOURNAL_OBJECT_DETAILS
-            && self.tells_aside(&config, NOTIFICATION);
+            && self.records_events(&config);
         let made = is_told.then(|| Made {
             modified_ms,
             bytes: summary.bytes,
@@ -426,8 +425,12 @@ impl<V: View + ?Sized> Tx<'_, V> {
         }
         let removed = Removed { existed: true, version: Some(name), marker: extra.marker };
         self.write_usage(bucket, &usage)?;
-        if self.tells_aside(&config, NOTIFICATION) {
-            let change = if demand == Demand::None { Change::Remove } else { Change::Prune };
+        if self.records_events(&config) {
+            // A rewind drops a version that it has just repeated, and nobody has asked to delete the file.
+            let is_spare = self.header.cluster_version >= cluster_version::LISTENER_EVENTS
+                && self.cause.rewound.is_some()
+                && version.id != newest;
+            let change = if demand == Demand::None && !is_spare { Change::Remove } else { Change::Prune };
             // The null version has no other name.
             let gone = if extra.named { version.id } else { VersionId(0) };
             self.journal(bucket, change, (node, gone), place.live.last(), key)?;
@@ -527,7 +530,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         if extra.marker {
             return Err(Rejection::IsMarker.into());
         }
-        let event = event_of(&change).filter(|_| self.tells_aside(&config, NOTIFICATION));
+        let event = event_of(&change).filter(|_| self.records_events(&config));
         let is_amended = matches!(&change, VersionChange::Document(name, _) if name == AMENDED)
             && self.header.cluster_version >= cluster_version::AMENDED_OLD_VERSIONS;
         let event = event.or(is_amended.then_some(Change::Describe));
@@ -592,7 +595,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         self.release_later(was);
         version.content = Content::Segments(segments);
         let event = event_of(&VersionChange::Document(document.clone(), to.clone()));
-        let event = event.filter(|_| self.tells_aside(&config, NOTIFICATION));
+        let event = event.filter(|_| self.records_events(&config));
         match to {
             Some(text) => drop(extra.documents.insert(document, text)),
             None => drop(extra.documents.remove(&document)),

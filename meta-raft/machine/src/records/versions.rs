@@ -62,6 +62,9 @@ record!(Extra, "the additional attributes of an object version");
 /// The document of a bucket that says who is told of its events: with it, the journal tells more.
 pub const NOTIFICATION: &str = "notification";
 
+/// Marks a bucket on which a client has listened for events. From then on its journal has the same details as with [`NOTIFICATION`].
+pub const LISTENED: &str = "listened";
+
 /// The document of a bucket that names, line by line, the cursors of those for whom its journal keeps what they have not read.
 pub const READERS: &str = "readers";
 

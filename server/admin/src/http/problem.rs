@@ -118,6 +118,15 @@ pub fn document(api: &mut OpenApi) {
     for path in api.paths.paths.values_mut() {
         let operations = [&mut path.get, &mut path.post, &mut path.put, &mut path.patch, &mut path.delete];
         for operation in operations.into_iter().flatten() {
+            // OpenAPI 3.1 demands a description, and utoipa leaves an empty one out.
+            for (status, response) in &mut operation.responses.responses {
+                if let utoipa::openapi::RefOr::T(response) = response
+                    && response.description.is_empty()
+                {
+                    response.description =
+                        if status.starts_with('2') { "Success" } else { "An error" }.to_owned();
+                }
+            }
             operation.responses.responses.insert("default".to_owned(), failure.clone().into());
         }
     }

@@ -289,11 +289,12 @@ pub enum RemoteCommand {
 
 #[derive(Debug, Subcommand)]
 pub enum WebhookCommand {
-    /// Create or update a target for bucket notifications: a webhook, NATS JetStream or Kafka
+    /// Create or update a target for bucket notifications: a webhook, AMQP, Kafka, MQTT, NATS JetStream or Redis
     Create {
         /// Name of the webhook; buckets refer to it as arn:aws:sqs:us-east-1:000000000000:NAME
         name: String,
-        /// http(s)://HOST/PATH, nats[+tls]://[USER@]HOST[:PORT]/SUBJECT or kafka[+tls]://[USER@]HOST[:PORT]/TOPIC
+        /// http(s)://HOST/PATH, amqp://USER@HOST?exchange=NAME, kafka://HOST/TOPIC, mqtt://HOST/TOPIC, nats://HOST/SUBJECT or
+        /// redis://HOST?key=KEY. For TLS to a broker, add +tls to the scheme
         url: String,
         /// Bearer token to send with each event, or the broker's password or token
         #[arg(long, value_name = "T", env = "HOLDFAST_WEBHOOK_TOKEN", hide_env_values = true)]

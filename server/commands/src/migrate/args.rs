@@ -67,6 +67,9 @@ pub struct MigrateArgs {
     /// Skip the comparison of tags and locks for versions that are already copied; with --check, read only listings
     #[arg(long, conflicts_with = "verify")]
     pub quick: bool,
+    /// Also copy MinIO's event targets and notification rules. Use it in the last run: later copies would send events
+    #[arg(long, conflicts_with_all = ["verify", "dry_run", "check"])]
+    pub events: bool,
     /// Count what would change, and change nothing
     #[arg(long, conflicts_with = "verify")]
     pub dry_run: bool,

@@ -148,6 +148,33 @@ fn a_restriction_stays_through_moves_the_trash_rewinds_and_restores() {
 }
 
 #[test]
+fn a_listener_hears_no_names_of_a_restricted_folder_that_enters_a_renamed_one() {
+    let Company { world, alice, .. } = &Company::new();
+    let server = world.server.as_ref().expect("it runs");
+    let key: serde_json::Value =
+        serde_json::from_str(&server.order(&["key", "create", "--user", "bob", "--json"])).expect("JSON");
+    let key = ["access_key", "secret_key"].map(|name| key[name].as_str().expect("a key"));
+    let Some(mc) = holdfast_e2e::minio::Mc::new(&server.s3, key.into()) else { return };
+    let log = world.dir.path().join("mc.log");
+    let output = std::fs::File::create(&log).expect("a file");
+    let mut watch = mc.shell("exec mc watch s/plans").stdout(output).spawn().expect("mc starts");
+    let heard_with = |path: &str| {
+        eventually("the event arrives", || {
+            alice.put("plans", path, b"text");
+            std::fs::read_to_string(&log).expect("a log").contains(path)
+        });
+        std::fs::read_to_string(&log).expect("a log")
+    };
+    heard_with("before/first");
+    for (from, to) in [("before", "after"), ("office/HR", "after/HR")] {
+        ok(alice.json("POST", "/files/move", json!({ "space": "plans", "from": from, "to": to })));
+    }
+    let heard = heard_with("last");
+    drop(watch.kill().and_then(|()| watch.wait()));
+    assert!(heard.contains("after/first") && !heard.contains("secret"), "{heard}");
+}
+
+#[test]
 fn a_folder_that_takes_the_name_of_a_restricted_one_is_restricted() {
     let company = Company::new();
     let Company { alice, hana, bob, .. } = &company;

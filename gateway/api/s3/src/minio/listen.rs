@@ -1,6 +1,6 @@
 //! `GET /BUCKET?events=…` sends a bucket's events as they happen, one JSON document in each line.
 //!
-//! It needs the right to list the prefix. It follows the journal from its end and stores no cursor, so a client misses what
+//! It needs the right to listen, or to list the prefix. It follows the journal from its end and stores no cursor, so a client misses what
 //! happens while it is not connected.
 
 use crate::{
@@ -10,12 +10,15 @@ use crate::{
     http::Streamed,
 };
 use bytes::Bytes;
-use futures::stream;
-use holdfast_core::ids::NodeId;
+use futures::{FutureExt, SinkExt, StreamExt, channel::mpsc, stream};
 use holdfast_gateway_bucket::{
     Action,
     auth::Grant,
-    events::{Entry, Fresh, events, message, minio},
+    events::{
+        Entry, Event, Fresh, events,
+        minio::{self, Reader},
+        renamed::{Ahead, Part, Renamed, parts},
+    },
 };
 use holdfast_gateway_common::meter::Meter;
 use holdfast_gateway_identity::Who;
@@ -43,10 +46,7 @@ pub fn is_wanted(query: &Query) -> bool {
 struct Listener {
     door: S3Door,
     scene: Arc<Scene>,
-    /// The number of the next journal line.
-    from: u64,
-    fresh: Fresh,
-    gone: Option<(NodeId, u64)>,
+    client: mpsc::Sender<Bytes>,
 }
 
 fn wants(query: &Query, event: &str, key: &str) -> bool {
@@ -59,54 +59,95 @@ fn wants(query: &Query, event: &str, key: &str) -> bool {
 }
 
 impl Listener {
-    /// The next events, or a sign of life. `None` ends the response, and clients then connect again.
-    async fn next(&mut self) -> Option<Bytes> {
-        let (bucket, mut lines) = (self.scene.bucket().ok()?.bucket.id, Vec::new());
-        for _ in 0..IDLE_POLLS {
-            lines = self.door.ask(JournalLines { bucket, from: self.from, limit: BATCH }).await.ok()?;
-            if !lines.is_empty() {
-                break;
+    /// Sends the events from the journal record `from` on. After a failure the response ends, and clients connect again.
+    async fn follow(mut self, mut from: u64, mut fresh: Fresh) -> Option<()> {
+        let (bucket, meta) = (self.scene.bucket().ok()?.bucket.clone(), self.door.engine.meta().clone());
+        let (mut gone, mut ahead) = (None, Ahead::default());
+        loop {
+            let mut lines = Vec::new();
+            for _ in 0..IDLE_POLLS {
+                lines = meta.ask(JournalLines { bucket: bucket.id, from, limit: BATCH }).await.ok()?;
+                if !lines.is_empty() {
+                    break;
+                }
+                tokio::time::sleep(POLL_PERIOD).await;
             }
-            tokio::time::sleep(POLL_PERIOD).await;
-        }
-        let scene = self.door.refreshed(&self.scene).await.ok()?;
-        let view =
-            scene.bucket().ok().filter(|_| scene.is_allowed(Action::ListBucket, Grant::Read, None, None))?;
-        let mut text = String::new();
-        if let Some((last, _)) = lines.last() {
-            let first = std::mem::replace(&mut self.from, last + 1);
+            let Some((last, _)) = lines.last() else {
+                self.send(Vec::new(), from).await?;
+                continue;
+            };
+            let first = std::mem::replace(&mut from, last + 1);
             let wanted = lines.iter().map(|(_, line)| (line.record.node, line.record.version)).collect();
-            let versions = self.door.ask(VersionsOf { bucket, wanted }).await.ok()?;
-            let entries = lines.iter().zip(&versions).map(|((number, line), version)| Entry {
-                number: *number,
-                record: &line.record,
-                version: version.as_ref(),
-                made: line.made.as_ref(),
-            });
-            for event in events(&entries.collect::<Vec<_>>(), &mut self.fresh, &mut self.gone) {
-                if scene.clearance().is_some_and(|clearance| clearance.hides_record(&event.record.key, first))
-                {
-                    continue;
-                }
-                let key = String::from_utf8_lossy(&event.record.key);
-                let readable = event.version.filter(|(_, extra)| {
-                    scene.is_allowed(Action::GetObject, Grant::Read, Some(&key), Some(extra))
-                });
-                let (s3, object) = (
-                    message(&view.bucket, &view.config, &event, "Config"),
-                    format!("{}/{key}", view.bucket.name),
-                );
-                let converted = minio::convert(s3, &object, readable.map(|(version, _)| &version.attributes));
-                if wants(scene.query(), converted["EventName"].as_str().unwrap_or_default(), &key) {
-                    text.push_str(&format!("{converted}\n"));
+            let versions = meta.ask(VersionsOf { bucket: bucket.id, wanted }).await.ok()?;
+            let entries =
+                Vec::from_iter(lines.iter().zip(&versions).map(|((number, line), version)| Entry {
+                    number: *number,
+                    record: &line.record,
+                    version: version.as_ref(),
+                    made: line.made.as_ref(),
+                }));
+            for part in Vec::from_iter(parts(&entries)) {
+                match part {
+                    Part::Others(entries) => {
+                        self.send(
+                            events(entries, &mut fresh, &mut gone)
+                                .into_iter()
+                                .map(|event| (event, None))
+                                .collect(),
+                            first,
+                        )
+                        .await?
+                    }
+                    // The batch ends between a folder's old and new name, so the next one begins with both.
+                    Part::Left(old) => from = old.number,
+                    Part::Renamed(old, line) => loop {
+                        let mut inside =
+                            Renamed::find((meta.clone(), &bucket), &mut ahead, old, line).await.ok()?;
+                        while let Some(moved) = inside.next().await.ok()? {
+                            let events = moved.iter().flat_map(|moved| {
+                                moved.events(line.number, &fresh).map(|event| (event, Some(&moved.key[..])))
+                            });
+                            let events = events.collect();
+                            self.send(events, first).await?;
+                        }
+                        if !inside.is_overtaken(&mut ahead).await.ok()? {
+                            break;
+                        }
+                    },
                 }
             }
-            self.fresh = self.fresh.pop_last().into_iter().collect();
+            fresh = fresh.pop_last().into_iter().collect();
+        }
+    }
+
+    /// Sends those `events` that the caller wants and may still see, or a sign of life. None is older than the record `first`.
+    ///
+    /// A renamed folder is listed as it is now, so its events come with the present key, which may be in a restricted folder.
+    async fn send(&mut self, events: Vec<(Event<'_>, Option<&[u8]>)>, first: u64) -> Option<()> {
+        let scene = self.door.refreshed(&self.scene).await.ok().filter(|scene| scene.may_listen())?;
+        let (view, mut text) = (scene.bucket().ok()?, String::new());
+        self.door.gateway.allow_listeners(view).await.ok();
+        for (event, present_key) in events {
+            let key = String::from_utf8_lossy(&event.record.key);
+            let hides = |key| scene.clearance().is_some_and(|clearance| clearance.hides_record(key, first));
+            let is_hidden = hides(&event.record.key) || present_key.is_some_and(hides);
+            if is_hidden
+                || !minio::selected_as(&event)
+                    .is_some_and(|name| wants(scene.query(), &format!("s3:{name}"), &key))
+            {
+                continue;
+            }
+            let may_read_object = event.version.is_some_and(|(_, extra)| {
+                scene.is_allowed(Action::GetObject, Grant::Read, Some(&key), Some(extra))
+            });
+            let message =
+                minio::message(&view.bucket, &view.config, &event, Reader::Listener { may_read_object });
+            text.push_str(&format!("{message}\n"));
         }
         if text.is_empty() {
             text.push_str(if scene.query().get("ping").is_some() { "{\"Records\":null}\n" } else { " " });
         }
-        Some(text.into())
+        self.client.send(text.into()).await.ok()
     }
 }
 
@@ -123,17 +164,19 @@ pub async fn listen<T: Default>(door: &S3Door, scene: Arc<Scene>) -> S3Result<S3
             "Holdfast reports only the events s3:ObjectCreated:* and s3:ObjectRemoved:*",
         ));
     }
+    // A read-only site refuses this, and has no events meanwhile. The listener tries again with each message.
+    door.gateway.allow_listeners(scene.bucket()?).await.ok();
     let bucket = scene.bucket()?.bucket.id;
     // In this order, a version that is written in between is still new.
     let next_version = door.ask_in(bucket, HeaderNow {}).await?.unwrap_or_default().next_version;
     let from = door.ask(UsageOf { bucket }).await?.ok_or_else(error::no_such_bucket)?.journal_next;
     Meter::current().set_waiting();
-    let listener =
-        Listener { door: door.clone(), scene, from, fresh: Fresh::from([(0, next_version)]), gone: None };
-    let frames = stream::unfold(listener, |mut listener| async move {
-        let text = listener.next().await?;
-        Some((Ok::<_, StdError>(Frame::data(text)), listener))
-    });
+    let (client, texts) = mpsc::channel(0);
+    let follow =
+        Listener { door: door.clone(), scene, client }.follow(from, Fresh::from([(0, next_version)]));
+    // The response drives the listener, so both end together.
+    let texts = stream::select(texts, follow.map(|_| stream::empty()).flatten_stream().boxed());
+    let frames = texts.map(|text| Ok::<_, StdError>(Frame::data(text)));
     let mut response = S3Response::new(T::default());
     response.extensions.insert(Streamed::new(s3s::Body::http_body_unsync(StreamBody::new(frames))));
     Ok(response)

@@ -32,6 +32,11 @@ pub(super) fn render(api: OpenApi) -> String {
     document["security"] = json!([{ "app_password": [] }, { "session": [] }]);
     let paths = document["paths"].as_object_mut().into_iter().flat_map(|paths| paths.values_mut());
     for operation in paths.filter_map(Value::as_object_mut).flat_map(|path| path.values_mut()) {
+        // OpenAPI 3.1 demands a description, and utoipa leaves an empty one out.
+        let responses = operation["responses"].as_object_mut().into_iter().flat_map(|all| all.values_mut());
+        for response in responses.filter_map(Value::as_object_mut) {
+            response.entry("description").or_insert(json!("Success"));
+        }
         operation["responses"]["default"] = json!({
             "description": "An error",
             "content": { "application/json": { "schema": { "$ref": "#/components/schemas/Problem" } } },

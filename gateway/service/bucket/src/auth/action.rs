@@ -79,6 +79,7 @@ actions! {
     ListBucket = "s3:ListBucket",
     ListBucketMultipartUploads = "s3:ListBucketMultipartUploads",
     ListBucketVersions = "s3:ListBucketVersions",
+    ListenBucketNotification = "s3:ListenBucketNotification",
     ListMultipartUploadParts = "s3:ListMultipartUploadParts",
     PutAccelerateConfiguration = "s3:PutAccelerateConfiguration",
     PutAnalyticsConfiguration = "s3:PutAnalyticsConfiguration",

@@ -1,7 +1,22 @@
 //! Events in the format that receivers written for MinIO expect.
 
-use holdfast_meta_raft_machine::records::Attributes;
+use super::Event;
+use holdfast_meta_raft_machine::records::{Attributes, Bucket, BucketConfig, Change};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Map, Value, json};
+
+/// The characters that Go's `url.QueryEscape` keeps. It writes a space as `+`.
+const KEY: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+
+/// MinIO encodes a record's key for targets, and not for listeners.
+#[derive(Clone, Copy)]
+pub enum Reader<'a> {
+    /// With the id of its rule.
+    Target(&'a str),
+    Listener {
+        may_read_object: bool,
+    },
+}
 
 /// The name of a user metadata header as Go writes it, such as `X-Amz-Meta-Order-Id`.
 fn header_name(name: &str) -> String {
@@ -27,18 +42,32 @@ pub fn user_metadata(attributes: &Attributes) -> Map<String, Value> {
     standard.chain(user).map(|(name, value)| (name, Value::String(value))).collect()
 }
 
-/// Converts an S3 event message. `object` is `BUCKET/KEY`, and `attributes` are those of the event's version, if it exists.
-pub fn convert(mut message: Value, object: &str, attributes: Option<&Attributes>) -> Value {
-    let mut record = message["Records"][0].take();
-    let name = match record["eventName"].as_str().unwrap_or_default() {
+/// MinIO's name for an S3 event, without `s3:`.
+pub fn name_of(event: &str) -> &str {
+    match event {
         "ObjectTagging:Put" => "ObjectCreated:PutTagging",
         "ObjectTagging:Delete" => "ObjectCreated:DeleteTagging",
         "LifecycleExpiration:Delete" => "ObjectRemoved:Delete",
         "LifecycleExpiration:DeleteMarkerCreated" => "ObjectRemoved:DeleteMarkerCreated",
         "LifecycleTransition" => "ObjectTransition:Complete",
         same => same,
+    }
+}
+
+/// The name by which a listener or a rule for MinIO selects an event. The expiry of an earlier version has none: spaces
+/// do that by default, and a mirror would delete the current file.
+pub fn selected_as<'a>(event: &Event<'a>) -> Option<&'a str> {
+    (event.record.change != Change::Prune).then(|| name_of(event.name))
+}
+
+/// An event as MinIO writes it.
+pub fn message(bucket: &Bucket, config: &BucketConfig, event: &Event<'_>, reader: Reader<'_>) -> Value {
+    let (name, key) = (format!("s3:{}", name_of(event.name)), String::from_utf8_lossy(&event.record.key));
+    let (rule, shown_key, may_read) = match reader {
+        Reader::Target(rule) => (rule, utf8_percent_encode(&key, KEY).to_string().replace("%20", "+"), true),
+        Reader::Listener { may_read_object } => ("Config", key.to_string(), may_read_object),
     };
-    let name = format!("s3:{name}");
+    let mut record = super::message(bucket, config, event, rule)["Records"][0].take();
     record["eventName"] = json!(name);
     record["eventVersion"] = json!("2.0");
     record["eventSource"] = json!("minio:s3");
@@ -46,40 +75,18 @@ pub fn convert(mut message: Value, object: &str, attributes: Option<&Attributes>
     record["requestParameters"]["region"] = record["awsRegion"].clone();
     record["source"] =
         json!({"host": record["requestParameters"]["sourceIPAddress"], "port": "", "userAgent": ""});
-    let described = &mut record["s3"]["object"];
-    described["key"] = json!(described["key"].as_str().unwrap_or_default().replace('/', "%2F"));
-    if let Some(attributes) = attributes.filter(|_| name.starts_with("s3:ObjectCreated:")) {
-        described["contentType"] = json!(attributes.content_type.as_deref().unwrap_or("binary/octet-stream"));
-        described["userMetadata"] = Value::Object(user_metadata(attributes));
-    }
-    json!({"EventName": name, "Key": object, "Records": [record]})
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn events_have_minios_names_and_fields() {
-        let attributes = Attributes {
-            content_type: Some("application/pdf".to_owned()),
-            user: vec![("order-id".to_owned(), "7".to_owned())],
-            ..Attributes::default()
-        };
-        let metadata = json!({"content-type": "application/pdf", "X-Amz-Meta-Order-Id": "7"});
-        for (name, expected, metadata) in [
-            ("ObjectCreated:Put", "s3:ObjectCreated:Put", &metadata),
-            ("ObjectTagging:Put", "s3:ObjectCreated:PutTagging", &metadata),
-            ("LifecycleExpiration:Delete", "s3:ObjectRemoved:Delete", &Value::Null),
-        ] {
-            let message = json!({"Records": [{"eventName": name, "s3": {"object": {"key": "s/a+b"}}}]});
-            let event = convert(message, "inbox/s/a b", Some(&attributes));
-            let record = &event["Records"][0];
-            assert_eq!(event["EventName"], expected);
-            assert_eq!(event["Key"], "inbox/s/a b");
-            assert_eq!(record["eventName"], expected);
-            assert_eq!(record["s3"]["object"]["key"], "s%2Fa+b");
-            assert_eq!(&record["s3"]["object"]["userMetadata"], metadata);
+    let object = &mut record["s3"]["object"];
+    object["key"] = json!(shown_key);
+    if name.starts_with("s3:ObjectCreated:") {
+        if let Some(made) = &event.made {
+            (object["size"], object["eTag"]) = (json!(made.bytes), json!(made.etag.to_string()));
+        }
+        if let Some((version, _)) = event.version.filter(|_| may_read) {
+            let mut metadata = user_metadata(&version.attributes);
+            object["contentType"] =
+                metadata.entry("content-type").or_insert(json!("binary/octet-stream")).clone();
+            object["userMetadata"] = Value::Object(metadata);
         }
     }
+    json!({"EventName": name, "Key": format!("{}/{key}", bucket.name), "Records": [record]})
 }

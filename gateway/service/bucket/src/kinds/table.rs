@@ -27,7 +27,8 @@ use holdfast_meta_raft_machine::{
         SEARCH_INDEX, SHARE_ISSUERS,
     },
     records::{
-        ACL, ENCRYPTION, LEGAL_HOLD, NOTIFICATION, PROTECTION, Period, QUOTA, READERS, UNDELETES, Versioning,
+        ACL, ENCRYPTION, LEGAL_HOLD, LISTENED, NOTIFICATION, PROTECTION, Period, QUOTA, READERS, UNDELETES,
+        Versioning,
     },
     restrictions::RESTRICTED,
     trash::PURGE_RESERVED,
@@ -349,6 +350,7 @@ pub(super) static KINDS: &[Kind] = &[
     unused("tiering/", "intelligent_tiering"),
     internal(HAS_CLASSES),
     internal(HAS_OWNERS),
+    internal(LISTENED),
     internal(LOCATION),
     internal(PERSONAL),
     internal(READERS),

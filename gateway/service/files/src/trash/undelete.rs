@@ -8,7 +8,7 @@ use crate::{
 use holdfast_gateway_bucket::{ErrorKind, Result};
 use holdfast_meta_raft_machine::{
     command::{Changed, TreeChange},
-    records::{ENCRYPTION, NOTIFICATION, REPLICATION},
+    records::{ENCRYPTION, REPLICATION},
     trash::TrashEntry,
 };
 
@@ -136,6 +136,6 @@ impl Space {
 
     /// Whether a replica or a subscriber follows the bucket's new versions.
     pub(crate) fn is_followed(&self) -> bool {
-        [REPLICATION, NOTIFICATION].iter().any(|name| self.bucket.config.documents.contains_key(*name))
+        self.bucket.config.documents.contains_key(REPLICATION) || self.bucket.has_event_readers()
     }
 }

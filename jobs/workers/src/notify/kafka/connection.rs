@@ -1,6 +1,9 @@
 //! Opens a connection to one Kafka broker: TCP, TLS, version negotiation and SASL.
 
-use crate::notify::delivery::Failure;
+use crate::notify::{
+    delivery::Failure,
+    transport::{self, Transport},
+};
 use holdfast_gateway_identity::targets::Sasl;
 use rskafka::{
     SaslError,
@@ -8,20 +11,12 @@ use rskafka::{
     messenger::Messenger,
     protocol::error::Error as BrokerError,
 };
-use rustls::{ClientConfig, pki_types::ServerName};
-use std::{error::Error, io, sync::Arc};
-use tokio::{
-    io::{AsyncRead, AsyncWrite},
-    net::TcpStream,
-};
+use rustls::ClientConfig;
+use std::{error::Error, sync::Arc};
 use tokio_rustls::TlsConnector;
 
 /// The largest reply, which is the list of all topics. Brokers have the same default limit for requests.
 const REPLY_BYTES_MAX: usize = 100 << 20;
-
-pub trait Transport: AsyncRead + AsyncWrite + Send + Sync + Unpin {}
-
-impl<T: AsyncRead + AsyncWrite + Send + Sync + Unpin> Transport for T {}
 
 pub type Connection = Messenger<Box<dyn Transport>>;
 
@@ -46,7 +41,8 @@ impl Connector {
 
     /// Connects to the broker at `HOST:PORT`.
     pub async fn open(&self, address: &str) -> Result<Connection, Failure> {
-        let transport = self.transport(address).await.map_err(|error| failed(address, &error))?;
+        let transport =
+            transport::open(address, self.tls.as_ref()).await.map_err(|error| failed(address, &error))?;
         let mut connection = Messenger::new(transport, REPLY_BYTES_MAX, "holdfast".into());
         connection.sync_versions().await.map_err(|_| {
             Failure::unavailable(format!(
@@ -61,15 +57,6 @@ impl Connector {
             })?;
         }
         Ok(connection)
-    }
-
-    async fn transport(&self, address: &str) -> io::Result<Box<dyn Transport>> {
-        let tcp = TcpStream::connect(address).await?;
-        tcp.set_nodelay(true)?;
-        let Some(tls) = &self.tls else { return Ok(Box::new(tcp)) };
-        let host = address.rsplit_once(':').map_or(address, |(host, _)| host).trim_matches(['[', ']']);
-        let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
-        Ok(Box::new(tls.connect(name, tcp).await?))
     }
 }
 

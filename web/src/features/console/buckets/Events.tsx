@@ -28,7 +28,7 @@ function scopeOf(rule: Element): string {
 const KIND: RuleKind = {
   setting: 'notification',
   title: t('Event notifications'),
-  description: t('Send changes to a webhook, NATS or Kafka.'),
+  description: t('Send changes to a webhook or a broker.'),
   root: 'NotificationConfiguration',
   columns: [
     {

@@ -52,7 +52,7 @@ export function WebhookDialog({
       <TextField
         label={t('URL')}
         hint={t(
-          'Such as https://HOST/PATH, nats://USER@HOST/SUBJECT or kafka://USER@HOST/TOPIC. For TLS, use nats+tls:// or kafka+tls://.',
+          'Such as https://HOST/PATH, amqp://USER@HOST?exchange=NAME, kafka://HOST/TOPIC, mqtt://HOST/TOPIC, nats://HOST/SUBJECT or redis://HOST?key=KEY. For TLS to a broker, add +tls to the scheme.',
         )}
         isRequired
         autoComplete="off"

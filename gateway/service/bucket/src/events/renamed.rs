@@ -3,14 +3,14 @@
 //! The journal tells of a whole directory in two lines, of the name that it had and of its new one. What was written or
 //! deleted in it since has lines of its own. What was renamed again before it was its turn is looked for where it is now.
 
-use super::Entry;
+use super::{COPIED, Entry, Event, Fresh};
 use holdfast_core::ids::{BucketId, NodeId};
 use holdfast_meta_raft_machine::{
     ask::{JournalFrom, LookAt, LookedUp, Object, VersionListing},
     list::{ListRequest, VersionItem, VersionShown},
-    records::{Bucket, Change, JournalRecord, VersionName},
+    records::{Bucket, Change, JournalRecord, Made, VersionName},
 };
-use holdfast_meta_raft_server::{MetaError, MetaHandle};
+use holdfast_meta_raft_server::{Meta, MetaError};
 use std::collections::{BTreeSet, VecDeque};
 
 /// Versions that are looked at together.
@@ -57,7 +57,7 @@ pub struct Ahead {
 
 impl Ahead {
     /// Reads on to the journal's end, and forgets what is not behind a line.
-    async fn read(&mut self, meta: &MetaHandle, bucket: BucketId, line: u64) -> Result<(), MetaError> {
+    async fn read(&mut self, meta: &Meta, bucket: BucketId, line: u64) -> Result<(), MetaError> {
         self.renamed.retain(|(number, ..)| *number > line);
         if self.next <= line {
             *self = Self { next: line + 1, ..Self::default() };
@@ -118,11 +118,30 @@ pub struct Moved {
     /// Of its old name, and of its new one where it still has that and has not been deleted since.
     pub records: Vec<JournalRecord>,
     pub object: Box<Object>,
+    /// Where it is now.
+    pub key: Vec<u8>,
+}
+
+impl Moved {
+    /// The deletion of the old key and the copy to the new one. `number` is that of the directory's journal record.
+    pub fn events<'a>(&'a self, number: u64, fresh: &Fresh) -> impl Iterator<Item = Event<'a>> + use<'a> {
+        let Object { version, extra, .. } = &*self.object;
+        // A file that was deleted after the rename still had the old key until then.
+        let was_there = !extra.marker || fresh.values().next_back().is_some_and(|from| version.id.0 >= *from);
+        self.records.iter().filter(move |_| was_there).map(move |record| Event {
+            number,
+            record,
+            name: if record.change == Change::Move { COPIED } else { "ObjectRemoved:Delete" },
+            version: Some((version, extra)),
+            made: Some(Made::of(version, extra)),
+            is_own: record.change == Change::Move,
+        })
+    }
 }
 
 /// What is in a directory that was renamed.
 pub struct Renamed<'a> {
-    meta: &'a MetaHandle,
+    meta: Meta,
     bucket: &'a Bucket,
     old: Option<&'a [u8]>,
     line: &'a JournalRecord,
@@ -141,12 +160,12 @@ impl<'a> Renamed<'a> {
     /// # Errors
     /// Where the metadata cannot be asked.
     pub async fn find(
-        (meta, bucket): (&'a MetaHandle, &'a Bucket),
+        (meta, bucket): (Meta, &'a Bucket),
         ahead: &mut Ahead,
         old: Option<Entry<'a>>,
         line: Entry<'a>,
     ) -> Result<Self, MetaError> {
-        ahead.read(meta, bucket.id, line.number).await?;
+        ahead.read(&meta, bucket.id, line.number).await?;
         let mut places = Places::from([(line.record.key.clone(), Vec::new())]);
         ahead.renamed.iter().for_each(|(_, from, to)| follow(&mut places, from, to));
         let old = old.map(|old| old.record.key.as_slice());
@@ -160,7 +179,7 @@ impl<'a> Renamed<'a> {
     /// # Errors
     /// Where the metadata cannot be asked.
     pub async fn is_overtaken(&self, ahead: &mut Ahead) -> Result<bool, MetaError> {
-        ahead.read(self.meta, self.bucket.id, self.number).await?;
+        ahead.read(&self.meta, self.bucket.id, self.number).await?;
         let (mut now, new) = (self.all.clone(), ahead.renamed.iter().filter(|(at, ..)| *at >= self.until));
         new.for_each(|(_, from, to)| follow(&mut now, from, to));
         Ok(now != self.all)
@@ -212,7 +231,7 @@ impl<'a> Renamed<'a> {
         // A later name has lines of its own.
         let is_named = was.is_empty() && *now == self.line.key;
         let now = (is_named && !object.extra.marker).then(|| record(Change::Move, shown.key.clone()));
-        Ok(Some(Moved { records: before.into_iter().chain(now).collect(), object }))
+        Ok(Some(Moved { records: before.into_iter().chain(now).collect(), object, key: shown.key.clone() }))
     }
 }
 
