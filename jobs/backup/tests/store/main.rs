@@ -135,8 +135,7 @@ async fn refusals_are_explained_and_only_temporary_ones_are_retried() {
         (Answer::error(500, "InternalError"), 4, "has failed"),
         (Answer::new(200, "half").announcing(8), 4, "broke the connection"),
         (Answer::new(200, "x").announcing(129 << 20), 1, "too large"),
-        (Answer::error(507, "XMinioStorageFull"), 1, "is full"),
-        (Answer::error(403, "QuotaExceeded"), 1, "is full"),
+        (Answer::error(403, "QuotaExceeded"), 1, "denies access"),
         (Answer::error(403, "InvalidAccessKeyId"), 1, "access key"),
         (Answer::error(403, "SignatureDoesNotMatch"), 1, "secret key"),
         (Answer::error(403, "AccessDenied"), 1, "denies access"),
@@ -161,6 +160,16 @@ async fn refusals_are_explained_and_only_temporary_ones_are_retried() {
         .extend([Some(Answer::error(503, "SlowDown")), Some(Answer::error(200, "InternalError"))]);
     put(&*store, "a/b", "whole").await;
     assert_eq!(store.get("a/b").await.unwrap(), Some(Bytes::from("whole")));
+}
+
+#[tokio::test]
+async fn a_refused_write_can_mean_that_the_target_is_full() {
+    for answer in [Answer::error(507, "XMinioStorageFull"), Answer::error(403, "QuotaExceeded")] {
+        let mock = Mock::start().await;
+        mock.bucket().faults.extend(vec![Some(answer); 9]);
+        assert_fails(mock.location("box").open().unwrap().put("a/b", "whole".into()).await, "is full");
+        assert_eq!(mock.bucket().requests, 1);
+    }
 }
 
 #[tokio::test]
