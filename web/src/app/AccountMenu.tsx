@@ -25,9 +25,7 @@ export function AccountMenu({ user }: { user: Profile }) {
   const { pathname } = useLocation();
   const trigger = (
     <Button variant="ghost" className="account-button" aria-label={t('Account menu: {name}', { name })}>
-      <span className="avatar tone-accent" aria-hidden>
-        {Array.from(name)[0]?.toUpperCase()}
-      </span>
+      <span className="avatar tone-accent" data-initial={Array.from(name)[0]?.toUpperCase()} aria-hidden />
       <span className="truncate desktop-only">{name}</span>
     </Button>
   );
