@@ -32,6 +32,15 @@ pub const BLOCK_BYTES: usize = 32 << 10;
 /// Chunks that one manifest segment names. A segment is then under 48 KiB, and the work to release it is bounded.
 pub const SEGMENT_CHUNKS_MAX: usize = 1024;
 
+/// Short chunks that appends leave at the end of an object before they are merged. A read of them takes a request each.
+pub const APPENDED_RUN_CHUNKS_MAX: usize = 32;
+
+/// The chunks that a device may name for a file of this size, because each costs the same metadata however small it is.
+/// A mount keeps the chunks of the version that it edits, and appends leave short ones among those.
+pub fn device_chunks_max(bytes: u64) -> u64 {
+    2 * (bytes / crate::chunker::ChunkerProfile::V1.min() as u64 + APPENDED_RUN_CHUNKS_MAX as u64)
+}
+
 /// Segments that a device asks about at once: each of their chunks is looked up.
 pub const SEGMENTS_ASKED_MAX: usize = 64;
 

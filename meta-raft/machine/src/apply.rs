@@ -33,6 +33,7 @@ mod people;
 mod placement;
 mod protection;
 mod quotas;
+mod rename;
 mod restrictions;
 mod rewind;
 mod share_issuers;
@@ -469,6 +470,7 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
                 let by = (owner, Some(author));
                 self.delete_object(bucket, &key, precondition, by, Change::Delete, None).map(Outcome::Removed)
             }
+            Command::RenameObject(rename) => self.rename_object(*rename),
             Command::SetCaps { owner, caps } => {
                 self.unsettle(&owner).and_then(|()| self.set_caps(&owner, caps))
             }

@@ -14,6 +14,7 @@ use crate::{
     backup,
     buckets::{self, BucketPage},
     changes::{self, BucketChanges, ChangeCursor, TopologyDigest},
+    command::Receipt,
     expiring,
     file_log::{self, FileLogFilter, FileLogPage},
     health::{self, DamageCursor, DamagePage, PackDamage},
@@ -219,6 +220,17 @@ pub enum LookedUp {
     NoKey,
     NoVersion,
     Found(Box<Object>),
+}
+
+impl LookedUp {
+    /// The object that was found, unless it is a delete marker.
+    pub fn current(&self) -> Option<&Object> {
+        if let Self::Found(object) = self {
+            Some(&**object).filter(|object| !object.extra.marker)
+        } else {
+            None
+        }
+    }
 }
 
 /// An upload in progress, as listings show it.
@@ -683,6 +695,12 @@ questions! {
         question.folders.iter().map(|(node, closed)| nodes::stats_without(view, question.bucket, *node, closed)).collect()
     };
     false HandOverNow {} => Option<crate::records::HandOver>: |_question, view| backup::hand_over(view);
+    /// See [`query::empty_folder`].
+    false EmptyFolder { bucket: BucketId, path: Vec<u8> } => Option<(NodeId, u64)>:
+        |question, view| query::empty_folder(view, question.bucket, &question.path);
+    /// The [`Receipt::request`] of the rename that was made with a token.
+    true RenameReceipt { bucket: BucketId, token: [u8; 16] } => Option<Vec<u8>>:
+        |question, view| expiring::get(view, &Receipt::key(question.bucket, question.token));
 }
 
 #[cfg(test)]

@@ -328,3 +328,6 @@ pub const RESTRICTED_FOLDERS: u32 = 30;
 
 /// The journal has the details of events also for [listeners](crate::records::LISTENED).
 pub const LISTENER_EVENTS: u32 = 30;
+
+/// `RenameObject` and `Condition::Unchanged`. Every member answers `EmptyFolder` and `RenameReceipt`.
+pub const APPEND_AND_RENAME: u32 = 30;

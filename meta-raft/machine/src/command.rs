@@ -35,6 +35,7 @@ mod outcome;
 mod partition;
 mod pool;
 mod protection;
+mod rename;
 mod tree;
 pub mod upload_commit;
 
@@ -48,6 +49,7 @@ pub use outcome::{Collected, Committed, Outcome, Rejection, Removed};
 pub use partition::{DirectoryChange, PartitionChange};
 pub use pool::PoolChange;
 pub use protection::{ProtectionChange, RewindAction, RewindStep};
+pub use rename::{Receipt, Rename};
 pub use tree::{Actor, Changed, Guarded, MoveStep, MovedVersion, TreeChange, Within};
 
 /// One raft entry: commands that share an fsync but not a fate.
@@ -140,6 +142,8 @@ pub enum Condition {
     Matches(Etag),
     /// `If-None-Match: "etag"`
     Differs(Etag),
+    /// The key still has the version with this [`fingerprint`](Extra::fingerprint).
+    Unchanged([u8; 16]),
 }
 
 /// [`Condition`] with what only deletes can demand.
@@ -685,4 +689,5 @@ pub enum Command {
     ConfirmRecoveryKey {
         wrapped: Vec<u8>,
     },
+    RenameObject(Box<Rename>),
 }

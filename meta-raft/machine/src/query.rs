@@ -1,10 +1,11 @@
 //! Questions about the state, asked by gateways and background work on a consistent view.
 
 use crate::{
-    apply::{components, leaf},
+    apply::{components, leaf, split},
     ask::{Backlog, Found, JournalPage, LookedUp, Object},
     cluster_version,
     keys::{self, Table, Tree},
+    nodes,
     records::{
         AccessKey, AdminToken, Archive, Authority, Bucket, BucketConfig, BucketUsage, Chunk, ClassPool,
         Device, DirEntry, Extra, Header, Host, Keyring, Lease, Pack, Part, Pg, PlainChunks, Pool, Record,
@@ -60,6 +61,22 @@ pub fn directory(
         node = next.node();
     }
     Ok(Some(node))
+}
+
+/// The folder at `path`, if it holds nothing, not even an S3 marker. With it comes the time of its last change, or 0.
+pub fn empty_folder(
+    view: &(impl View + ?Sized),
+    bucket: BucketId,
+    path: &[u8],
+) -> Result<Option<(NodeId, u64)>, KvError> {
+    let (above, name) = split(path);
+    let Some(parent) = directory(view, Tree::Live, bucket, above)? else { return Ok(None) };
+    let Some(DirEntry::Kept { node, children: 0 } | DirEntry::Touched { node, children: 0, .. }) =
+        read(view, &keys::dir_entry(Tree::Live, bucket, parent, name))?
+    else {
+        return Ok(None);
+    };
+    Ok(Some((node, nodes::folder(view, bucket, node)?.map_or(0, |folder| folder.changed_ms))))
 }
 
 pub fn usage(view: &(impl View + ?Sized), bucket: BucketId) -> Result<Option<BucketUsage>, KvError> {

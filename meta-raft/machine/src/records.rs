@@ -310,6 +310,18 @@ pub struct Version {
 }
 record!(Version, "an object version");
 
+impl Version {
+    pub fn summary(&self) -> Summary {
+        Summary {
+            version: self.id,
+            modified_ms: self.modified_ms,
+            bytes: self.bytes,
+            etag: self.etag,
+            checksum: self.checksum.as_ref().map(|sum| (sum.algorithm, sum.composite_parts.is_some())),
+        }
+    }
+}
+
 impl DirEntry {
     pub fn node(&self) -> NodeId {
         match self {

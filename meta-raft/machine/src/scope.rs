@@ -70,7 +70,7 @@ scopes! {
     RecentEvents, UploadLinkOf, UploadLinksOf, FileShareOf, IssuedSharesFor, IssuedFileShareOf, StoredIn,
     TrashBelow, DetailedEvents, FolderStatsOf, MatchingVersions, DatedSharesFor, ProtectionOf,
     HeldVersions, HeldEtags, RewindStart, RewindPage, ChangeChart, UnusualChanges, ArrivalOf, EarlierVersions,
-    RestrictionsOf, SnapshotOf, KeptVersion, VisibleStatsOf
+    RestrictionsOf, SnapshotOf, KeptVersion, VisibleStatsOf, EmptyFolder, RenameReceipt
         => |query| Scope::In(query.bucket.partition());
     HeaderNow, SegmentOf, DegradedPacks, ReclaimablePacks, TopologyBefore3, PartsOf, ArchiveNow, BacklogNow,
     TopologyBefore6, UploadOwner, TopologyBefore21, PlainChunksOf, TopologyNow, RewriteLeft, PackDamageNow,
@@ -123,6 +123,7 @@ impl Scoped for Command {
             | Self::Protection { bucket, .. }
             | Self::DeleteObjectAs { bucket, .. } => Scope::In(bucket.partition()),
             Self::CommitUpload(commit) => Scope::In(commit.bucket.partition()),
+            Self::RenameObject(rename) => Scope::In(rename.bucket.partition()),
             Self::EditLink(edit) => Scope::In(edit.bucket.partition()),
             Self::Attached(change) => match &**change {
                 AttachedChange::Edit { holder, .. } => Scope::In(holder.partition()),

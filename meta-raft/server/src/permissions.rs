@@ -27,6 +27,7 @@ pub(crate) fn permitted(command: &Command, caller: Caller) -> bool {
         | Command::DeleteVersion { .. }
         | Command::ChangeTreeAs { .. }
         | Command::DeleteObjectAs { .. }
+        | Command::RenameObject(_)
         | Command::KeepSegments { .. }
         | Command::Share { .. }
         | Command::ShareFile { .. }
@@ -205,6 +206,8 @@ pub(crate) fn may_know(ask: &Ask, caller: Caller) -> bool {
         | Ask::SnapshotOf(_)
         | Ask::KeptVersion(_)
         | Ask::VisibleStatsOf(_)
+        | Ask::EmptyFolder(_)
+        | Ask::RenameReceipt(_)
         | Ask::RewindStart(_)
         | Ask::RewindPage(_)
         | Ask::ChangeChart(_)

@@ -378,7 +378,7 @@ impl S3Door {
     }
 
     /// Makes a request's scene, and judges it.
-    async fn judge(&self, context: &mut S3AccessContext<'_>) -> S3Result<()> {
+    async fn judge(&self, context: &mut S3AccessContext<'_>, operation: &str) -> S3Result<()> {
         let peer = context.extensions_mut().get::<Peer>().copied();
         let original = context.extensions_mut().get::<Arc<Original>>().cloned();
         let (uri, headers, credentials) = match &original {
@@ -386,14 +386,13 @@ impl S3Door {
             None => (context.uri(), context.headers(), context.credentials()),
         };
         let (mut facts, recognized) = (Facts::of(uri, headers, peer), credentials.is_some());
-        facts.is_of_part =
-            ["CreateMultipartUpload", "UploadPart", "UploadPartCopy"].contains(&context.s3_op().name());
-        if ["ListObjects", "ListObjectsV2", "ListObjectVersions"].contains(&context.s3_op().name()) {
+        facts.is_of_part = ["CreateMultipartUpload", "UploadPart", "UploadPartCopy"].contains(&operation);
+        if ["ListObjects", "ListObjectsV2", "ListObjectVersions"].contains(&operation) {
             facts.query.add("max-keys", LIST_KEYS_MAX);
         }
         facts.posted = context.extensions_mut().get::<Posted>().cloned();
         signature::check(&facts, recognized)?;
-        let Some(rule) = rule_of(context.s3_op().name()) else {
+        let Some(rule) = rule_of(operation) else {
             return Err(s3_error!(NotImplemented, "The operation is not implemented"));
         };
         let (bucket_name, key) = match context.s3_path() {
@@ -412,8 +411,7 @@ impl S3Door {
             _ => None,
         };
         // No bucket has an empty name: what is learned is whether identities changed.
-        let (named, reads) =
-            (bucket_name.as_deref().unwrap_or_default(), context.s3_op().name() == "GetObject");
+        let (named, reads) = (bucket_name.as_deref().unwrap_or_default(), operation == "GetObject");
         let (mut bucket, mut object, prefetched) =
             self.gateway.lookup_with(named, wanted, reads).await.map_err(error::gateway)?;
         let credentials = match &original {
@@ -432,6 +430,11 @@ impl S3Door {
             let name = self.resolve_version(&who, view, key, id).await?;
             facts.named.version = Some(show(name));
             (bucket, object) = self.look(named, Some((key.clone().into_bytes(), Some(name)))).await?;
+        }
+        if let (Target::Object, None, Some(view), Some(key)) = (rule.target, &version, &bucket, &key)
+            && context.method().is_safe()
+        {
+            self.find_empty_folder(view, key, &mut object).await?;
         }
         if rule.target == Target::Service || rule.target == Target::NewBucket {
             if matches!(who, Who::Anonymous) {
@@ -454,15 +457,15 @@ impl S3Door {
         if let Some(bucket) = scene.auth.bucket() {
             self.check_owner(context.headers(), "x-amz-expected-bucket-owner", bucket)?;
         }
-        if context.s3_op().name() == "ListObjects" && crate::minio::listen::is_wanted(scene.query()) {
+        if operation == "ListObjects" && crate::minio::listen::is_wanted(scene.query()) {
             scene.may_listen().then_some(()).ok_or_else(error::denied)?;
         } else {
             scene.check(rule, key.as_deref(), version.is_some())?;
         }
-        scene.check_stranger(context.s3_op().name())?;
+        scene.check_stranger(operation)?;
         self.charge_bucket(&scene, rule.target).await?;
         if !context.method().is_safe() {
-            preconditions::check(context.s3_op().name(), &scene.facts.headers, &scene.facts.query)?;
+            preconditions::check(operation, &scene.facts.headers, &scene.facts.query)?;
         }
         context.extensions_mut().insert(Arc::new(scene));
         Ok(())

@@ -46,7 +46,7 @@ fn names(condition: &ETagCondition, etag: &Etag) -> bool {
 
 impl ReadConditions<'_> {
     /// The first condition that does not hold.
-    fn broken(&self, etag: &Etag, modified_ms: u64) -> Option<&'static str> {
+    pub fn broken(&self, etag: &Etag, modified_ms: u64) -> Option<&'static str> {
         let modified = (modified_ms / 1000) as i64;
         match (self.if_match, self.if_unmodified_since) {
             (Some(condition), _) if !names(condition, etag) => return Some(IF_MATCH),

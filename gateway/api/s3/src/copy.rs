@@ -77,8 +77,11 @@ impl Source {
             }
             id => id.map(parse_version).transpose()?,
         };
-        let (view, object) = door.look(bucket, Some((key.as_bytes().to_vec(), name))).await?;
+        let (view, mut object) = door.look(bucket, Some((key.as_bytes().to_vec(), name))).await?;
         let view = view.ok_or_else(|| error::no_such_bucket().detail("BucketName", bucket))?;
+        if name.is_none() {
+            door.find_empty_folder(&view, key, &mut object).await?;
+        }
         if let Some(note) = note.filter(|_| view.logging.is_some()) {
             let noted = Noted::of(&scene.who, key, &object);
             let version_id = version_id.as_deref().map(str::to_owned);

@@ -135,6 +135,7 @@ pub async fn delete_object(
     let precondition = precondition(input.if_match.as_ref(), input.if_match_size, modified)?;
     check_demand(door, &scene, (&input.key, version), &precondition).await?;
     let bypass = scene.bypasses(input.bypass_governance_retention == Some(true), &input.key);
+    let key = input.key.clone();
     let command = match crate::import::of_write(&scene)?.filter(|_| version.is_none()) {
         Some(import) => Command::ImportMarker {
             bucket: bucket.bucket.id,
@@ -148,8 +149,11 @@ pub async fn delete_object(
         }
     };
     let deleted = door.engine.run(command).await;
+    let removes_folder = version.is_none()
+        && matches!(deleted, Ok(_) | Err(EngineError::Rejected(Rejection::NoSuchKey)))
+        && door.remove_empty_folder(&scene, &key, precondition).await?;
     // Of many who say which object they mean, one deletes it. A version is gone for good, whoever did that.
-    let must_be_there = input.if_match.is_some() && version.is_none();
+    let must_be_there = input.if_match.is_some() && version.is_none() && !removes_folder;
     let outcome = match deleted {
         Err(EngineError::Rejected(Rejection::NoSuchKey)) if !must_be_there => Outcome::Done,
         other => other.map_err(error::engine)?,
@@ -174,7 +178,7 @@ async fn one(
     bucket: &BucketView,
     object: &dto::ObjectIdentifier,
     bypass: bool,
-) -> S3Result<Command> {
+) -> S3Result<(Command, Precondition)> {
     let version = object.version_id.as_deref().filter(|version| !version.is_empty());
     let etag = object.e_tag.as_ref().map(|etag| match etag.value() {
         "*" => ETagCondition::Any,
@@ -196,7 +200,8 @@ async fn one(
     let wanted = precondition(etag.as_ref(), object.size, object.last_modified_time.as_ref())?;
     check_demand(door, scene, (&object.key, version), &wanted).await?;
     let author = author_of(door, scene, bucket, version).await?;
-    Ok(command(scene, bucket, &object.key, version, wanted, scene.bypasses(bypass, &object.key), author))
+    let bypass = scene.bypasses(bypass, &object.key);
+    Ok((command(scene, bucket, &object.key, version, wanted, bypass, author), wanted))
 }
 
 pub async fn delete_objects(
@@ -225,10 +230,10 @@ pub async fn delete_objects(
             object.key = without_leading_slashes(&object.key).to_owned();
         }
         match one(door, &scene, bucket, &object, bypass).await {
-            Ok(command) => {
+            Ok((command, precondition)) => {
                 let id = engine.new_request_id().await.map_err(error::engine)?;
                 requests.push(Request { id: Some(id), command });
-                asked.push(object);
+                asked.push((object, precondition));
             }
             // As where it alone is deleted.
             Err(failed)
@@ -246,7 +251,29 @@ pub async fn delete_objects(
         let some = requests.drain(..requests.len().min(DELETIONS_PER_COMMIT)).collect();
         outcomes.extend(engine.meta().submit(some).await.map_err(|e| error::engine(e.into()))?);
     }
-    for (object, outcome) in asked.into_iter().zip(outcomes) {
+    // Inner folders come first, so that those around them are empty in turn.
+    let is_folder = |at: &usize| {
+        let (object, _) = &asked[*at];
+        object.key.ends_with('/')
+            && object.version_id.as_deref().is_none_or(str::is_empty)
+            && matches!(outcomes[*at].clone().accepted(), Ok(_) | Err(Rejection::NoSuchKey))
+    };
+    let mut folders: Vec<usize> = (0..asked.len()).filter(is_folder).collect();
+    folders.sort_by_key(|at| std::cmp::Reverse(asked[*at].0.key.len()));
+    let mut refusals = std::collections::BTreeMap::new();
+    for at in folders {
+        let (object, precondition) = &asked[at];
+        match door.remove_empty_folder(&scene, &object.key, *precondition).await {
+            Ok(true) if matches!(outcomes[at], Outcome::Rejected(_)) => outcomes[at] = Outcome::Done,
+            Ok(_) => {}
+            Err(failed) => drop(refusals.insert(at, failed)),
+        }
+    }
+    for (at, ((object, _), outcome)) in asked.into_iter().zip(outcomes).enumerate() {
+        if let Some(failed) = refusals.get(&at) {
+            errors.push(failure(object, failed));
+            continue;
+        }
         match outcome.accepted() {
             // A key that cannot exist is as absent as any other.
             Err(Rejection::BadKey | Rejection::NoSuchKey)

@@ -211,6 +211,46 @@ pub async fn of_part(
     opened(door, scene, brought(headers, CUSTOMER)?, upload).await
 }
 
+/// How the bytes are encrypted that are appended to an object: as the object is.
+///
+/// # Errors
+/// If the request or the bucket asks for another encryption, or the caller may not use the key.
+pub async fn of_append(
+    door: &S3Door,
+    scene: &Scene,
+    headers: &HeaderMap,
+    object: &Extra,
+) -> S3Result<Option<Encryption>> {
+    let mismatch = |message| error::custom("EncryptionTypeMismatch", StatusCode::BAD_REQUEST, message);
+    if headers.contains_key(METHOD) || headers.contains_key(KMS_KEY) {
+        let wanted = of_write(door, scene, headers, scene.bucket()?).await?;
+        if !wanted.zip(Told::of(object)).is_some_and(|(wanted, has)| has.has_same_key(wanted.as_ref())) {
+            return Err(mismatch(
+                "The request names another encryption than the object has. Leave it out, or name the object's.",
+            ));
+        }
+    }
+    let encryption = of_part(door, scene, headers, object).await?;
+    if encryption.is_none() && scene.bucket()?.encryption.is_some() {
+        return Err(mismatch(
+            "The bucket encrypts new data, and the object is not encrypted. Copy it onto itself, and then append.",
+        ));
+    }
+    // This authorizes the key for writing. The object keeps the key's earlier version.
+    Encryption::as_before(door, scene, object).await.map_err(error::gateway)?;
+    Ok(encryption)
+}
+
+/// The headers with which a request would have asked for an object's encryption.
+pub fn headers_of(object: &Extra) -> [(&'static str, Option<String>); 3] {
+    let told = Told::of(object);
+    [
+        (METHOD, told.as_ref().and_then(Told::method).map(|method| method.as_str().to_owned())),
+        (KMS_KEY, told.as_ref().and_then(Told::kms_key)),
+        (CUSTOMER[0], Encryption::is_by_client(object).then(|| "AES256".to_owned())),
+    ]
+}
+
 /// Checks the key that the completion of an upload brings. Where a client's key encrypts, it must bring one if the upload was
 /// begun with a checksum.
 ///

@@ -58,6 +58,10 @@ pub const READ_BUFFER: usize = 512 << 10;
 /// How long a form's fields may take to come.
 const FORM_TIMEOUT: Duration = Duration::from_secs(60);
 
+/// A wrong signature is refused a whole number of these after its request began. s3s compares those of version 2 in variable
+/// time, which must not show.
+const MISMATCH_STEP: Duration = Duration::from_millis(20);
+
 /// A header's text.
 ///
 /// # Errors
@@ -319,6 +323,10 @@ impl Front {
                 && directory.now().number != identities_number
             {
                 (response, code) = details::complete(slow_down(), &failed).await;
+            }
+            if code.as_deref() == Some("SignatureDoesNotMatch") {
+                let steps = start.elapsed().div_duration_f64(MISMATCH_STEP).ceil();
+                tokio::time::sleep_until((start + MISMATCH_STEP.mul_f64(steps)).into()).await;
             }
             // The key exists, so it is no secret that was sent in its place.
             let signer = code

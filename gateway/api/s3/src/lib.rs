@@ -7,6 +7,7 @@ mod access;
 mod acl;
 mod addressing;
 mod amended;
+mod append;
 mod attributes;
 mod audit;
 mod aws_chunked;
@@ -21,6 +22,7 @@ mod cors;
 mod deletes;
 mod digest;
 mod documents;
+mod empty_folders;
 mod encryption;
 mod error;
 mod extras;
@@ -42,6 +44,7 @@ mod old_version_ids;
 mod owners;
 mod preconditions;
 mod query;
+mod rename;
 mod replication;
 mod restores;
 mod tagging;
@@ -181,6 +184,22 @@ impl S3Door {
     }
 }
 
+/// s3s takes all of these operations for PutObject.
+async fn put_object(
+    door: &S3Door,
+    request: S3Request<dto::PutObjectInput>,
+) -> S3Result<S3Response<dto::PutObjectOutput>> {
+    if rename::is_wanted(access::scene(&request)?.query()) {
+        rename::rename_object(door, request).await
+    } else if request.input.write_offset_bytes.is_some() {
+        append::append_object(door, request).await
+    } else if snowball::is_wanted(&request.headers) {
+        snowball::unpack(door, request).await
+    } else {
+        objects::put_object(door, request).await
+    }
+}
+
 /// Trait methods that are functions of the same name elsewhere.
 macro_rules! operations {
     (
@@ -259,7 +278,7 @@ operations! {
     locks::put_object_lock_configuration: PutObjectLockConfigurationInput => PutObjectLockConfigurationOutput;
     locks::put_object_retention: PutObjectRetentionInput => PutObjectRetentionOutput;
     locks::put_object_legal_hold: PutObjectLegalHoldInput => PutObjectLegalHoldOutput;
-    snowball::put_object: PutObjectInput => PutObjectOutput;
+    self::put_object: PutObjectInput => PutObjectOutput;
     objects::get_object: GetObjectInput => GetObjectOutput;
     objects::head_object: HeadObjectInput => HeadObjectOutput;
     restores::restore_object: RestoreObjectInput => RestoreObjectOutput;

@@ -2,7 +2,7 @@
 
 use super::{
     S3Door,
-    access::scene,
+    access::{Scene, scene},
     attributes::{algorithm_name, checksum_type, etag, second},
     buckets::add_region,
     classes::classes_of,
@@ -85,6 +85,19 @@ pub fn page_size(name: &str, max: Option<i32>) -> S3Result<usize> {
     }
 }
 
+async fn page_of(door: &S3Door, scene: &Scene, wanted: ListRequest) -> S3Result<Page> {
+    let bucket = scene.bucket()?;
+    let shows_prefix = wanted.max > 0 && wanted.after < wanted.prefix && wanted.prefix.ends_with(b"/");
+    let folder = shows_prefix.then(|| wanted.prefix.clone());
+    let mut page = door.ask_as(scene, Listing { bucket: bucket.bucket.id, wanted }).await?;
+    if let Some(key) = folder.filter(|key| page.items.is_empty() && !scene.is_closed(key))
+        && let Some(marker) = door.empty_folder(bucket, &key).await?
+    {
+        page.items.push(Item::Object { key, summary: marker.version.summary() });
+    }
+    Ok(page)
+}
+
 fn keys_of(page: &Page) -> impl Iterator<Item = (Vec<u8>, Option<VersionName>)> + Clone {
     page.items.iter().filter_map(|item| match item {
         Item::Object { key, .. } => Some((key.clone(), None)),
@@ -148,7 +161,7 @@ pub async fn list_objects(
         after: input.marker.clone().unwrap_or_default().into_bytes(),
         max,
     };
-    let page = door.ask_as(&scene, Listing { bucket: bucket.bucket.id, wanted }).await?;
+    let page = page_of(door, &scene, wanted).await?;
     let also = input.optional_object_attributes.as_ref();
     let with_owners = !matches!(scene.who, Who::Anonymous);
     let (contents, common_prefixes) = objects(door, bucket, &page, encoding, with_owners, also).await?;
@@ -190,7 +203,7 @@ pub async fn list_objects_v2(
         after,
         max,
     };
-    let page = door.ask_as(&scene, Listing { bucket: bucket.bucket.id, wanted }).await?;
+    let page = page_of(door, &scene, wanted).await?;
     let with_owners = input.fetch_owner == Some(true);
     let also = input.optional_object_attributes.as_ref();
     let (contents, common_prefixes) = objects(door, bucket, &page, encoding, with_owners, also).await?;

@@ -137,8 +137,10 @@ fn check_least(least: u64, bytes: u64) -> S3Result<()> {
     Err(refused.detail("ProposedSize", bytes).detail("MinSizeAllowed", least))
 }
 
-/// Headers that demand what this version cannot do. To ignore them would be to promise it.
-const UNKNOWN_HEADERS: [&str; 2] = ["x-amz-object-lock-event-hold", "x-amz-write-offset-bytes"];
+/// Headers that demand what this version cannot do, or can do only in an operation of their own. To ignore them would be to
+/// promise it.
+const UNKNOWN_HEADERS: [&str; 3] =
+    ["x-amz-object-lock-event-hold", crate::append::OFFSET, crate::rename::SOURCE];
 
 /// # Errors
 /// Where a write asks for what is not implemented, in a header, or as a subresource that s3s does not know.

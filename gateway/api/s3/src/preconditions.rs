@@ -13,6 +13,7 @@ fn is_precondition(name: &str) -> bool {
 fn evaluated_by(operation: &str) -> &'static [&'static str] {
     match operation {
         "PutObject" | "CopyObject" | "CompleteMultipartUpload" => &["if-match", "if-none-match"],
+        "RenameObject" => &["if-match", "if-none-match", "if-modified-since", "if-unmodified-since"],
         "DeleteObject" => &["if-match", "x-amz-if-match-size", "x-amz-if-match-last-modified-time"],
         "AbortMultipartUpload" => &["x-amz-if-match-initiated-time"],
         _ => &[],

@@ -110,7 +110,7 @@ pub fn of_copy(version: &Version, algorithm: ChecksumAlgorithm) -> Option<Checks
 }
 
 /// The checksum of pieces in a row, from their lengths and checksums; `None` of one that is no CRC.
-fn joined<'a>(
+pub fn joined<'a>(
     algorithm: ChecksumAlgorithm,
     pieces: impl Iterator<Item = (u64, &'a Vec<u8>)>,
 ) -> Option<Checksum> {

@@ -1,7 +1,7 @@
 //! Commits: names changed all or none, which lean on chunks that are there.
 
 use super::{
-    Answer, At, DEVICE_CHUNKER, Ended, Refused, Session, committed, refuse, say,
+    Answer, At, Ended, Refused, Session, committed, refuse, say,
     shelf::{Named, SEALED_AGAIN_MAX, Shelf, Writing},
     stage::{SEGMENTS_MAX, StagedFile},
     store::chunk_id,
@@ -98,9 +98,9 @@ pub(super) fn file_of(segments: Vec<SegmentRef>, content: [u8; 32], chunks: usiz
     }
 }
 
-/// Refuses more chunks than so many bytes are cut into: each costs as much to keep track of, however small it is.
+/// Refuses a file of too many small chunks.
 pub(super) fn check_cuts(chunks: usize, bytes: u64) -> Result<(), Refused> {
-    match chunks as u64 > bytes / DEVICE_CHUNKER.min() as u64 + 1 {
+    match chunks as u64 > holdfast_core::limits::device_chunks_max(bytes) {
         true => refuse(
             Code::Invalid,
             "the client uploaded the file in chunks below the server's minimum chunk size: update hf",

@@ -354,7 +354,10 @@ impl Shared {
     }
 
     /// A segment's chunk list, which never changes.
-    async fn segment(&self, SegmentRef { id, .. }: SegmentRef) -> Result<Arc<Segment>, EngineError> {
+    pub(crate) async fn segment(
+        &self,
+        SegmentRef { id, .. }: SegmentRef,
+    ) -> Result<Arc<Segment>, EngineError> {
         if let Some(cached) = self.read_cache.as_ref().and_then(|cache| cache.segment(id)) {
             return Ok(cached);
         }

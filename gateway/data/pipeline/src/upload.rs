@@ -4,6 +4,7 @@
 //! [`Packer`](crate::packer::Packer), large ones fill packs of their own while they arrive. Buffers are taken from a budget,
 //! and only while the client [keeps up](intake).
 
+mod append;
 mod intake;
 mod lease;
 mod segment;
@@ -14,6 +15,7 @@ use crate::{
     engine::{Engine, EngineError, MIB, Shared, new_segment_id},
     packer::Registration,
 };
+use append::Prefix;
 use bytes::Bytes;
 use futures::{Stream, StreamExt, TryStreamExt, stream::BoxStream};
 use holdfast_boxed::boxed;
@@ -111,26 +113,37 @@ impl Engine {
     where
         S: Stream<Item = Result<Bytes, BoxError>> + Send + Unpin,
     {
+        self.ingest_after(None, incoming, inline).await
+    }
+
+    /// [`Self::ingest`] for a body that is cut into chunks together with a `prefix`. The digest sees only the body.
+    async fn ingest_after<S>(
+        &self,
+        prefix: Option<Prefix<'_>>,
+        incoming: Incoming<'_, S>,
+        inline: bool,
+    ) -> Result<Ingested, EngineError>
+    where
+        S: Stream<Item = Result<Bytes, BoxError>> + Send + Unpin,
+    {
         let Incoming { mut body, length, limit, digest, seal, pool, chunker } = incoming;
         let small = length.filter(|length| *length <= SMALL_MAX as u64);
         let limit = small.map_or(limit, |length| length.min(limit));
         let (mut intake, domain) = (Intake::start(&self.shared, &mut body, limit).await?, self.domain(pool));
         match small {
             Some(length) => {
-                self.ingest_small(&mut intake, digest, length as usize, inline, seal, domain).await
+                self.ingest_small((prefix, &mut intake), digest, length as usize, inline, seal, domain).await
             }
             None => {
-                Box::pin(
-                    StreamIngest::start(&self.shared, seal, domain, chunker).await?.run(&mut intake, digest),
-                )
-                .await
+                let ingest = StreamIngest::start(&self.shared, seal, domain, chunker).await?;
+                Box::pin(ingest.run(prefix, &mut intake, digest)).await
             }
         }
     }
 
     async fn ingest_small(
         &self,
-        intake: &mut Intake<'_>,
+        (prefix, intake): (Option<Prefix<'_>>, &mut Intake<'_>),
         digest: &mut BodyDigest,
         length: usize,
         inline: bool,
@@ -139,6 +152,7 @@ impl Engine {
     ) -> Result<Ingested, EngineError> {
         // The body, perhaps its sealed form, and its copy in a pack, at least a piece of what the network gives.
         let copies = if seal.is_some() { 3 } else { 2 };
+        let length = length + prefix.as_ref().map_or(0, |prefix| prefix.bytes);
         let permits = (copies * length).div_ceil(MIB).max(1) as u32;
         let memory = loop {
             let memory = intake.wait_for_memory(permits).await?;
@@ -152,10 +166,15 @@ impl Engine {
         while let Some(piece) = intake.take().await? {
             pieces.push(piece);
         }
-        let whole =
+        let mut whole =
             <[Bytes; 1]>::try_from(pieces).map_or_else(|pieces| pieces.concat().into(), |[only]| only);
         digest.update(&whole).await;
         digest.body_ended();
+        if let Some(prefix) = prefix {
+            let mut joined = prefix.read.await?;
+            joined.extend_from_slice(&whole);
+            whole = joined.into();
+        }
         let mut ingested = self.ingest_bytes(whole, inline, seal, domain).await?;
         ingested._memory = Some(memory);
         Ok(ingested)

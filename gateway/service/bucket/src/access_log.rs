@@ -142,7 +142,8 @@ pub struct Line<'a> {
 }
 
 /// The subresources that operations are named after.
-const SUBRESOURCES: [&str; 21] = [
+const SUBRESOURCES: [&str; 22] = [
+    "renameObject",
     "acl",
     "tagging",
     "policy",

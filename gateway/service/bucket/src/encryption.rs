@@ -74,6 +74,15 @@ impl Told {
         }
     }
 
+    /// Whether both use the same key of the system, in any of its versions.
+    pub fn has_same_key(&self, other: &Self) -> bool {
+        match (&self.kept, &other.kept) {
+            (Kept::System { .. }, Kept::System { .. }) => true,
+            (Kept::Kms { key, .. }, Kept::Kms { key: other, .. }) => key == other,
+            (Kept::System { .. } | Kept::Kms { .. } | Kept::Customer { .. }, _) => false,
+        }
+    }
+
     /// Whether an object may be copied to another cluster: one under a key of the key service only where the rule names
     /// another one there, and from buckets of the system's owner, who may use all keys.
     pub fn may_be_copied(&self, bucket: &BucketView, rule: &Rule) -> bool {

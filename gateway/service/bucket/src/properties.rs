@@ -42,6 +42,11 @@ pub fn of_copy(document: &str) -> Option<String> {
     properties.to_document().filter(|_| properties != Properties::default())
 }
 
+/// The document for a file that has grown: it drops the time and the checksum.
+pub fn of_appended(document: &str) -> Option<String> {
+    of_copy(&Properties { checksum: None, ..Properties::parse(Some(document)) }.to_document()?)
+}
+
 /// Removes the checksum from an encrypted version, because it would identify the plaintext.
 pub(crate) fn remove_checksum_if_encrypted(extra: &mut Extra) {
     if !extra.documents.contains_key(ENCRYPTION) {

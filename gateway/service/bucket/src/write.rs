@@ -16,12 +16,25 @@ use holdfast_core::ids::{BucketId, NodeId, UploadId, VersionId};
 use holdfast_gateway_common::RequestIds;
 use holdfast_gateway_pipeline::upload::Ingested;
 use holdfast_meta_raft_machine::{
-    command::{Command, Condition, NewObject, TreeChange},
-    records::{AUTHOR, Attributes, ChecksumAlgorithm, Extra, LISTENED, MADE, Period, Versioning},
+    command::{Command, Condition, NewObject, Rename, TreeChange},
+    records::{
+        ACL, AUTHOR, Attributes, CONTENT, CUSTOM_PROPERTIES, ChecksumAlgorithm, ENCRYPTION, Extra, FILE,
+        LISTENED, MADE, PLAIN_CHUNK, Period, STORAGE_CLASS, Versioning,
+    },
 };
 
 /// The bucket's marker that some of its objects belong to another account. Listings read owners only if it is set.
 pub const HAS_OWNERS: &str = "owners";
+
+/// The attributes that an object keeps when it is appended to or renamed. Locks, labels and the state of replication belong
+/// to one version.
+pub fn carried_over(original: &Extra) -> Extra {
+    const KEPT: [&str; 8] =
+        [ACL, CONTENT, CUSTOM_PROPERTIES, ENCRYPTION, FILE, PLAIN_CHUNK, STORAGE_CLASS, "redirect"];
+    let mut documents = original.documents.clone();
+    documents.retain(|name, _| KEPT.contains(&name.as_str()));
+    Extra { owner: original.owner.clone(), tags: original.tags.clone(), documents, ..Extra::default() }
+}
 
 /// The writer of a version.
 #[derive(Clone, Copy)]
@@ -169,6 +182,11 @@ impl PreparedVersion {
         } else {
             Command::PutVersion { bucket, key, condition, object, extra }
         }
+    }
+
+    /// The rename that writes the version with its source's content.
+    pub fn replace_by(self, rename: Rename) -> Rename {
+        Rename { new_version: Some(self.extra), ..rename }
     }
 
     /// The command that starts a multipart upload. Its completion writes the version.

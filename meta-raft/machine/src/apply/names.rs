@@ -350,10 +350,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         let parent = self.attach(bucket, Tree::Live, to, &entry)?;
         let version = match &entry {
             DirEntry::File { current, .. } => {
-                // Whoever looks at keys sees one go and another come.
-                self.journal(bucket, Change::Delete, (node, current.version), parent, from)?;
-                self.journal_rename(bucket, Change::Move, (node, current.version), parent, (Some(from), to))?;
-                self.move_links(bucket, from, Some(to))?;
+                self.record_file_move(bucket, (node, current.version), parent, (from, to))?;
                 Some(current.version)
             }
             DirEntry::Directory { .. } | DirEntry::Kept { .. } | DirEntry::Touched { .. } => {
@@ -369,6 +366,20 @@ impl<V: View + ?Sized> Tx<'_, V> {
             }
         };
         Ok(Some(Changed { node, version }))
+    }
+
+    /// Journals that a file has moved into the directory `parent`, and lets its links and shares follow.
+    pub(super) fn record_file_move(
+        &mut self,
+        bucket: BucketId,
+        file: (NodeId, VersionId),
+        parent: NodeId,
+        (from, to): (&[u8], &[u8]),
+    ) -> Step<()> {
+        // Readers of keys see one go and another come.
+        self.journal(bucket, Change::Delete, file, parent, from)?;
+        self.journal_rename(bucket, Change::Move, file, parent, (Some(from), to))?;
+        self.move_links(bucket, from, Some(to))
     }
 
     /// Renames a deleted folder within the trash. False if it is not at `from`, or `to` is taken.

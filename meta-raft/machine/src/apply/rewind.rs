@@ -151,18 +151,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
             extra.documents.insert(RESTORES.to_owned(), file);
             self.end_later_links(bucket, key, (node, id))?;
         }
-        let draft = Draft {
-            bytes: version.bytes,
-            etag: version.etag,
-            content: version.content,
-            inline,
-            attributes: version.attributes,
-            checksum: version.checksum,
-            parts: version.parts,
-            upload: None,
-            saved_ms: None,
-            extra,
-        };
+        let draft = Draft::repeating(version, inline, extra);
         let baseline = self.baseline(bucket)?;
         self.commit(bucket, key, Condition::Always, draft)?;
         match self.check_quota(bucket).and_then(|()| self.check_growth(bucket, baseline)) {

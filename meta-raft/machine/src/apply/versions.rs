@@ -38,6 +38,25 @@ pub(super) struct Draft {
     pub saved_ms: Option<u64>,
 }
 
+impl Draft {
+    /// A new version with the content and the headers of `version`.
+    pub(super) fn repeating(version: Version, inline: Option<Vec<u8>>, extra: Extra) -> Self {
+        let Version { bytes, etag, content, attributes, checksum, parts, .. } = version;
+        Self {
+            bytes,
+            etag,
+            content,
+            inline,
+            attributes,
+            checksum,
+            parts,
+            upload: None,
+            extra,
+            saved_ms: None,
+        }
+    }
+}
+
 /// What the journal calls a version's change, where it is an event.
 fn event_of(change: &VersionChange) -> Option<Change> {
     match change {
@@ -143,7 +162,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         {
             place = self.find(config.versioning, bucket, key)?;
         }
-        check(condition, place.live.file.as_ref().map(|(_, current)| current))?;
+        self.check_condition(bucket, condition, &place.live)?;
         let import = imports::take(&mut draft.extra)?;
         self.check_import(bucket, place.newest(), import.as_ref())?;
         let versioning = imports::versioning(&config, import.as_ref())?;
@@ -192,6 +211,18 @@ impl<V: View + ?Sized> Tx<'_, V> {
         Ok(Committed { version, node, modified_ms })
     }
 
+    /// Checks a write's condition against the file at the end of a walk.
+    pub(super) fn check_condition(&self, bucket: BucketId, condition: Condition, live: &Walk) -> Step<()> {
+        match (condition, &live.file) {
+            (Condition::Unchanged(expected), Some((node, current)))
+                if self.extra(bucket, *node, current.version)?.fingerprint(current.version) == expected =>
+            {
+                Ok(())
+            }
+            _ => check(condition, live.file.as_ref().map(|(_, current)| current)),
+        }
+    }
+
     /// Removes or keeps what the next version of a key stands in for, and says which node it belongs to.
     fn make_room(
         &mut self,
@@ -232,13 +263,6 @@ impl<V: View + ?Sized> Tx<'_, V> {
         modified_ms: u64,
         usage: &mut BucketUsage,
     ) -> Summary {
-        let summary = Summary {
-            version,
-            modified_ms,
-            bytes: draft.bytes,
-            etag: draft.etag,
-            checksum: draft.checksum.as_ref().map(|sum| (sum.algorithm, sum.composite_parts.is_some())),
-        };
         if let Some(bytes) = draft.inline {
             self.kv.put(keys::inline(bucket, node, version), bytes);
         }
@@ -260,7 +284,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         }
         usage.objects += 1;
         usage.bytes += record.bytes;
-        summary
+        record.summary()
     }
 
     fn extra(&self, bucket: BucketId, node: NodeId, version: VersionId) -> Result<Extra, KvError> {
@@ -403,7 +427,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
             check_delete(precondition, None)?;
             return Ok(absent);
         };
-        check_delete(precondition, (!extra.marker).then(|| summary_of(&version)).as_ref())?;
+        check_delete(precondition, (!extra.marker).then(|| version.summary()).as_ref())?;
         let demanded = match demand {
             Demand::None | Demand::Current => true,
             Demand::Noncurrent(id) => version.id == id && id != newest,
@@ -471,7 +495,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         if extra.documents.get(FILE_SINCE) != of_gone.documents.get(FILE_SINCE) {
             self.end_links(bucket, key)?;
         }
-        let entry = DirEntry::File { node, current: summary_of(&next) };
+        let entry = DirEntry::File { node, current: next.summary() };
         let (target, other) =
             if extra.marker { (&place.hidden, &place.live) } else { (&place.live, &place.hidden) };
         let change = if extra.marker { Change::Delete } else { Change::Put };
@@ -637,16 +661,6 @@ impl<V: View + ?Sized> Tx<'_, V> {
     }
 }
 
-fn summary_of(version: &Version) -> Summary {
-    Summary {
-        version: version.id,
-        modified_ms: version.modified_ms,
-        bytes: version.bytes,
-        etag: version.etag,
-        checksum: version.checksum.as_ref().map(|sum| (sum.algorithm, sum.composite_parts.is_some())),
-    }
-}
-
 /// Whether a retention may be replaced: compliance is only ever made longer; governance too, but for who may bypass it.
 fn may_retain(was: Option<Retention>, wanted: Option<Retention>, now_ms: u64, bypass: bool) -> bool {
     let Some(was) = was.filter(|was| was.until_ms > now_ms) else { return true };
@@ -658,7 +672,8 @@ fn may_retain(was: Option<Retention>, wanted: Option<Retention>, now_ms: u64, by
 fn check(condition: Condition, current: Option<&Summary>) -> Step<()> {
     let holds = match (condition, current) {
         (Condition::Always, _) | (Condition::Absent, None) | (Condition::Present, Some(_)) => true,
-        (Condition::Absent, Some(_)) => false,
+        // Only `check_condition` can confirm a fingerprint.
+        (Condition::Absent, Some(_)) | (Condition::Unchanged(_), _) => false,
         (Condition::Matches(etag), Some(current)) => current.etag == etag,
         (Condition::Differs(etag), current) => current.is_none_or(|current| current.etag != etag),
         // S3 answers 404, not 412, where there is nothing to match.

@@ -116,6 +116,7 @@ impl Command {
             | Self::CommitUpload(_)
             | Self::ChangeTreeAs { .. }
             | Self::DeleteObjectAs { .. }
+            | Self::RenameObject(_)
             | Self::EditLink(_)
             | Self::BeginKeyRotation
             | Self::ReplaceAuthority(_)

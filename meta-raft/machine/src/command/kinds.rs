@@ -1,7 +1,8 @@
 //! What kinds of commands there are: since when they are known, and what they need.
 
 use super::{
-    Command, ConfigChange, Demand, FileLogChange, Guarded, MoveStep, NewObject, NewPack, TreeChange,
+    Command, Condition, ConfigChange, Demand, FileLogChange, Guarded, MoveStep, NewObject, NewPack,
+    TreeChange,
 };
 use crate::{
     cluster_version,
@@ -31,6 +32,9 @@ impl Command {
                 )
             };
             return changes.iter().any(adds);
+        }
+        if let Self::RenameObject(rename) = self {
+            return rename.new_version.is_some();
         }
         if let Self::Attached(change) = self {
             return change.writes();
@@ -74,6 +78,7 @@ impl Command {
                 | Self::CommitUpload(_)
                 | Self::ChangeTree { .. }
                 | Self::ChangeTreeAs { .. }
+                | Self::RenameObject(_)
         )
     }
 
@@ -125,6 +130,11 @@ impl Command {
             | Self::DropAdminToken { .. }
             | Self::LetHostIn { .. }
             | Self::ChangeRoles { .. } => cluster_version::RECOVERY_AND_ADMIN,
+            Self::RenameObject(_)
+            | Self::PutObject { condition: Condition::Unchanged(_), .. }
+            | Self::PutVersion { condition: Condition::Unchanged(_), .. } => {
+                cluster_version::APPEND_AND_RENAME
+            }
             Self::ChangeDuty { .. } => cluster_version::CONDITIONAL_DEVICE_STATE,
             Self::PutVersion { extra, .. } | Self::StartUpload { extra, .. }
                 if extra.documents.contains_key(IMPORT) =>

@@ -373,6 +373,7 @@ fn a_removal_takes_only_what_it_demands() {
         | other @ Command::ShareFile { .. }
         | other @ Command::ChangeTreeAs { .. }
         | other @ Command::DeleteObjectAs { .. }
+        | other @ Command::RenameObject(_)
         | other @ Command::Protection { .. }
         | other @ Command::ChangeShares { .. }
         | other @ Command::SetCaps { .. }

@@ -1,6 +1,6 @@
 //! What versions and buckets are beyond plain objects: history, tags, locks, and what doors keep with them.
 
-use super::Record;
+use super::{CUSTOM_PROPERTIES, FILE, Record};
 use holdfast_core::{codec, ids::VersionId, kv::KvError};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -117,6 +117,14 @@ pub const ANOTHER_FILE: &str = "another";
 pub const INITIATOR: &str = "initiator";
 
 impl Extra {
+    /// Identifies a version together with the attributes that can change later and that a successor takes over. The state
+    /// of replication is left out, because it changes by itself.
+    pub fn fingerprint(&self, version: VersionId) -> [u8; 16] {
+        let documents = [ACL, STORAGE_CLASS, FILE, CUSTOM_PROPERTIES].map(|name| self.documents.get(name));
+        let hash = blake3::hash(&codec::encode(&(version, &self.tags, documents)));
+        std::array::from_fn(|at| hash.as_bytes()[at])
+    }
+
     /// Whether the version may not be removed at `now_ms`, by whoever may or may not bypass governance.
     pub fn is_locked(&self, now_ms: u64, bypass: bool) -> bool {
         let retained = self.retention.filter(|retention| retention.until_ms > now_ms);

@@ -163,6 +163,8 @@ pub fn rule_of(operation: &str) -> Option<Rule> {
         | "UploadPart"
         | "UploadPartCopy"
         | "CompleteMultipartUpload" => rule(Action::PutObject, Key, Write),
+        // The destination is judged with the source's encryption and tags.
+        "RenameObject" => rule(Action::PutObject, Later, Write),
         // Whoever began the upload may.
         "AbortMultipartUpload" => rule(Action::AbortMultipartUpload, Later, Nobody),
         "ListParts" => rule(Action::ListMultipartUploadParts, Later, Nobody),

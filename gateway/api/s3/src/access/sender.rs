@@ -73,14 +73,14 @@ impl S3Auth for Guard {
 #[async_trait::async_trait]
 impl S3Access for Guard {
     async fn check(&self, context: &mut S3AccessContext<'_>) -> S3Result<()> {
-        let name = context.s3_op().name().to_owned();
+        let name = crate::rename::operation(context.s3_op().name(), context.uri())?.to_owned();
         holdfast_gateway_common::Operation::set(context.extensions_mut(), &name);
-        self.0.judge(context).await?;
+        self.0.judge(context, &name).await?;
         let Some(scene) = context.extensions_mut().get::<Arc<Scene>>().cloned() else { return Ok(()) };
         let start = Instant::now();
         self.0.admit_work(&scene, &name).await?;
         if start.elapsed() > SHORT_WAIT {
-            self.0.judge(context).await?;
+            self.0.judge(context, &name).await?;
         }
         Ok(())
     }

@@ -171,7 +171,7 @@ pub fn brings_document(method: &Method, query: &Query, of_object: bool) -> bool 
 }
 
 /// Subresources of S3 that are not implemented: s3s does not know all of them, and would answer for something else.
-const NOT_IMPLEMENTED: [&str; 13] = [
+const NOT_IMPLEMENTED: [&str; 12] = [
     "abac",
     "annotation",
     "default-storage-class",
@@ -181,7 +181,6 @@ const NOT_IMPLEMENTED: [&str; 13] = [
     "metadataJournalTable",
     "metadataTable",
     "part",
-    "renameObject",
     "select",
     "session",
     "torrent",

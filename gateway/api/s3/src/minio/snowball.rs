@@ -104,18 +104,12 @@ fn headers_of_objects(headers: &HeaderMap) -> HeaderMap {
     kept.map(|(name, value)| (name.clone(), value.clone())).collect()
 }
 
-pub async fn put_object(
-    door: &S3Door,
-    request: S3Request<PutObjectInput>,
-) -> S3Result<S3Response<PutObjectOutput>> {
-    if super::is_true(&request.headers, EXTRACT) && !super::is_copied(&request.headers) {
-        return unpack(door, request).await;
-    }
-    objects::put_object(door, request).await
+pub fn is_wanted(headers: &HeaderMap) -> bool {
+    super::is_true(headers, EXTRACT) && !super::is_copied(headers)
 }
 
 #[boxed]
-async fn unpack(
+pub async fn unpack(
     door: &S3Door,
     mut request: S3Request<PutObjectInput>,
 ) -> S3Result<S3Response<PutObjectOutput>> {

@@ -3,7 +3,7 @@
 //! Bytes gather until chunks can be cut from them; chunks that are new fill a pack; a full pack is written while the next
 //! one fills. A slow body gives its memory back: its pack is written, and the rest goes to the spool.
 
-use super::{Ingested, NewSegment, intake::Intake, lease::LeaseKeeper};
+use super::{Ingested, NewSegment, append::Prefix, intake::Intake, lease::LeaseKeeper};
 use crate::{
     digest::BodyDigest,
     engine::{EngineError, MIB, Shared, new_segment_id},
@@ -118,6 +118,7 @@ impl<'a> StreamIngest<'a> {
 
     pub(super) async fn run(
         mut self,
+        mut prefix: Option<Prefix<'_>>,
         intake: &mut Intake<'_>,
         digest: &mut BodyDigest,
     ) -> Result<Ingested, EngineError> {
@@ -126,6 +127,10 @@ impl<'a> StreamIngest<'a> {
             let turn = intake.wait_for_turn(self.active_mib());
             self.memory = Some(self.lease.keep_during(self.shared, turn).await?);
             let since = Instant::now();
+            if let Some(prefix) = prefix.take() {
+                self.bytes += prefix.bytes as u64;
+                self.take(&prefix.read.await?).await?;
+            }
             while let Some(piece) = parked.pop().await? {
                 self.take(&piece).await?;
             }
