@@ -88,6 +88,7 @@ codes! {
     MetadataDiskFull "metadata_disk_full" Warning false "The metadata disk of one voter is full.",
     MetadataDiskNearlyFull "metadata_disk_nearly_full" Warning true "Above its reserve, a member's metadata disk has less than a tenth left, and less than 1 GiB or a quarter of the metadata's size.",
     SyncConnectionsNearLimit "sync_connections_near_limit" Warning true "A gateway uses 80% of its [`sync_connections`](../operations/sync-service.md#connections).",
+    SpoolFull "spool_full" Warning true "In the last 15 minutes, a [slow upload](../operations/memory.md#slow-uploads) found no room in a gateway's spool.",
     GroupsAtRisk "groups_at_risk" Warning false "Placement groups are [at risk](#placement-group-states).",
     GroupsDegraded "groups_degraded" Warning false "Placement groups are [degraded](#placement-group-states).",
     GroupsMoving "groups_moving" Warning false "Placement groups are [moving](#placement-group-states).",

@@ -76,7 +76,8 @@ pub(super) fn check(facts: &Facts, live: &Liveness<'_>) -> Vec<Reason> {
         let name = live.host_name(id);
         // A disk that is full has its own reason.
         let has_room = live.host(id).is_some_and(|host| Room::from(host.meta_room) == Room::All);
-        let found = [metadata_disk(&name, own).filter(|_| has_room), sync_connections(&name, own)];
+        let found =
+            [metadata_disk(&name, own).filter(|_| has_room), sync_connections(&name, own), spool(&name, own)];
         reasons.extend(found.into_iter().flatten().map(|reason| reason.on_host(&name)));
         metadata_bytes = own
             .partitions
@@ -113,5 +114,12 @@ fn sync_connections(name: &str, own: &HostFacts) -> Option<Reason> {
     is_near(used.into(), max.into()).then(|| {
         let message = format!("gateway {name} has {used} of at most {max} sync connections");
         Reason::new(Code::SyncConnectionsNearLimit, message, "raise its `sync_connections`, or add a gateway")
+    })
+}
+
+fn spool(name: &str, own: &HostFacts) -> Option<Reason> {
+    own.spool_full.then(|| {
+        let message = format!("the spool of gateway {name} is full, so slow uploads can be cut off");
+        Reason::new(Code::SpoolFull, message, "free space on the file system of its data directory")
     })
 }

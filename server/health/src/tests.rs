@@ -186,6 +186,13 @@ fn sync_connections_and_metadata_are_reported_before_their_limits() {
 }
 
 #[test]
+fn a_full_spool_is_a_warning() {
+    let mut facts = cluster(3, 2, "3+3", FailureDomain::Node);
+    facts.heartbeats.hosts[0].facts = Some(HostFacts { spool_full: true, ..HostFacts::default() });
+    assert_eq!((codes(&facts), assess(&facts).level), (vec![Code::SpoolFull], Level::Warning));
+}
+
+#[test]
 fn hosts_and_devices_are_reported_before_their_limits_and_refused_at_them() {
     let judge = |hosts: usize, devices: usize| {
         let mut facts = cluster(3, 2, "3+3", FailureDomain::Node);

@@ -8,6 +8,7 @@ mod mail;
 mod metrics;
 mod search;
 mod settings;
+mod spool;
 
 use crate::system::SystemError;
 use arc_swap::{ArcSwap, ArcSwapOption};

@@ -242,7 +242,7 @@ groups:
           runbook_url: docs/operations/runbook.md#holdfastcertificateexpiring
 
       - alert: HoldfastNearLimit
-        expr: max by (job, code) (holdfast_health_reasons{job=~"holdfast.*", code=~"metadata_disk_nearly_full|sync_connections_near_limit|hosts_near_limit|devices_near_limit|metadata_near_limit|partition_advised"}) > 0
+        expr: max by (job, code) (holdfast_health_reasons{job=~"holdfast.*", code=~"metadata_disk_nearly_full|sync_connections_near_limit|spool_full|hosts_near_limit|devices_near_limit|metadata_near_limit|partition_advised"}) > 0
         for: 15m
         labels: {severity: warning}
         annotations:

@@ -17,6 +17,7 @@ use std::{
     os::unix::fs::FileExt,
     path::Path,
     sync::{Arc, Mutex, MutexGuard, Once, PoisonError},
+    time::{Duration, Instant},
 };
 use tokio::{
     runtime::Handle,
@@ -41,6 +42,8 @@ pub struct Spool {
     memory: Arc<Semaphore>,
     file: Option<Arc<SpoolFile>>,
     is_for_downloads: bool,
+    /// When a block last found no room.
+    full_at: Mutex<Option<Instant>>,
 }
 
 struct SpoolFile {
@@ -96,12 +99,17 @@ impl Spool {
             None
         });
         let memory = Arc::new(Semaphore::new(memory_bytes / BLOCK_BYTES));
-        Self { memory, file: file.map(Arc::new), is_for_downloads: false }
+        Self { memory, file: file.map(Arc::new), is_for_downloads: false, full_at: Mutex::default() }
     }
 
     /// The first half of the same file. A download can be read again, so the rest and the memory are left to uploads.
     pub fn for_downloads(&self) -> Self {
-        Self { memory: Arc::new(Semaphore::new(0)), file: self.file.clone(), is_for_downloads: true }
+        Self {
+            memory: Arc::new(Semaphore::new(0)),
+            file: self.file.clone(),
+            is_for_downloads: true,
+            full_at: Mutex::default(),
+        }
     }
 
     async fn store(&self, mut blocks: Vec<Vec<u8>>) -> Result<Vec<Block>, EngineError> {
@@ -118,7 +126,16 @@ impl Spool {
             }
         }
         let keep = |bytes| Block::Memory { bytes, permit: self.memory.clone().try_acquire_owned().ok() };
-        Ok(blocks.into_iter().map(keep).collect())
+        let kept: Vec<Block> = blocks.into_iter().map(keep).collect();
+        if kept.iter().any(|block| matches!(block, Block::Memory { permit: None, .. })) {
+            *self.full_at.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
+        }
+        Ok(kept)
+    }
+
+    /// Whether a transfer has found no room in the last `period`.
+    pub fn was_full_within(&self, period: Duration) -> bool {
+        self.full_at.lock().unwrap_or_else(PoisonError::into_inner).is_some_and(|at| at.elapsed() < period)
     }
 }
 
@@ -364,7 +381,7 @@ mod tests {
             let mut spooled = Spooled::default();
             for step in 0..4 {
                 spooled.push(&spool, &vec![7; MIB / 4]).await.expect("memory");
-                assert_eq!(spooled.overflows(), step > 0);
+                assert_eq!([spooled.overflows(), spool.was_full_within(Duration::MAX)], [step > 0; 2]);
             }
             assert!(spooled.pop().await.expect("a read").expect("bytes") == vec![7; MIB]);
         }

@@ -50,6 +50,7 @@ pub(super) async fn start(
     let health = monitor.health_source();
     duties.spawn(holdfast_gateway_inbox::mail::run_sender(meta.clone(), until(host.stopped.clone())).map(Ok));
     duties.spawn(monitor.clone().watch_mail(meta.clone()));
+    duties.spawn(monitor.clone().watch_spool(gateway.engine.clone()));
     let requests = host.inspector.requests.get_or_init(|| gateway.requests.clone()).clone();
     let recording = recorder::run(meta, host.id, requests, move || monitor.raw_stored());
     duties.spawn(recording.map(Ok));
