@@ -23,7 +23,9 @@ use holdfast_gateway_bucket::{
     BucketView, Gateway,
     remote::{Fault, RemoteBucket},
     replication::{
-        COMPLETED, CURSOR, DOCUMENT, Destination, FAILED, REPLICA, SINCE, STATUS, amendments,
+        COMPLETED, CURSOR, DOCUMENT, Destination, FAILED, REPLICA, SINCE, STATUS,
+        abilities::{self, Abilities},
+        amendments,
         gaps::{self, Gap},
     },
     versions::{name_of, version_id},
@@ -43,7 +45,7 @@ use std::{
         atomic::{AtomicU16, Ordering},
     },
 };
-use tokio::time::Instant;
+use tokio::{sync::Mutex, time::Instant};
 
 /// Records that are read at once.
 const BATCH: u32 = 64;
@@ -83,6 +85,8 @@ struct Copier {
     url: String,
     /// The destination is the bucket of the cluster's backup, so nothing is sent.
     is_backup: bool,
+    /// What it has added to the record of the destination's abilities.
+    recorded: Mutex<Abilities>,
     scan: Option<Scan>,
     progress: Progress,
 }
@@ -196,6 +200,7 @@ impl Follows for Replicator {
             cluster: self.cluster.clone(),
             url: String::new(),
             is_backup: false,
+            recorded: Mutex::default(),
             scan: Scan::resume(config, to),
             progress: Progress::default(),
         };
@@ -349,11 +354,17 @@ impl Copier {
         Ok(done)
     }
 
-    /// Does the tasks of all lanes, and records the gaps.
+    /// Does the tasks of all lanes, and records the gaps and what the destination has shown.
     async fn work_all(&self, lanes: &[Vec<Task<'_>>]) -> Result<Done, MetaError> {
         let mut all = Done::default();
         join_all(lanes.iter().map(|lane| self.work(lane))).await.into_iter().for_each(|done| all.add(done));
         gaps::add(self.gateway.meta(), &self.bucket.bucket, &self.to, all.gaps.clone()).await?;
+        let seen = self.target.1.as_ref().map(|target| *target.seen()).unwrap_or_default();
+        let mut recorded = self.recorded.lock().await;
+        if seen != *recorded {
+            abilities::record(self.gateway.meta(), &self.to, seen).await?;
+            *recorded = seen;
+        }
         Ok(all)
     }
 

@@ -4,7 +4,7 @@ use crate::{Admin, AdminError, Code, submit_all};
 use holdfast_gateway_bucket::{
     notification,
     replication::{
-        self, Destination, Rule, existing,
+        self, Destination, Rule, abilities, existing,
         gaps::{self, Gap},
     },
 };
@@ -85,6 +85,12 @@ pub struct DestinationStatus {
     /// Objects that a rule covers, but that cannot be replicated.
     #[serde(default)]
     pub skipped: u64,
+    /// Whether the destination keeps versions. Null until a copy has shown it, as with the next two.
+    pub versions: Option<bool>,
+    /// Whether it kept the tags of a copy.
+    pub tags: Option<bool>,
+    /// Whether it kept the hold or retention of a copy.
+    pub locks: Option<bool>,
 }
 
 /// An object that a destination lacks, or whose lock or deletion it lacks.
@@ -203,7 +209,11 @@ impl Admin {
             let state = progress.as_ref().map_or("none", |copy| if copy.done { "done" } else { "running" });
             let (progress, (counts, _)) =
                 (progress.unwrap_or_default(), gaps::read(&meta, bucket.id, &to).await?);
+            let abilities::Abilities { versions, tags, locks } = abilities::read(&meta, &to).await?;
             shown.push(DestinationStatus {
+                versions,
+                tags,
+                locks,
                 destination: to.to_string(),
                 waiting: waiting(&meta, CursorOf { bucket: bucket.id, name: to.cursor() }).await?,
                 existing: state.to_owned(),

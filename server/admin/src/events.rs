@@ -28,11 +28,17 @@ pub struct WebhookShown {
     pub name: String,
     /// As buckets' configurations name it.
     pub arn: String,
+    /// A password in it is shown as `***`.
     pub url: String,
     /// Whether it is sent a token.
     pub has_token: bool,
     #[serde(default)]
     pub format: EventFormat,
+}
+
+fn without_password(text: String) -> String {
+    let url = reqwest::Url::parse(&text).ok().filter(|url| url.password().is_some());
+    url.and_then(|mut url| url.set_password(Some("***")).ok().map(|()| url.into())).unwrap_or(text)
 }
 
 impl From<Webhook> for WebhookShown {
@@ -41,7 +47,7 @@ impl From<Webhook> for WebhookShown {
             arn: format!("arn:aws:sqs:us-east-1:000000000000:{}", webhook.name),
             has_token: webhook.token.is_some(),
             name: webhook.name,
-            url: webhook.url,
+            url: without_password(webhook.url),
             format: webhook.format,
         }
     }

@@ -78,6 +78,9 @@ fn without_versioning_only_copies_are_deleted_and_only_on_request() {
     deleted.sort();
     deleted.dedup();
     assert_eq!(deleted, ["/copy/explicit/last", "/copy/explicit/same"]);
+    let status = server.order(&["remote", "status", "box", "--json"]);
+    let status: serde_json::Value = serde_json::from_str(&status).expect("JSON");
+    assert_eq!([&status[0]["versions"], &status[0]["locks"]], [&json!(false), &json!(null)]);
 }
 
 #[test]

@@ -100,6 +100,13 @@ fn a_replica_follows_a_restore_and_refills_a_new_site() {
     let is_held =
         || far.client().request("GET", "/box/kept", &[("legal-hold", "")], b"").elements("Status") == ["ON"];
     hold("ON");
+    let tags = b"<Tagging><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Tagging>";
+    assert_eq!(client.request("PUT", "/box/kept", &[("tagging", "")], tags).status, 200);
+    eventually("the status shows what the destination keeps", || {
+        let status: serde_json::Value =
+            serde_json::from_str(&old.order(&["remote", "status", "box", "--json"])).expect("JSON");
+        ["versions", "tags", "locks"].iter().all(|ability| status[0][ability] == true)
+    });
     backup::enable(&old, &dir.path().join("target"), &[]);
     let (offsite, then) = (Offsite::of(&old, dir.path().join("target")), backup::now(&old));
     hold("OFF");

@@ -1,13 +1,13 @@
 //! Another cluster, spoken to as any client of S3 does.
 
-use crate::replication::SOURCE_HEADER;
+use crate::replication::{SOURCE_HEADER, abilities::Abilities};
 use holdfast_gateway_common::{
     outbound,
     s3_client::{self, Client, Failure, Refusal, Request, Signer, child_text},
 };
 use holdfast_gateway_identity::targets::Remote;
 use reqwest::{Body, Method, Response, Url, header::HeaderMap};
-use std::sync::OnceLock;
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use thiserror::Error;
 use tokio::time::timeout;
 
@@ -106,6 +106,7 @@ pub struct RemoteBucket {
     client: Client,
     bucket: String,
     is_holdfast: OnceLock<bool>,
+    seen: Mutex<Abilities>,
 }
 
 impl RemoteBucket {
@@ -118,7 +119,13 @@ impl RemoteBucket {
             client: Client::new(signer).map_err(Fault::Setup)?,
             bucket: bucket.to_owned(),
             is_holdfast: OnceLock::new(),
+            seen: Mutex::default(),
         })
+    }
+
+    /// What the bucket has shown through this client.
+    pub fn seen(&self) -> MutexGuard<'_, Abilities> {
+        self.seen.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Sends a request, and waits for its answer's head.
@@ -147,13 +154,16 @@ impl RemoteBucket {
         let answer = match self.send(Method::GET, "", &[("versioning", "")], Pairs::new(), nothing).await {
             // Some stores have no versioning at all.
             Err(Fault::Refused(Refusal { status: 405 | 501, .. })) => {
+                self.seen().versions = Some(false);
                 return Ok(Probe { is_holdfast: false, keeps_versions: false });
             }
             answer => answer?,
         };
         let is_holdfast = is_from_holdfast(answer.headers());
         let text = timeout(s3_client::STALL, text_of(answer)).await.map_err(|_| Failure::Stalled)??;
-        Ok(Probe { is_holdfast, keeps_versions: child_text(&text, "Status").as_deref() == Some("Enabled") })
+        let keeps_versions = child_text(&text, "Status").as_deref() == Some("Enabled");
+        self.seen().versions = Some(keeps_versions);
+        Ok(Probe { is_holdfast, keeps_versions })
     }
 
     /// Whether the remote is known to be Holdfast. What is sent to other stores works there too.

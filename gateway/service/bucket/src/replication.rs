@@ -3,6 +3,7 @@
 //! A destination names the other cluster, which operators make known as a *remote*, where ARNs have the region:
 //! `arn:aws:s3:REMOTE::BUCKET`.
 
+pub mod abilities;
 pub mod existing;
 pub mod gaps;
 

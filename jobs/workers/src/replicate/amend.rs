@@ -87,6 +87,7 @@ impl Replica<'_> {
         let text = |name: &str| there.get(name).and_then(|value| value.to_str().ok());
         // A store without versions has no locks, and may take such a request for an upload.
         if lacks.iter().any(|what| *what != "tagging") && !self.target.probe().await?.keeps_versions {
+            self.target.seen().locks = Some(false);
             return Err(Fault::LockIgnored);
         }
         if lacks.contains("legal-hold") {
@@ -105,6 +106,7 @@ impl Replica<'_> {
             self.set("retention", format!("<Retention>{}</Retention>", said.unwrap_or_default())).await?;
         }
         if lacks.contains("tagging") && !self.has_tags().await? {
+            self.target.seen().tags = Some(false);
             tracing::warn!(key = self.key, "the destination has no tags, so the object's tags are not sent");
         } else if lacks.contains("tagging") {
             let tags = tagging_text(&extra.tags).map_err(|error| Fault::Source(error.to_string()))?;
@@ -113,9 +115,11 @@ impl Replica<'_> {
                     if is_unsupported(&fault)
                         || matches!(fault, Fault::Refused(Refusal { status: 403, .. })) =>
                 {
+                    self.target.seen().tags = Some(false);
                     tracing::warn!(key = self.key, %fault, "the destination does not take the object's tags");
                 }
-                result => result?,
+                Ok(()) => self.check_tags(&extra.tags).await,
+                Err(fault) => return Err(fault),
             }
         }
         self.check_locks(extra).await
@@ -140,6 +144,20 @@ impl Replica<'_> {
         }
     }
 
+    /// Reads the first tags back that were sent, because some stores accept tags and drop them.
+    pub async fn check_tags(&self, tags: &[(String, String)]) {
+        if tags.is_empty() || self.target.seen().tags.is_some() {
+            return;
+        }
+        let are_kept = match self.send(Method::GET, "tagging", Pairs::new(), (Body::default(), 0)).await {
+            // With an ETag, it is the object.
+            Ok(answer) if answer.headers().contains_key("etag") => Some(false),
+            Ok(answer) => text_of(answer).await.ok().map(|text| text.matches("<Key>").count() == tags.len()),
+            Err(fault) => is_unsupported(&fault).then_some(false),
+        };
+        self.target.seen().tags = are_kept;
+    }
+
     /// Some stores accept the headers of a lock, and ignore them.
     pub async fn check_locks(&self, extra: &Extra) -> Result<(), Fault> {
         let hold = extra.legal_hold.then_some(("legal-hold", "Status", "ON"));
@@ -148,20 +166,19 @@ impl Replica<'_> {
         else {
             return Ok(());
         };
-        if self.target.is_holdfast().await {
-            return Ok(());
-        }
-        match async { text_of(self.send(Method::GET, what, Pairs::new(), (Body::default(), 0)).await?).await }
-            .await
-        {
-            Ok(text) if child_text(&text, element).as_deref() == Some(wanted) => Ok(()),
-            // The store knows locks, and the key may only set them.
-            Err(Fault::Refused(Refusal { status: 403, .. })) => Ok(()),
-            Ok(_)
-            | Err(Fault::Response(_) | Fault::Refused(Refusal { status: 400 | 404 | 405 | 501, .. })) => {
-                Err(Fault::LockIgnored)
-            }
-            Err(fault) => Err(fault),
-        }
+        let read =
+            async { text_of(self.send(Method::GET, what, Pairs::new(), (Body::default(), 0)).await?).await };
+        let is_kept = self.target.is_holdfast().await
+            || match read.await {
+                Ok(text) => child_text(&text, element).as_deref() == Some(wanted),
+                // The store knows locks, and the key may only set them.
+                Err(Fault::Refused(Refusal { status: 403, .. })) => return Ok(()),
+                Err(Fault::Response(_) | Fault::Refused(Refusal { status: 400 | 404 | 405 | 501, .. })) => {
+                    false
+                }
+                Err(fault) => return Err(fault),
+            };
+        self.target.seen().locks = Some(is_kept);
+        if is_kept { Ok(()) } else { Err(Fault::LockIgnored) }
     }
 }

@@ -318,6 +318,9 @@ impl Copier {
         {
             outgoing.tags = &[];
             sent = outgoing.send(target).await;
+            if sent.is_ok() {
+                target.seen().tags = Some(false);
+            }
         }
         let id = match sent {
             // Somebody else has sent it, or a later one.
@@ -326,7 +329,9 @@ impl Copier {
             }
             sent => amend::version_id(&sent?),
         };
-        amend::Replica { target, key, id: id.as_deref() }.check_locks(extra).await?;
+        let replica = amend::Replica { target, key, id: id.as_deref() };
+        replica.check_tags(outgoing.tags).await;
+        replica.check_locks(extra).await?;
         Ok(Copied::Done(id))
     }
 }

@@ -410,7 +410,17 @@ async fn remote(client: &AdminClient, json: bool, command: RemoteCommand) -> Res
             if json { answer } else { answer["backlogs"].take() }
         }
         RemoteCommand::Status { bucket } => {
-            columns = &["destination", "waiting", "existing", "scanned", "failed", "skipped"];
+            columns = &[
+                "destination",
+                "waiting",
+                "existing",
+                "scanned",
+                "failed",
+                "skipped",
+                "versions",
+                "tags",
+                "locks",
+            ];
             client.send(Method::GET, &format!("/v1/buckets/{}/replication", encoded(&bucket)), &()).await?
         }
         RemoteCommand::Missing { bucket, clear } => {
