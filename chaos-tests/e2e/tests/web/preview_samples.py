@@ -52,6 +52,17 @@ def tiff() -> bytes:
     return head + pixels + struct.pack("<H", len(tags)) + directory + bytes(4)
 
 
+def indexed_big_tiff() -> bytes:
+    """A BigTIFF of four bits a pixel. Every pixel has the fourth color of its palette, which is red."""
+    pixels = b"\x33" * (WIDTH * HEIGHT // 2)
+    palette = struct.pack("<48H", *(0xFFFF * (at == 3) for at in range(48)))
+    tags = [(256, 1, WIDTH), (257, 1, HEIGHT), (258, 1, 4), (259, 1, 1), (262, 1, 3), (273, 1, 16 + len(palette))]
+    tags += [(278, 1, HEIGHT), (279, 1, len(pixels)), (320, 48, 16)]
+    directory = b"".join(struct.pack("<HHQQ", tag, 3, count, value) for tag, count, value in tags)
+    head = b"II+\0" + struct.pack("<HHQ", 8, 0, 16 + len(palette) + len(pixels))
+    return head + palette + pixels + struct.pack("<Q", len(tags)) + directory + bytes(8)
+
+
 def fax() -> bytes:
     """Three pages: red, Group 3 with a black right half and tall pixels but upside down, and one whose data is missing."""
     bits = ("000000000001" + "00011011" + "000001101010") * HEIGHT
@@ -134,6 +145,7 @@ SAMPLES = {
     "plain.png": png(RED),
     "profile.png": png(BLUE, b"iCCPswapped\0\0" + zlib.compress(swapped_profile())),
     "scan.tiff": tiff(),
+    "indexed.tif": indexed_big_tiff(),
     "fax.tif": fax(),
     "long.tif": long_scan(),
     "orders.xlsx": workbook(),

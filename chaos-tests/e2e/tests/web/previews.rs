@@ -75,6 +75,10 @@ fn every_format_has_a_thumbnail_and_a_bad_file_costs_only_its_own() {
         body(alice.get("/thumbnail", &at(to)), "image/");
     }
     assert_eq!(cached(&world), entries);
+    fs::write(directory.join("result"), body(thumbnail("indexed.tif"), "image/")).expect("it is written");
+    let pixel =
+        run(directory, "ffmpeg", &["-i", "result", "-s", "1x1", "-pix_fmt", "rgb24", "-f", "rawvideo", "-"]);
+    assert!(pixel[0] > 200 && pixel[1] < 60, "the palette's color is not red: {pixel:?}");
     assert!(refused(alice.get("/preview", &at("profile.png")), 400).contains("not supported"));
 }
 

@@ -2,17 +2,17 @@
 
 use crate::Refusal;
 use image::{
-    DynamicImage, ImageDecoder, ImageError, ImageReader, Limits, RgbImage, RgbaImage,
+    DynamicImage, ImageDecoder, ImageError, ImageFormat, ImageReader, Limits, RgbImage, RgbaImage,
     codecs::{jpeg::JpegEncoder, png::PngEncoder},
     error::{UnsupportedError, UnsupportedErrorKind},
     metadata::Orientation,
 };
 use moxcms::{ColorProfile, DataColorSpace, Layout, TransformOptions};
-use std::io::{BufReader, Read, Seek};
+use std::io::{BufRead, BufReader, Read, Seek};
 
 /// Pixels of a side, and bytes of the decoded image: 66 million pixels without transparency.
 const SIDE_MAX: u32 = 32_768;
-const DECODED_BYTES_MAX: u64 = 200_000_000;
+pub(crate) const DECODED_BYTES_MAX: u64 = 200_000_000;
 
 /// Some decoders fill a frame of their own first, and need memory for metadata.
 const DECODER_BYTES_MAX: u64 = 2 * DECODED_BYTES_MAX + (16 << 20);
@@ -46,8 +46,13 @@ pub(crate) fn decode(
     let mut limits = Limits::default();
     (limits.max_image_width, limits.max_image_height) = (Some(SIDE_MAX), Some(SIDE_MAX));
     limits.max_alloc = Some(DECODER_BYTES_MAX);
-    let mut reader =
-        ImageReader::new(BufReader::new(source)).with_guessed_format().map_err(Refusal::failed)?;
+    let mut source = BufReader::new(source);
+    let head = source.fill_buf().map_err(Refusal::failed)?;
+    // The library reads BigTIFF, but does not recognize it.
+    let mut reader = match head.starts_with(b"II+\0") || head.starts_with(b"MM\0+") {
+        true => ImageReader::with_format(source, ImageFormat::Tiff),
+        false => ImageReader::new(source).with_guessed_format().map_err(Refusal::failed)?,
+    };
     reader.limits(limits);
     let mut decoder = reader.into_decoder().map_err(refusal)?;
     // The limits above do not cover the buffer for the result.

@@ -27,9 +27,13 @@ pub(crate) fn of(name: &str) -> Option<Format> {
     Format::of(name).filter(|format| !is_epub && !is_text(*format))
 }
 
+pub(crate) fn is_tiff(name: &str) -> bool {
+    has_extension(name, &TIFF)
+}
+
 /// The format of a file name, if that format can become a PDF.
 pub(crate) fn of_pdf(name: &str) -> Option<Format> {
-    of(name).filter(|format| is_office(*format) || has_extension(name, &TIFF))
+    of(name).filter(|format| is_office(*format) || is_tiff(name))
 }
 
 /// Anything but mail and spreadsheets is read as text.

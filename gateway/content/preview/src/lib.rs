@@ -142,7 +142,18 @@ impl Previews {
         let format = formats::of(name).unwrap_or(Format::Image);
         self.check_thumbnail(format, file.version.bytes)?;
         let request = self.request(party, file, format).await?;
-        request.deliver(request.obtain(Job::Thumbnail { side }).await?).await
+        let job = Job::Thumbnail { side };
+        let mut result = request.obtain(job, formats::is_office(format)).await;
+        // The built-in decoder lacks some kinds of TIFF, such as faxes, which a PDF can hold.
+        if formats::is_tiff(name)
+            && matches!(result, Err(Failure::Refused(Refusal::Unsupported | Refusal::Damaged)))
+        {
+            result = match request.obtain(job, true).await {
+                Err(Failure::Refused(_)) => result,
+                of_pdf => of_pdf,
+            };
+        }
+        request.deliver(result?).await
     }
 
     /// The Office or TIFF file `name` as a PDF. It is logged as a read.
@@ -154,7 +165,7 @@ impl Previews {
         let format = formats::of_pdf(name).ok_or(Refusal::Unsupported)?;
         self.check(format, Job::Pdf, file.version.bytes)?;
         let request = self.request(party, file, format).await?;
-        request.deliver(request.obtain(Job::Pdf).await?).await
+        request.deliver(request.obtain(Job::Pdf, false).await?).await
     }
 
     /// The [`PreviewData`] of the file `name` as JSON. It is logged as a read.
@@ -166,7 +177,7 @@ impl Previews {
         let format = formats::of_data(name);
         self.check(format, Job::Data, file.version.bytes)?;
         let request = self.request(party, file, format).await?;
-        request.deliver(request.obtain(Job::Data).await?).await
+        request.deliver(request.obtain(Job::Data, false).await?).await
     }
 
     async fn request<'a>(
@@ -180,20 +191,23 @@ impl Previews {
 }
 
 impl Request<'_> {
-    /// The result of `job` from the cache, from another request's conversion, or from a new one.
+    /// The result of `job` from the cache, from another request's conversion, or from a new one. With `of_pdf`, the job
+    /// runs on the file's PDF.
     #[boxed]
-    async fn obtain(&self, job: Job) -> Result<Rendition, Failure> {
-        let (gateway, key) = (&self.shared.gateway, self.content.of_result(self.format, job));
+    async fn obtain(&self, job: Job, of_pdf: bool) -> Result<Rendition, Failure> {
+        let gateway = &self.shared.gateway;
+        // A picture has a thumbnail of each kind.
+        let key = match of_pdf && self.format == Format::Image {
+            true => self.content.of_result(self.format, Job::Pdf).of_result(Format::Pdf, job),
+            false => self.content.of_result(self.format, job),
+        };
         // Joining before the lookup ensures that a conversion that ends in between is not repeated.
         let flight = self.shared.flights.join(key);
         if let Some(outcome) = self.cached(key).await {
             return Ok(outcome?);
         }
         let is_slow = matches!(job, Job::Pdf);
-        let pdf = match matches!(job, Job::Thumbnail { .. }) && formats::is_office(self.format) {
-            true => Some(self.obtain(Job::Pdf).await?),
-            false => None,
-        };
+        let pdf = if of_pdf { Some(self.obtain(Job::Pdf, false).await?) } else { None };
         let (queue, process) = if is_slow {
             (Work::Document, Work::DocumentProcess)
         } else {

@@ -4,7 +4,7 @@ use crate::{
     Refusal,
     picture::{self, Rotation},
 };
-use image::{DynamicImage, Rgba, RgbaImage, imageops::overlay};
+use image::{DynamicImage, Rgb, RgbImage, Rgba, RgbaImage, imageops::overlay};
 use pdf_writer::{Content, Filter, Name, Pdf, Rect, Ref, Str};
 use std::{
     io::Cursor,
@@ -12,7 +12,7 @@ use std::{
     time::{Duration, Instant},
 };
 use tiff::{
-    decoder::{Decoder, IfdDecoder, ifd::Value},
+    decoder::{Decoder, DecodingResult, IfdDecoder, ifd::Value},
     tags::Tag,
 };
 
@@ -50,6 +50,8 @@ struct Page {
     /// A position in [`UPRIGHT`].
     orientation: usize,
     coded: Option<CodedPage>,
+    /// All red values, then the green and the blue ones.
+    palette: Option<Vec<u16>>,
 }
 
 /// A page that a PDF holds as it is. The built-in decoder lacks Group 3 and YCbCr.
@@ -111,20 +113,64 @@ fn pages(file: &[u8]) -> (Vec<Page>, bool) {
         let orientation =
             tags.get_tag_unsigned::<usize>(Tag::Orientation).ok().filter(|number| (1..=8).contains(number));
         let (orientation, coded) = (orientation.map_or(0, |number| number - 1), CodedPage::of(&mut tags));
-        let page = Page { directory: Some(pointer.0), stretch, orientation, coded };
+        let has_palette =
+            tags.get_tag_unsigned::<u16>(Tag::PhotometricInterpretation).is_ok_and(|kind| kind == 3);
+        let palette = tags.find_tag_unsigned_vec(Tag::ColorMap).ok().flatten().filter(|_| has_palette);
+        let page = Page { directory: Some(pointer.0), stretch, orientation, coded, palette };
         pages.extend((!is_reduced_copy).then_some(page));
     }
     (pages, next.is_none())
 }
 
+/// Whether a TIFF file is little-endian, and whether it is a BigTIFF.
+fn layout(file: &[u8]) -> (bool, bool) {
+    (file.starts_with(b"II"), file[2] + file[3] == 43)
+}
+
+/// The decoder lacks palettes, so the first page is declared grey, and its values are looked up here.
+fn decode_indexed(file: &mut [u8], directory: u64, palette: &[u16]) -> Result<DynamicImage, Refusal> {
+    let (is_little_endian, is_big_tiff) = layout(file);
+    let (count_bytes, entry_bytes, value_at) = if is_big_tiff { (8, 20, 12) } else { (2, 12, 8) };
+    let short = if is_little_endian { u16::to_le_bytes } else { u16::to_be_bytes };
+    let entries = file.get_mut(directory as usize + count_bytes..).ok_or(Refusal::Damaged)?;
+    let colors = short(Tag::PhotometricInterpretation.to_u16());
+    let entry = entries.chunks_exact_mut(entry_bytes).find(|entry| entry.starts_with(&colors));
+    entry.ok_or(Refusal::Damaged)?[value_at..][..2].copy_from_slice(&short(1));
+    let mut decoder = Decoder::new(Cursor::new(&*file)).map_err(|_| Refusal::Damaged)?;
+    let (width, height) = decoder.dimensions().map_err(|_| Refusal::Damaged)?;
+    if u64::from(width) * u64::from(height) > picture::DECODED_BYTES_MAX / 3 {
+        return Err(Refusal::TooLarge);
+    }
+    let (Ok(tiff::ColorType::Gray(bits @ (1 | 2 | 4 | 8))), Ok(DecodingResult::U8(packed))) =
+        (decoder.colortype(), decoder.read_image())
+    else {
+        return Err(Refusal::Unsupported);
+    };
+    let (bits, colors) = (usize::from(bits), 1 << bits);
+    let row_bytes = (width as usize * bits).div_ceil(8);
+    if palette.len() < 3 * colors || packed.len() < row_bytes * height as usize {
+        return Err(Refusal::Damaged);
+    }
+    let image = DynamicImage::from(RgbImage::from_fn(width, height, |x, y| {
+        let bit = x as usize * bits;
+        let index = usize::from(packed[y as usize * row_bytes + bit / 8] >> (8 - bits - bit % 8)) % colors;
+        Rgb([0, 1, 2].map(|channel| (palette[channel * colors + index] >> 8) as u8))
+    }));
+    Ok(if width.max(height) > SIDE { image.thumbnail(SIDE, SIDE) } else { image })
+}
+
 /// The decoder reads only the first page, so the header is made to point at this one.
-fn decode(file: &mut [u8], directory: Option<u64>) -> Result<DynamicImage, Refusal> {
+fn decode(file: &mut [u8], page: &Page) -> Result<DynamicImage, Refusal> {
+    let directory = page.directory;
     if let Some(directory) = directory {
-        let (is_little_endian, is_big_tiff) = (file.starts_with(b"II"), file[2] + file[3] == 43);
+        let (is_little_endian, is_big_tiff) = layout(file);
         let field = &mut file[if is_big_tiff { 8..16 } else { 4..8 }];
         field.copy_from_slice(&directory.to_le_bytes()[..field.len()]);
         if !is_little_endian {
             field.reverse();
+        }
+        if let Some(palette) = &page.palette {
+            return decode_indexed(file, directory, palette);
         }
     }
     let rotation = if directory.is_some() { Rotation::Applied } else { Rotation::FromMetadata };
@@ -227,7 +273,7 @@ impl Writer {
     }
 
     fn add_decoded(&mut self, file: &mut [u8], page: &Page) -> Result<(), Refusal> {
-        let decoded = decode(file, page.directory)?;
+        let decoded = decode(file, page)?;
         let (width, height) = (decoded.width() as i32, decoded.height() as i32);
         let id = self.add_jpeg(&picture::encode(decoded)?, width, height);
         self.add_pictures(page, width, &[(id, height)]);
