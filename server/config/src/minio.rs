@@ -115,7 +115,14 @@ impl Unused {
 pub(crate) fn event_targets() -> Vec<Webhook> {
     let variables =
         std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
-    let found = targets::targets(&variables.collect()).into_iter();
+    let variables = variables.collect();
+    let unused = targets::unused(&variables).join(", ");
+    if !unused.is_empty() {
+        tracing::warn!(
+            "these variables have no effect, because no enabled event target has such a setting: {unused}"
+        );
+    }
+    let found = targets::targets(&variables).into_iter();
     found.filter_map(|target| target.inspect_err(|error| tracing::warn!("{error}")).ok()).collect()
 }
 

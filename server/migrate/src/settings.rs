@@ -261,6 +261,14 @@ pub async fn carry_notifications(migration: &Migration, bucket: &str) {
         && let Ok(None) = read(&migration.target, name, &NOTIFICATION).await
     {
         let request = Request::new(name, "").query(NOTIFICATION.subresource, "");
+        let kept = without_read_rules(&rules);
+        if kept.is_some() {
+            migration.report.note(
+                bucket,
+                "its notification rules for reads are left out: reads send no events".to_owned(),
+            );
+        }
+        let rules = kept.unwrap_or(rules);
         match migration.target.set(Method::PUT, request, rules).await {
             Ok(_) => migration.report.count().settings += 1,
             Err(error) => {
@@ -268,6 +276,21 @@ pub async fn carry_notifications(migration: &Migration, bucket: &str) {
             }
         }
     }
+}
+
+/// The document without its rules for reads alone, if it has any. Holdfast would refuse all rules because of them.
+fn without_read_rules(document: &[u8]) -> Option<Vec<u8>> {
+    let mut root = Element::parse(document).ok()?;
+    let is_read =
+        |event: &Element| event.get_text().is_some_and(|name| name.starts_with("s3:ObjectAccessed:"));
+    let count = root.children.len();
+    root.children.retain(|rule| {
+        !rule
+            .as_element()
+            .is_some_and(|rule| children(rule).filter(|child| child.name == "Event").all(is_read))
+    });
+    let mut kept = Vec::new();
+    (root.children.len() < count && root.write(&mut kept).is_ok()).then_some(kept)
 }
 
 /// Lists the settings that must be set up by hand, unless the bucket in `target` has them.
@@ -357,4 +380,25 @@ fn leaves(element: &Element) -> Vec<String> {
     let mut leaves: Vec<String> = children(element).filter_map(describe).collect();
     leaves.sort_unstable();
     leaves
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_rules_for_reads_alone_are_left_out() {
+        let rule = |id: &str, events: &[&str]| {
+            let events: String = events.iter().map(|name| format!("<Event>s3:{name}:*</Event>")).collect();
+            format!("<QueueConfiguration><Id>{id}</Id>{events}</QueueConfiguration>")
+        };
+        let kept = |rules: String| {
+            let document = format!("<NotificationConfiguration>{rules}</NotificationConfiguration>");
+            without_read_rules(document.as_bytes()).map(|kept| String::from_utf8(kept).expect("text"))
+        };
+        let mixed = rule("mixed", &["ObjectAccessed", "ObjectCreated"]);
+        assert_eq!(kept(mixed.clone()), None);
+        let rest = kept(rule("reads", &["ObjectAccessed"]) + &mixed).expect("a rule is left out");
+        assert!(rest.contains("mixed") && !rest.contains("reads"), "{rest}");
+    }
 }

@@ -129,6 +129,11 @@ impl Scene {
             || listing.is_allowed_on(Action::GetBucketLocation, &resource)
     }
 
+    /// Whether the caller could listen for the events of `key`.
+    pub fn may_listen_at(&self, key: &str) -> bool {
+        self.as_listing(key).may_listen()
+    }
+
     /// Whether ListBuckets shows all buckets of the caller's account.
     pub fn may_see_all_buckets(&self) -> bool {
         !self.has_minio_rules() || self.is_allowed_on(Action::ListAllMyBuckets, "arn:aws:s3:::*")

@@ -17,7 +17,7 @@ use holdfast_gateway_bucket::{
     events::{
         Entry, Event, Fresh, events,
         minio::{self, Reader},
-        renamed::{Ahead, Part, Renamed, parts},
+        renamed::{Ahead, Moved, Part, Renamed, parts},
     },
 };
 use holdfast_gateway_common::meter::Meter;
@@ -104,7 +104,17 @@ impl Listener {
                         let mut inside =
                             Renamed::find((meta.clone(), &bucket), &mut ahead, old, line).await.ok()?;
                         while let Some(moved) = inside.next().await.ok()? {
-                            let events = moved.iter().flat_map(|moved| {
+                            // What has entered the folder outside the listener's prefix is not the listener's to know.
+                            let prefix = self.scene.query().get("prefix").unwrap_or_default().as_bytes();
+                            let is_foreign = |moved: &Moved| {
+                                !moved.key.starts_with(prefix)
+                                    && !self.scene.may_listen_at(&String::from_utf8_lossy(&moved.key))
+                            };
+                            ahead.read(&meta, bucket.id, line.number).await.ok()?;
+                            let known = moved
+                                .iter()
+                                .filter(|moved| !is_foreign(moved) || !ahead.may_have_entered(moved, &fresh));
+                            let events = known.flat_map(|moved| {
                                 moved.events(line.number, &fresh).map(|event| (event, Some(&moved.key[..])))
                             });
                             let events = events.collect();

@@ -2,7 +2,10 @@
 
 use super::{EventFormat, Webhook};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
-use std::collections::BTreeMap;
+use std::{
+    cell::RefCell,
+    collections::{BTreeMap, BTreeSet},
+};
 
 pub const PREFIX: &str = "MINIO_NOTIFY_";
 
@@ -37,6 +40,8 @@ struct Settings<'a> {
     variables: &'a BTreeMap<String, String>,
     kind: &'a str,
     id: &'a str,
+    /// The variables that were looked at.
+    read: RefCell<BTreeSet<String>>,
 }
 
 impl<'a> Settings<'a> {
@@ -46,6 +51,7 @@ impl<'a> Settings<'a> {
     }
 
     fn get(&self, setting: &str) -> Option<&'a str> {
+        self.read.borrow_mut().insert(self.variable(setting));
         self.variables
             .get(&self.variable(setting))
             .map(|value| value.trim())
@@ -139,13 +145,30 @@ impl<'a> Settings<'a> {
     }
 }
 
-/// The targets that the variables enable. An error names the target and the cause, and has no secret.
-pub fn targets(variables: &BTreeMap<String, String>) -> Vec<Result<Webhook, String>> {
-    let enabled = variables.iter().filter(|(_, value)| is_on(value.trim())).filter_map(|(name, _)| {
+fn enabled(variables: &BTreeMap<String, String>) -> impl Iterator<Item = Settings<'_>> {
+    variables.iter().filter(|(_, value)| is_on(value.trim())).filter_map(|(name, _)| {
         let (kind, rest) = name.strip_prefix(PREFIX)?.split_once('_')?;
         let id = if rest == "ENABLE" { DEFAULT_ID } else { rest.strip_prefix("ENABLE_")? };
-        Some(Settings { variables, kind, id })
+        Some(Settings { variables, kind, id, read: RefCell::new(BTreeSet::from([name.clone()])) })
+    })
+}
+
+/// The variables that no enabled target reads: mistyped ones, and settings that Holdfast does not have.
+pub fn unused(variables: &BTreeMap<String, String>) -> Vec<&str> {
+    let read = enabled(variables).flat_map(|settings| {
+        let _reported_with_the_target = settings.translate();
+        settings.read.take()
     });
+    let read: BTreeSet<String> = read.collect();
+    variables
+        .keys()
+        .filter(|name| name.starts_with(PREFIX) && !read.contains(*name))
+        .map(String::as_str)
+        .collect()
+}
+
+/// The targets that the variables enable. An error names the target and the cause, and has no secret.
+pub fn targets(variables: &BTreeMap<String, String>) -> Vec<Result<Webhook, String>> {
     let target = |settings: Settings<'_>| {
         let (id, kind) = (settings.id, settings.kind.to_ascii_lowercase());
         match settings.translate() {
@@ -155,7 +178,7 @@ pub fn targets(variables: &BTreeMap<String, String>) -> Vec<Result<Webhook, Stri
             Err(cause) => Err(format!("the event target arn:minio:sqs::{id}:{kind} is left out: {cause}")),
         }
     };
-    enabled.map(target).collect()
+    enabled(variables).map(target).collect()
 }
 
 #[cfg(test)]
@@ -199,6 +222,16 @@ mod tests {
         assert!(
             target("REDIS", &[("ADDRESS", "h")])
                 .is_err_and(|error| error.contains("MINIO_NOTIFY_REDIS_KEY_A_1"))
+        );
+    }
+
+    #[test]
+    fn mistyped_variables_are_named() {
+        let names = ["WEBHOOK_ENABLE_A", "WEBHOOK_ENDPOINT_A", "WEBHOOK_AUTHTOKEN_A", "WEBHOOK_ENABLED_B"];
+        let variables = names.map(|name| (format!("{PREFIX}{name}"), "on".to_owned())).into();
+        assert_eq!(
+            unused(&variables),
+            ["MINIO_NOTIFY_WEBHOOK_AUTHTOKEN_A", "MINIO_NOTIFY_WEBHOOK_ENABLED_B"]
         );
     }
 

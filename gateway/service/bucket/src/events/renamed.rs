@@ -57,7 +57,10 @@ pub struct Ahead {
 
 impl Ahead {
     /// Reads on to the journal's end, and forgets what is not behind a line.
-    async fn read(&mut self, meta: &Meta, bucket: BucketId, line: u64) -> Result<(), MetaError> {
+    ///
+    /// # Errors
+    /// If the metadata service does not answer.
+    pub async fn read(&mut self, meta: &Meta, bucket: BucketId, line: u64) -> Result<(), MetaError> {
         self.renamed.retain(|(number, ..)| *number > line);
         if self.next <= line {
             *self = Self { next: line + 1, ..Self::default() };
@@ -70,6 +73,12 @@ impl Ahead {
                 self.hear(number, record);
             }
         }
+    }
+
+    /// Whether a file may have got to its present key only after the rename of its folder. `fresh` is as of that rename.
+    pub fn may_have_entered(&self, moved: &Moved, fresh: &Fresh) -> bool {
+        let is_new = fresh.values().next_back().is_some_and(|from| moved.object.version.id.0 >= *from);
+        is_new && !moved.object.extra.marker || self.renamed.iter().any(|(.., to)| moved.key.starts_with(to))
     }
 
     fn hear(&mut self, number: u64, record: JournalRecord) {
