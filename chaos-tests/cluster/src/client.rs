@@ -247,6 +247,17 @@ impl Client {
         response.body
     }
 
+    pub fn append(&self, path: &str, offset: usize, headers: &[(&str, &str)], body: &[u8]) -> Response {
+        let offset = offset.to_string();
+        self.with_headers("PUT", path, &[headers, &[("x-amz-write-offset-bytes", &offset)]].concat(), body)
+    }
+
+    /// `source` is URL-encoded.
+    pub fn rename(&self, source: &str, path: &str, headers: &[(&str, &str)]) -> Response {
+        let headers = [headers, &[("x-amz-rename-source", source)]].concat();
+        self.try_request("PUT", path, &[("renameObject", "")], &headers, b"").expect("the server answers")
+    }
+
     pub fn delete(&self, path: &str) {
         let response = self.request("DELETE", path, &[], b"");
         assert_eq!(response.status, 204, "{path}: {}", response.text());

@@ -1,10 +1,21 @@
-//! Histories of registers, and whether they are linearizable.
+//! Histories of operations, and whether they are linearizable.
 //!
 //! The check is Wing and Gong's search with Lowe's memory of configurations that were seen ("Testing for linearizability",
 //! Concurrency and Computation 29(4), 2017): an operation may take effect at any instant between its call and its return;
 //! one whose outcome is unknown at any instant after its call, or never.
 
-use std::collections::HashSet;
+use std::{collections::HashSet, hash::Hash};
+
+/// The calls of a data type, and what one copy of it would answer.
+pub trait Model: Copy {
+    /// The default is the state before the first call.
+    type State: Copy + Default + Eq + Hash;
+
+    /// The state after the call, if it may have that outcome in `state`.
+    fn step(self, outcome: Outcome, state: Self::State) -> Option<Self::State>;
+
+    fn is_read(self) -> bool;
+}
 
 /// What a client asked of a register. Values are unique within a history.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -22,7 +33,7 @@ pub enum Outcome {
     /// A read's value.
     Found(Option<u64>),
     Done,
-    /// A swap whose condition did not hold.
+    /// Its condition did not hold.
     Refused,
     /// Nobody knows, and nobody will: the client gave up waiting, or was told that it failed halfway.
     Unknown,
@@ -30,36 +41,45 @@ pub enum Outcome {
 
 /// One operation. Times are of one clock, in any unit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Operation {
+pub struct Operation<C = Call> {
     pub called: u64,
     pub returned: u64,
-    pub call: Call,
+    pub call: C,
     pub outcome: Outcome,
 }
 
-/// The register after an operation, if it may have that outcome there.
-fn step(state: Option<u64>, operation: &Operation) -> Option<Option<u64>> {
-    use Outcome::{Done, Found, Refused, Unknown};
-    match (operation.call, operation.outcome) {
-        (Call::Read, Found(value)) => (value == state).then_some(state),
-        (Call::Write(value), Done | Unknown) => Some(Some(value)),
-        (Call::Delete, Done | Unknown) => Some(None),
-        (Call::Swap(expected, value), Done) => (expected == state).then_some(Some(value)),
-        // It may also have been refused, which changes nothing.
-        (Call::Swap(expected, value), Unknown) => Some(if expected == state { Some(value) } else { state }),
-        (Call::Swap(expected, _), Refused) => (expected != state).then_some(state),
-        (Call::Read, Unknown) => Some(state),
-        (Call::Read, Done | Refused)
-        | (Call::Write(_) | Call::Delete, Found(_) | Refused)
-        | (Call::Swap(..), Found(_)) => None,
+impl Model for Call {
+    type State = Option<u64>;
+
+    fn is_read(self) -> bool {
+        self == Self::Read
+    }
+
+    fn step(self, outcome: Outcome, state: Option<u64>) -> Option<Option<u64>> {
+        use Outcome::{Done, Found, Refused, Unknown};
+        match (self, outcome) {
+            (Call::Read, Found(value)) => (value == state).then_some(state),
+            (Call::Write(value), Done | Unknown) => Some(Some(value)),
+            (Call::Delete, Done | Unknown) => Some(None),
+            (Call::Swap(expected, value), Done) => (expected == state).then_some(Some(value)),
+            // It may also have been refused, which changes nothing.
+            (Call::Swap(expected, value), Unknown) => {
+                Some(if expected == state { Some(value) } else { state })
+            }
+            (Call::Swap(expected, _), Refused) => (expected != state).then_some(state),
+            (Call::Read, Unknown) => Some(state),
+            (Call::Read, Done | Refused)
+            | (Call::Write(_) | Call::Delete, Found(_) | Refused)
+            | (Call::Swap(..), Found(_)) => None,
+        }
     }
 }
 
-/// Whether some order of the operations explains all outcomes. The register is absent at first.
-pub fn is_linearizable(operations: &[Operation]) -> bool {
-    let mut operations: Vec<Operation> = operations
+/// Whether some order of the operations explains all outcomes.
+pub fn is_linearizable<C: Model>(operations: &[Operation<C>]) -> bool {
+    let mut operations: Vec<Operation<C>> = operations
         .iter()
-        .filter(|one| !matches!((one.call, one.outcome), (Call::Read, Outcome::Unknown)))
+        .filter(|one| !(one.call.is_read() && one.outcome == Outcome::Unknown))
         .copied()
         .collect();
     operations.sort_by_key(|operation| operation.called);
@@ -72,20 +92,20 @@ pub fn is_linearizable(operations: &[Operation]) -> bool {
     search.explains()
 }
 
-struct Search<'a> {
-    operations: &'a [Operation],
-    /// Sets of operations that have taken effect, and what the register was then: they lead nowhere.
-    seen: HashSet<(Vec<u64>, Option<u64>)>,
+struct Search<'a, C: Model> {
+    operations: &'a [Operation<C>],
+    /// Sets of operations that have taken effect, and the state then: they lead nowhere.
+    seen: HashSet<(Vec<u64>, C::State)>,
 }
 
-impl Search<'_> {
+impl<C: Model> Search<'_, C> {
     /// Depth first, without recursion: histories are long.
     fn explains(&mut self) -> bool {
         let words = self.operations.len().div_ceil(64);
         let mut taken = vec![0u64; words];
-        let mut state: Option<u64> = None;
+        let mut state = C::State::default();
         // What was taken, the state before it, and where to go on when that leads nowhere.
-        let mut path: Vec<(usize, Option<u64>)> = Vec::new();
+        let mut path: Vec<(usize, C::State)> = Vec::new();
         let mut next = 0;
         loop {
             if self.all_known_taken(&taken) {
@@ -123,7 +143,7 @@ impl Search<'_> {
     }
 
     /// The first operation from `from` on that may take effect next: it was called before any other that is left returned.
-    fn candidate(&self, taken: &[u64], state: Option<u64>, from: usize) -> Option<(usize, Option<u64>)> {
+    fn candidate(&self, taken: &[u64], state: C::State, from: usize) -> Option<(usize, C::State)> {
         let mut earliest = u64::MAX;
         for (at, operation) in self.operations.iter().enumerate() {
             if Self::is_taken(taken, at) {
@@ -134,7 +154,7 @@ impl Search<'_> {
             }
             earliest = earliest.min(operation.returned);
             if at >= from
-                && let Some(after) = step(state, operation)
+                && let Some(after) = operation.call.step(operation.outcome, state)
             {
                 return Some((at, after));
             }
@@ -204,7 +224,7 @@ mod tests {
                 };
                 let made =
                     operation(now - u64::from(before % 25), now + u64::from(behind % 25), call, outcome);
-                state = step(state, &made).expect("it works");
+                state = call.step(outcome, state).expect("it works");
                 made
             })
             .collect()

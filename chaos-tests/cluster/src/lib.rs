@@ -21,6 +21,7 @@ mod lab;
 mod lasting;
 mod layout;
 mod load;
+mod logs;
 mod nemesis;
 mod outages;
 pub mod paths;

@@ -6,6 +6,7 @@ use crate::{
     harness::process::parallel,
     history::{Call, Operation, Outcome, is_linearizable},
     lab::until,
+    logs::{self, Logs},
     retention::Locked,
     workload::{LARGEST_OBJECT, PAUSE, Registers, object_body, object_size, request_for, stamped, value_of},
 };
@@ -22,8 +23,9 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// Registers that clients fight over at one time; after a while they fight over others, so that no history gets long.
+/// Registers and logs that clients fight over at one time; after a while they fight over others, so that no history gets long.
 const REGISTERS: u64 = 6;
+const LOGS: u64 = 2;
 const ERA: Duration = Duration::from_secs(4);
 
 /// How long a client waits for an answer.
@@ -52,6 +54,8 @@ pub enum Size {
 pub struct Record {
     /// By register.
     pub histories: BTreeMap<String, Vec<Operation>>,
+    /// By log.
+    pub logs: BTreeMap<String, Vec<Operation<logs::Call>>>,
     /// Objects that were acknowledged, by key: the seed of their bytes.
     pub objects: BTreeMap<String, u64>,
     pub locked: Vec<Locked>,
@@ -65,13 +69,23 @@ pub struct Record {
 }
 
 impl Record {
-    /// Checks the registers' histories, and reads all objects and locked versions. Returns the violations.
+    /// The appends and the renames that succeeded.
+    pub fn log_changes(&self) -> [usize; 2] {
+        let done = || self.logs.values().flatten().filter(|operation| operation.outcome == Outcome::Done);
+        let renames = done().filter(|operation| matches!(operation.call, logs::Call::Rename { .. })).count();
+        [done().count() - renames, renames]
+    }
+
+    /// Checks the histories of registers and logs, and reads all objects and locked versions. Returns the violations.
     pub fn verify(&self, lab: &Lab) -> Vec<String> {
         let client = lab.client(0);
         let mut violations: Vec<String> =
             self.locked.iter().filter_map(|version| version.check(&client).err()).collect();
         for (key, history) in self.histories.iter().filter(|(_, history)| !is_linearizable(history)) {
             violations.push(format!("{key} is not linearizable: {history:?}"));
+        }
+        for (log, history) in self.logs.iter().filter(|(_, history)| !is_linearizable(history)) {
+            violations.push(format!("{log} is not linearizable: {history:?}"));
         }
         let read = parallel(0..READERS, |first| {
             let objects = self.objects.iter().enumerate().skip(first).step_by(READERS);
@@ -131,6 +145,7 @@ struct Worker {
     record: Arc<Mutex<Record>>,
     began: Instant,
     registers: Registers,
+    logs: Logs,
     /// On a slow machine, larger objects would use up the room of a nearly full pool.
     only_small: bool,
 }
@@ -177,6 +192,26 @@ impl Worker {
             Outcome::Found(_) | Outcome::Done | Outcome::Refused => record.done += 1,
         }
         record.histories.entry(key).or_default().push(operation);
+    }
+
+    /// One operation on a log.
+    fn log(&mut self) {
+        let era = self.began.elapsed().as_millis() / ERA.as_millis();
+        let (number, fresh) = (self.random.random_range(0..LOGS), self.next_value());
+        let log = format!("/registers-{}/logs/{era}-{number}.", self.partition_of(era as u64 + number));
+        let (call, called) = (self.logs.choose(&mut self.random, &log, fresh), self.now());
+        let outcome = match call.send(&self.client, &log) {
+            Ok(answer) => self.logs.outcome(&log, call, &answer),
+            Err(error) => Ok((error.kind() != io::ErrorKind::ConnectionRefused).then_some(Outcome::Unknown)),
+        };
+        let (returned, mut record) = (self.now(), lock(&self.record));
+        match outcome {
+            Ok(Some(outcome)) => {
+                record.logs.entry(log).or_default().push(Operation { called, returned, call, outcome });
+            }
+            Ok(None) => {}
+            Err(violation) => record.violations.push(violation),
+        }
     }
 
     /// Writes a locked version, and tries to delete an earlier one.
@@ -271,7 +306,7 @@ impl Load {
         let partitions = Arc::new(AtomicU64::new(1));
         let gate = Arc::<RwLock<()>>::default();
         let (workers, pause) = match lab.layout {
-            Layout::Racks => (6, PAUSE),
+            Layout::Racks => (9, PAUSE),
             Layout::FaultyRacks => (7, LONG_PAUSE),
             // Its disks must last for half an hour, and it has other clients too.
             Layout::Office => (7, 3 * LONG_PAUSE),
@@ -289,15 +324,17 @@ impl Load {
                 record: record.clone(),
                 began,
                 registers: Registers::default(),
+                logs: Logs::default(),
                 only_small: lab.layout == Layout::EightHosts,
             };
-            let (stop, gate) = (stop.clone(), gate.clone());
+            let (stop, gate, has_logs) = (stop.clone(), gate.clone(), lab.layout == Layout::Racks);
             thread::spawn(move || {
                 while !stop.load(Ordering::Relaxed) {
                     let running = gate.read();
                     match number {
                         0..4 => worker.register(),
                         4..6 => worker.object(),
+                        _ if has_logs => worker.log(),
                         _ => worker.locked(),
                     }
                     drop(running);
@@ -408,7 +445,7 @@ impl Load {
         std::mem::take(&mut *lock(&self.record))
     }
 
-    /// Stops, and reads every register once more, so that what was lost is seen.
+    /// Stops, and reads every register and log once more, so that what was lost is seen.
     pub fn finish(self, lab: &Lab) -> Record {
         let (began, mut record) = (self.began, self.stop());
         let client = lab.client(0).with_patience(PATIENCE);
@@ -424,6 +461,19 @@ impl Load {
             };
             let returned = began.elapsed().as_nanos() as u64;
             history.push(Operation { called, returned, call: Call::Read, outcome });
+        }
+        for (log, history) in &mut record.logs {
+            for call in logs::KEYS.map(logs::Call::Read) {
+                let called = began.elapsed().as_nanos() as u64;
+                let answer = call.send(&client, log).map_err(|error| error.to_string());
+                match answer.and_then(|answer| Logs::default().outcome(log, call, &answer)) {
+                    Ok(Some(outcome @ Outcome::Found(_))) => {
+                        let returned = began.elapsed().as_nanos() as u64;
+                        history.push(Operation { called, returned, call, outcome });
+                    }
+                    other => record.violations.push(format!("{log} cannot be read at the end: {other:?}")),
+                }
+            }
         }
         record
     }

@@ -67,6 +67,9 @@ pub struct Report {
     pub refused: u64,
     pub unknown: u64,
     pub registers: usize,
+    /// Those that succeeded, and were checked for linearizability.
+    pub appends: usize,
+    pub renames: usize,
     pub objects: usize,
     pub locked: usize,
     /// Seconds from the last fault's end until the cluster was well.
@@ -87,6 +90,10 @@ impl Report {
              linearizability; {} acknowledged objects read back; healthy {:.1} s after the last fault.\n",
             self.operations, self.refused, self.unknown, self.registers, self.objects, self.healed_after
         );
+        if self.appends > 0 {
+            let _infallible =
+                writeln!(text, "{} appends and {} renames checked.\n", self.appends, self.renames);
+        }
         if self.locked > 0 {
             let _infallible = writeln!(text, "{} locked versions checked.\n", self.locked);
         }
@@ -157,6 +164,7 @@ pub fn run_layout(
     report.violations.extend(lab.logged(CONFLICT_ADVICE));
     (report.registers, report.objects, report.locked) =
         (record.histories.len(), record.objects.len(), record.locked.len());
+    [report.appends, report.renames] = record.log_changes();
     // Too little traffic, or no fault, is no test. Lasting faults and outages slow the load, and check the service themselves.
     if layout == Layout::Racks && report.operations < 10 * began.elapsed().as_secs() {
         report.violations.push(format!("only {} operations were answered", report.operations));

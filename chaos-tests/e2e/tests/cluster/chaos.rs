@@ -33,6 +33,7 @@ fn check(plan: &Plan, registers: usize, objects: usize) {
     let report = report.unwrap_or_else(|error| panic!("{error}"));
     println!("{}", report.text(plan.seed));
     assert_eq!(report.violations, Vec::<String>::new(), "{}", report.text(plan.seed));
+    assert!(report.appends > objects && report.renames > 0, "{}", report.text(plan.seed));
     assert!(
         report.registers > registers && report.objects > objects && report.faults.len() >= plan.at_least,
         "{}",
