@@ -109,3 +109,19 @@ fn an_administrator_finds_and_ends_a_users_grants_by_command() {
     world.operate(&["share", "remove", "docs", "bob", "plans/"]);
     assert!(!access("bob").contains("plans/"));
 }
+
+#[test]
+fn a_move_takes_no_history_out_of_a_policys_protection() {
+    let world = World::new();
+    let alice = Web::alice(&world);
+    alice.put("docs", "audit/a", b"text");
+    let move_to =
+        |to: &str| alice.json("POST", "/files/move", json!({ "space": "docs", "from": "audit/a", "to": to }));
+    for action in ["s3:GetObjectVersion", "s3:DeleteObjectVersion"] {
+        let statement = json!({ "Effect": "Deny", "Principal": "*", "Action": action, "Resource": "arn:aws:s3:::docs/audit/*" });
+        let policy = json!({ "Version": "2012-10-17", "Statement": [statement] }).to_string();
+        assert_eq!(world.client().request("PUT", "/docs", &[("policy", "")], policy.as_bytes()).status, 204);
+        assert_eq!(move_to("a").status, 403, "{action}");
+    }
+    ok(move_to("audit/b"));
+}

@@ -135,8 +135,11 @@ pub async fn delete_object(
     let precondition = precondition(input.if_match.as_ref(), input.if_match_size, modified)?;
     check_demand(door, &scene, (&input.key, version), &precondition).await?;
     let bypass = scene.bypasses(input.bypass_governance_retention == Some(true), &input.key);
-    let key = input.key.clone();
-    let command = match crate::import::of_write(&scene)?.filter(|_| version.is_none()) {
+    let (key, import) = (input.key.clone(), crate::import::of_write(&scene)?.filter(|_| version.is_none()));
+    if version.is_none() && import.is_none() && door.delete_empty_folder(&scene, &key, precondition).await? {
+        return Ok(S3Response::new(DeleteObjectOutput::default()));
+    }
+    let command = match import {
         Some(import) => Command::ImportMarker {
             bucket: bucket.bucket.id,
             key: input.key.into_bytes(),
@@ -149,11 +152,11 @@ pub async fn delete_object(
         }
     };
     let deleted = door.engine.run(command).await;
-    let removes_folder = version.is_none()
-        && matches!(deleted, Ok(_) | Err(EngineError::Rejected(Rejection::NoSuchKey)))
-        && door.remove_empty_folder(&scene, &key, precondition).await?;
+    if version.is_none() && deleted.is_ok() {
+        door.tidy_folder(&scene, &key).await;
+    }
     // Of many who say which object they mean, one deletes it. A version is gone for good, whoever did that.
-    let must_be_there = input.if_match.is_some() && version.is_none() && !removes_folder;
+    let must_be_there = input.if_match.is_some() && version.is_none();
     let outcome = match deleted {
         Err(EngineError::Rejected(Rejection::NoSuchKey)) if !must_be_there => Outcome::Done,
         other => other.map_err(error::engine)?,
@@ -172,13 +175,14 @@ fn failure(object: dto::ObjectIdentifier, failed: &s3s::S3Error) -> dto::Error {
     }
 }
 
+/// The command that deletes one object of a batch, or `None` if that is done.
 async fn one(
     door: &S3Door,
     scene: &Scene,
     bucket: &BucketView,
     object: &dto::ObjectIdentifier,
     bypass: bool,
-) -> S3Result<(Command, Precondition)> {
+) -> S3Result<Option<Command>> {
     let version = object.version_id.as_deref().filter(|version| !version.is_empty());
     let etag = object.e_tag.as_ref().map(|etag| match etag.value() {
         "*" => ETagCondition::Any,
@@ -199,9 +203,12 @@ async fn one(
     };
     let wanted = precondition(etag.as_ref(), object.size, object.last_modified_time.as_ref())?;
     check_demand(door, scene, (&object.key, version), &wanted).await?;
+    if version.is_none() && door.delete_empty_folder(scene, &object.key, wanted).await? {
+        return Ok(None);
+    }
     let author = author_of(door, scene, bucket, version).await?;
     let bypass = scene.bypasses(bypass, &object.key);
-    Ok((command(scene, bucket, &object.key, version, wanted, bypass, author), wanted))
+    Ok(Some(command(scene, bucket, &object.key, version, wanted, bypass, author)))
 }
 
 pub async fn delete_objects(
@@ -230,10 +237,11 @@ pub async fn delete_objects(
             object.key = without_leading_slashes(&object.key).to_owned();
         }
         match one(door, &scene, bucket, &object, bypass).await {
-            Ok((command, precondition)) => {
+            Ok(None) => deleted.push(DeletedObject { key: Some(object.key), ..Default::default() }),
+            Ok(Some(command)) => {
                 let id = engine.new_request_id().await.map_err(error::engine)?;
                 requests.push(Request { id: Some(id), command });
-                asked.push((object, precondition));
+                asked.push(object);
             }
             // As where it alone is deleted.
             Err(failed)
@@ -251,29 +259,18 @@ pub async fn delete_objects(
         let some = requests.drain(..requests.len().min(DELETIONS_PER_COMMIT)).collect();
         outcomes.extend(engine.meta().submit(some).await.map_err(|e| error::engine(e.into()))?);
     }
-    // Inner folders come first, so that those around them are empty in turn.
-    let is_folder = |at: &usize| {
-        let (object, _) = &asked[*at];
-        object.key.ends_with('/')
-            && object.version_id.as_deref().is_none_or(str::is_empty)
-            && matches!(outcomes[*at].clone().accepted(), Ok(_) | Err(Rejection::NoSuchKey))
+    let is_gone = |(object, outcome): &(&dto::ObjectIdentifier, &Outcome)| {
+        object.version_id.as_deref().is_none_or(str::is_empty)
+            && (!matches!(outcome, Outcome::Rejected(_))
+                || **outcome == Outcome::Rejected(Rejection::NoSuchKey) && object.e_tag.is_none())
     };
-    let mut folders: Vec<usize> = (0..asked.len()).filter(is_folder).collect();
-    folders.sort_by_key(|at| std::cmp::Reverse(asked[*at].0.key.len()));
-    let mut refusals = std::collections::BTreeMap::new();
-    for at in folders {
-        let (object, precondition) = &asked[at];
-        match door.remove_empty_folder(&scene, &object.key, *precondition).await {
-            Ok(true) if matches!(outcomes[at], Outcome::Rejected(_)) => outcomes[at] = Outcome::Done,
-            Ok(_) => {}
-            Err(failed) => drop(refusals.insert(at, failed)),
-        }
+    let mut gone = Vec::from_iter(asked.iter().zip(&outcomes).filter(is_gone).map(|(object, _)| &object.key));
+    // Inner folders come first, so that those around them are empty in turn.
+    gone.sort_by_key(|key| std::cmp::Reverse(key.len()));
+    for key in gone {
+        door.tidy_folder(&scene, key).await;
     }
-    for (at, ((object, _), outcome)) in asked.into_iter().zip(outcomes).enumerate() {
-        if let Some(failed) = refusals.get(&at) {
-            errors.push(failure(object, failed));
-            continue;
-        }
+    for (object, outcome) in asked.into_iter().zip(outcomes) {
         match outcome.accepted() {
             // A key that cannot exist is as absent as any other.
             Err(Rejection::BadKey | Rejection::NoSuchKey)

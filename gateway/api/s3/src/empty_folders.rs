@@ -69,17 +69,34 @@ impl S3Door {
         Ok(())
     }
 
-    /// Moves the folder at `key` to the trash, if it is empty and its marker meets the precondition. Returns whether it did.
-    /// The caller may delete `key`.
+    /// Deletes `key` if it is only the marker of an empty folder, and returns whether it did. That leaves no delete marker,
+    /// whose removal could not bring the folder back. The caller may delete `key`.
     ///
     /// # Errors
-    /// If the folder is restricted and the caller may not change the folder around it.
-    pub async fn remove_empty_folder(
+    /// If the precondition fails, or the folder is restricted and the caller may not change the folder around it.
+    pub async fn delete_empty_folder(
         &self,
         scene: &Scene,
         key: &str,
         wanted: Precondition,
     ) -> S3Result<bool> {
+        if !key.ends_with('/') {
+            return Ok(false);
+        }
+        let (_, found) =
+            self.look(&scene.bucket()?.bucket.name, Some((key.as_bytes().to_vec(), None))).await?;
+        Ok(found.current().is_none() && Box::pin(self.remove_empty_folder(scene, key, wanted)).await?)
+    }
+
+    /// Removes the folder that the deletion of the object `key` has left empty, which would otherwise show a marker again.
+    /// The deletion has succeeded, so a folder that cannot be removed stays.
+    pub async fn tidy_folder(&self, scene: &Scene, key: &str) {
+        if key.ends_with('/') {
+            let _stays = Box::pin(self.remove_empty_folder(scene, key, Precondition::default())).await;
+        }
+    }
+
+    async fn remove_empty_folder(&self, scene: &Scene, key: &str, wanted: Precondition) -> S3Result<bool> {
         let bucket = scene.bucket()?;
         let Some(Object { version, .. }) = self.empty_folder(bucket, key.as_bytes()).await? else {
             return Ok(false);

@@ -1,4 +1,6 @@
-//! RenameObject. The file moves with its history and links, unless the destination has versions: then it becomes the next one.
+//! RenameObject. The file moves with its history and links if it can, and otherwise becomes the destination's next version.
+//!
+//! A rename gives nobody access that a copy and a deletion would not give.
 
 use crate::{
     Query, S3Door,
@@ -15,7 +17,7 @@ use holdfast_boxed::boxed;
 use holdfast_core::codec;
 use holdfast_gateway_bucket::{
     Action,
-    auth::{Grant, requester},
+    auth::{Carried, requester},
     classes::class_of,
     write::carried_over,
 };
@@ -24,7 +26,7 @@ use holdfast_meta_raft_machine::{
     ask::{LookedUp, Object, RenameReceipt},
     cluster_version::APPEND_AND_RENAME,
     command::{Command, Condition, Receipt, Rejection, Rename},
-    records::{ACL, Extra},
+    records::{ACL, Extra, Versioning},
 };
 use hyper::{HeaderMap, StatusCode, Uri};
 use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
@@ -174,10 +176,11 @@ async fn source_key(door: &S3Door, scene: &Scene) -> S3Result<String> {
     let text = text.map_err(|_| argument(SOURCE, "The source must be URL-encoded UTF-8"))?;
     let (bucket, path) = (&scene.bucket()?.bucket.name, text.strip_prefix('/').unwrap_or(&text));
     let in_bucket = path.strip_prefix(bucket.as_str()).and_then(|rest| rest.strip_prefix('/'));
-    if in_bucket.is_some() && !text.starts_with('/') {
-        let literal = look_up(door, scene, path).await?;
-        if literal.current().is_some() && scene.may_compare(path, false, &literal) {
-            let advice = "The source is a key that begins with the bucket's name. Write it as /BUCKET/KEY.";
+    if in_bucket.is_some() != text.starts_with('/') {
+        let literal = look_up(door, scene, &text).await?;
+        if literal.current().is_some() && scene.may_compare(&text, false, &literal) {
+            let advice =
+                "The source is a key that begins with a slash or the bucket's name. Write it as /BUCKET/KEY.";
             return Err(argument(SOURCE, advice));
         }
     }
@@ -196,16 +199,6 @@ fn check_destination(scene: &Scene, key: &str, object: &Extra) -> S3Result<()> {
         && (object.tags.is_empty() || writing.may_tag_new(key))
         && (!object.documents.contains_key(ACL) || writing.may_own(Action::PutObjectAcl, key, object));
     if is_allowed { Ok(()) } else { Err(error::denied()) }
-}
-
-/// A history must not move to where the caller could read more of it.
-fn check_history(scene: &Scene, (from, to): (&str, &str), object: &Extra) -> S3Result<()> {
-    // Earlier versions can have other tags and another owner than the current one.
-    let opens = |version| {
-        let may_read = |key| scene.is_allowed(Action::GetObjectVersion, Grant::Read, Some(key), version);
-        may_read(to) && !may_read(from)
-    };
-    if opens(None) || opens(Some(object)) { Err(error::denied()) } else { Ok(()) }
 }
 
 #[boxed]
@@ -253,6 +246,12 @@ pub async fn rename_object(
         source.may_read(from, false)?;
         let object = source.found(false).map_err(|missing| missing.detail("Key", from))?;
         check_destination(&scene, to, &object.extra)?;
+        if object.extra.documents.contains_key(ACL) && scene.separates(from, to, Carried::Acl) {
+            return Err(s3_error!(
+                AccessDenied,
+                "A policy has other conditions on ACLs for the new key. Copy the object, and delete the original."
+            ));
+        }
         if on_destination.compares() && !scene.may_compare(to, false, &destination) {
             return Err(error::denied());
         }
@@ -273,9 +272,9 @@ pub async fn rename_object(
             author: scene.author().to_document(),
             receipt,
         };
-        if destination == LookedUp::NoKey {
-            check_history(&scene, (from, to), &object.extra)?;
-        } else {
+        let history_stays =
+            bucket.config.versioning != Versioning::Off && scene.separates(from, to, Carried::Versions);
+        if destination != LookedUp::NoKey || history_stays {
             let origin = ("Copy", request.extensions.get());
             rename =
                 door.prepare(&scene, to, origin, None, carried_over(&object.extra)).await?.replace_by(rename);

@@ -1,6 +1,6 @@
 //! Whoever sends requests: accounts, users and roles in them, and who has assumed a role.
 
-use holdfast_gateway_policy::{Caller, Effect, Policy, Request};
+use holdfast_gateway_policy::{Caller, Carried, Effect, Policy, Request};
 use std::{
     collections::{BTreeMap, BTreeSet},
     fmt::Display,
@@ -165,10 +165,17 @@ impl Principal {
 
     /// As [`Policy::tells_apart`], of its own policies and limits. Of one that cannot be read nobody knows.
     pub fn tells_apart(&self, request: &impl Request, actions: &[&str], prefix: &str) -> bool {
-        let apart = |read: &Read| {
-            read.policy.as_ref().is_none_or(|policy| policy.tells_apart(request, actions, prefix))
-        };
-        self.policies.iter().chain(self.limits.iter().flatten()).any(apart)
+        self.any_policy(|policy| policy.tells_apart(request, actions, prefix))
+    }
+
+    /// As [`Policy::separates`], for its own policies and limits.
+    pub fn separates(&self, request: &impl Request, other: &str, carried: Carried) -> bool {
+        self.any_policy(|policy| policy.separates(request, other, carried))
+    }
+
+    fn any_policy(&self, holds: impl Fn(&Policy) -> bool) -> bool {
+        let mut all = self.policies.iter().chain(self.limits.iter().flatten());
+        all.any(|read| read.policy.as_deref().is_none_or(&holds))
     }
 
     pub fn caller(&self) -> Caller<'_> {

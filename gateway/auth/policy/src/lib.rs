@@ -8,6 +8,7 @@
 mod actions;
 mod condition;
 mod locate;
+mod moves;
 mod once;
 mod parse;
 mod pattern;
@@ -15,6 +16,7 @@ mod resources;
 mod wildcards;
 
 pub use locate::check_identity_document;
+pub use moves::Carried;
 pub use parse::PolicyError;
 pub use wildcards::covers_action;
 

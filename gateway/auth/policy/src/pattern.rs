@@ -52,6 +52,10 @@ impl Pattern {
         self.has_variables || !(all || none)
     }
 
+    pub fn has_variables(&self) -> bool {
+        self.has_variables
+    }
+
     pub fn text(&self) -> &str {
         &self.text
     }

@@ -9,6 +9,7 @@ mod minio;
 mod policy_request;
 
 pub use action::{Action, Grant};
+pub use holdfast_gateway_policy::Carried;
 pub use policy_request::RequestAttributes;
 
 use crate::{
@@ -274,6 +275,19 @@ impl AuthContext {
             Who::Owner | Who::Anonymous => false,
         };
         by_bucket || by_object_owner || by_identity
+    }
+
+    /// Whether the bucket's policy or the caller's own can treat `carried` differently under the two keys.
+    pub fn separates(&self, from: &str, to: &str, carried: Carried) -> bool {
+        let Some(bucket) = &self.bucket else { return true };
+        let [from, to] = [from, to].map(|key| bucket.resource(Some(key)));
+        let request = PolicyRequest::new(self, Action::GetObjectVersion, &from, None);
+        let by_bucket = match &bucket.policy {
+            Some(Ok(policy)) => policy.separates(&request, &to, carried),
+            Some(Err(())) => true,
+            None => false,
+        };
+        by_bucket || matches!(&self.who, Who::User(principal) if principal.separates(&request, &to, carried))
     }
 
     /// Whether the caller may listen for the bucket's events. They name the keys, so a Deny of listing forbids that too.

@@ -248,8 +248,10 @@ impl Space {
         self.require(Operation::Write, Some(to))?;
         // It is read by another name, then.
         self.require(Operation::Read, Some(from))?;
-        if self.is_allowed(Operation::ReadVersion, Some(to)) {
-            self.require(Operation::ReadVersion, Some(from))?;
+        for on_history in [Operation::ReadVersion, Operation::Purge] {
+            if self.is_allowed(on_history, Some(to)) {
+                self.require(on_history, Some(from))?;
+            }
         }
         if from.ends_with(b"/") && [from, to].into_iter().any(|path| self.policies_vary_under(path)) {
             let text = "access policies differ within this folder, so it cannot be moved as a whole: move \
