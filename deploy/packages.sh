@@ -238,6 +238,10 @@ if ! PYTHONPATH="$clients/python" python3 -c \
     'import botocore, sys; sys.exit([int(part) for part in botocore.__version__.split(".")[:2]] < [1, 43])'; then
     pip3 install --quiet --disable-pip-version-check --upgrade --target "$clients/python" 'boto3>=1.43' >&2
 fi
+# Debian's AWS CLI is too old for RenameObject.
+if ! [ -x "$clients/awscli/bin/aws" ] && ! aws s3api rename-object --generate-cli-skeleton >/dev/null 2>&1; then
+    pip3 install --quiet --disable-pip-version-check --target "$clients/awscli" 'awscli>=1.45' >&2
+fi
 # It has a directory of its own, because its libraries conflict with boto3's.
 if ! [ -d "$clients/nc-py-api/nc_py_api-0.30.3.dist-info" ]; then
     pip3 install --quiet --disable-pip-version-check --upgrade --target "$clients/nc-py-api" 'nc-py-api==0.30.3' >&2 ||

@@ -14,7 +14,13 @@ fn put(client: &Client, path: &str, headers: &[(&str, &str)], body: &[u8]) -> u1
     client.with_headers("PUT", path, headers, body).status
 }
 
-const SYSTEM: [(&str, &str); 1] = [("x-amz-server-side-encryption", "AES256")];
+pub const CUSTOMER: [(&str, &str); 3] = [
+    ("x-amz-server-side-encryption-customer-algorithm", "AES256"),
+    ("x-amz-server-side-encryption-customer-key", "pO3upElrwuEXSoFwCfnZPdSsmt/xWeFa0N9KgDijwVs="),
+    ("x-amz-server-side-encryption-customer-key-md5", "DWygnHRtgiJ77HCm+1rvHw=="),
+];
+
+pub const SYSTEM: [(&str, &str); 1] = [("x-amz-server-side-encryption", "AES256")];
 
 fn with_key(id: &str) -> [(&'static str, &str); 2] {
     [("x-amz-server-side-encryption", "aws:kms"), ("x-amz-server-side-encryption-aws-kms-key-id", id)]
@@ -23,16 +29,11 @@ fn with_key(id: &str) -> [(&'static str, &str); 2] {
 /// Writes marked objects of all sizes, in parts and by copies too, in all ways in which they are encrypted.
 fn write_secrets(client: &Client) {
     assert_eq!(put(client, "/secret", &[], b""), 200);
-    let customer = [
-        ("x-amz-server-side-encryption-customer-algorithm", "AES256"),
-        ("x-amz-server-side-encryption-customer-key", "pO3upElrwuEXSoFwCfnZPdSsmt/xWeFa0N9KgDijwVs="),
-        ("x-amz-server-side-encryption-customer-key-md5", "DWygnHRtgiJ77HCm+1rvHw=="),
-    ];
     for (i, len) in [100, 1000, 5000, 500_000, 6 << 20].into_iter().enumerate() {
         let body = marked(i as u64, len);
         assert_eq!(put(client, &format!("/secret/system-{i}"), &SYSTEM, &body), 200);
         assert_eq!(put(client, &format!("/secret/kms-{i}"), &with_key("k"), &body), 200);
-        assert_eq!(put(client, &format!("/secret/customer-{i}"), &customer, &body), 200);
+        assert_eq!(put(client, &format!("/secret/customer-{i}"), &CUSTOMER, &body), 200);
         assert_eq!(client.get(&format!("/secret/kms-{i}")), body);
         let source = format!("/secret/system-{i}");
         let copy = [&with_key("k")[..], &[("x-amz-copy-source", source.as_str())]].concat();

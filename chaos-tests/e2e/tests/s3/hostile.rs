@@ -133,7 +133,7 @@ fn queries_that_fit_no_operation_change_nothing() {
         ("DELETE /box/secret?annotation", 501),
         ("POST /WriteGetObjectResponse", 412),
         ("PUT /box/secret?encryption", 501),
-        ("PUT /box/secret?renameObject", 501),
+        ("PUT /box/secret?renameObject", 400),
         ("POST /box/secret?select&select-type=2", 501),
         ("GET /box/secret?torrent", 501),
         ("GET /box/secret?part", 501),
@@ -251,7 +251,7 @@ fn what_a_write_demands_and_cannot_have_is_refused() {
         ("x-amz-object-lock-legal-hold", 400),
         ("x-amz-server-side-encryption-customer-algorithm", 400),
         ("x-amz-server-side-encryption", 400),
-        ("x-amz-write-offset-bytes", 501),
+        ("x-amz-write-offset-bytes", 400),
         ("x-amz-object-lock-event-hold", 501),
     ] {
         let response = server.client().with_headers("PUT", "/box/secret", &[(header, "1")], b"other");
@@ -261,7 +261,7 @@ fn what_a_write_demands_and_cannot_have_is_refused() {
     let response = server.client().request("PUT", "/box/secret", &[("retention", "")], hold);
     assert_eq!(response.status, 501, "{}", response.text());
     // A subresource that is not known must not become the operation below it.
-    assert_eq!(server.client().request("PUT", "/box/secret", &[("renameObject", "")], b"").status, 501);
+    assert_eq!(server.client().request("PUT", "/box/secret", &[("renameObject", "")], b"").status, 400);
     assert_eq!(server.client().request("DELETE", "/box/secret", &[("versionId", "abc")], b"").status, 400);
     let body = b"<Delete><Object><Key>secret</Key><VersionId>abc</VersionId></Object></Delete>";
     let response = server.client().request("POST", "/box", &[("delete", "")], body);

@@ -1,8 +1,10 @@
 //! End-to-end tests of the S3 API: SDKs, third-party clients, authentication and malformed requests.
 
 mod abuse;
+mod append;
 mod caching;
 mod clients;
+mod empty_folders;
 mod encryption;
 mod federation;
 mod hostile;
@@ -16,6 +18,7 @@ mod policy_actions;
 mod programs;
 mod proxies;
 mod races;
+mod rename;
 mod replication;
 mod replication_backlog;
 mod replication_guards;

@@ -5,7 +5,7 @@ use common::{Client, Server, cluster::Cluster, devices::World, eventually, hook:
 use serde_json::Value;
 use std::{path::Path, sync::atomic::Ordering};
 
-fn configure(client: &Client, bucket: &str, name: &str, rules: &str) -> u16 {
+pub fn configure(client: &Client, bucket: &str, name: &str, rules: &str) -> u16 {
     configure_as(client, bucket, name, "i", rules)
 }
 
@@ -21,7 +21,7 @@ fn pair(name: &str, key: &str) -> (String, String) {
 }
 
 /// A system with a bucket called "news", and a webhook that may be told of it.
-fn told(dir: &Path, arguments: &[&str]) -> (Server, Hook, Client) {
+pub fn told(dir: &Path, arguments: &[&str]) -> (Server, Hook, Client) {
     let data = dir.join("data");
     let server = Server::start(&data, arguments);
     let hook = Hook::start("127.0.0.1:0");
@@ -30,6 +30,20 @@ fn told(dir: &Path, arguments: &[&str]) -> (Server, Hook, Client) {
     let client = server.client();
     client.create_bucket("news");
     (server, hook, client)
+}
+
+#[test]
+fn a_password_in_a_targets_url_is_sent_and_never_shown() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let (server, hook, client) = told(dir.path(), &[]);
+    let created =
+        server.order(&["webhook", "create", "hook", &format!("http://app:hidden@{}", hook.address)]);
+    let shown = created + &server.order(&["webhook", "list", "--json"]);
+    assert!(shown.contains("app:***@") && !shown.contains("hidden"), "{shown}");
+    assert_eq!(configure(&client, "news", "hook", "<Event>s3:ObjectCreated:*</Event>"), 200);
+    client.put("/news/a", b"x");
+    eventually("the event came", || !hook.taken.lock().expect("a lock").is_empty());
+    assert_eq!(hook.taken.lock().expect("a lock")[0].0, "Basic YXBwOmhpZGRlbg==");
 }
 
 #[test]

@@ -37,7 +37,13 @@ fn race(run: impl Fn(usize) -> Outcome + Sync) -> (usize, Vec<String>) {
 fn assert_one_wins(what: &str, run: impl Fn(usize) -> Outcome + Sync) {
     let (won, lost) = race(run);
     assert_eq!(won, 1, "{what}: {lost:?}");
-    let known = ["PreconditionFailed", "ConditionalRequestConflict", "NoSuchKey", "NoSuchUpload"];
+    let known = [
+        "PreconditionFailed",
+        "ConditionalRequestConflict",
+        "NoSuchKey",
+        "NoSuchUpload",
+        "InvalidWriteOffset",
+    ];
     assert!(lost.iter().all(|code| known.contains(&code.as_str())), "{what}: {lost:?}");
 }
 
@@ -204,12 +210,34 @@ fn completions_against_aborts(s3: &Client) {
     }
 }
 
+fn appends_and_renames(s3: &Client) {
+    for (round, bytes) in [10, 100_000, 10].into_iter().enumerate() {
+        let before = if round == 0 { Vec::new() } else { s3.get("/box/log") };
+        let winner = std::sync::OnceLock::new();
+        assert_one_wins("an append", |racer| {
+            let body = noise(racer as u64, bytes);
+            outcome(&s3.append("/box/log", before.len(), &[], &body)).map(|()| drop(winner.set(body)))
+        });
+        assert!(s3.get("/box/log") == [before, winner.into_inner().expect("a winner")].concat());
+    }
+    assert_one_wins("a rename of one source", |racer| {
+        outcome(&s3.rename("log", &format!("/box/logs/{racer}"), &[]))
+    });
+    assert_eq!(s3.list("box", "log").len(), 1);
+    (0..RACERS).for_each(|racer| s3.put(&format!("/box/drafts/{racer}"), b"draft"));
+    assert_one_wins("a rename to one destination", |racer| {
+        outcome(&s3.rename(&format!("drafts/{racer}"), "/box/final", &[IF_ABSENT]))
+    });
+    assert_eq!(s3.list("box", "drafts/").len(), RACERS - 1);
+}
+
 fn all_races(s3: &Client) {
     s3.create_bucket("box");
     conditional_writes(s3);
     deletions_with_false_conditions(s3);
     deletions_against_writes(s3);
     completions_against_aborts(s3);
+    appends_and_renames(s3);
 }
 
 #[test]

@@ -50,6 +50,7 @@ mod nodes;
 mod pools;
 mod protection;
 mod quotas;
+mod rename;
 mod replacement;
 mod retargeting;
 mod sealed;
