@@ -2,7 +2,10 @@
 //!
 //! `HOLDFAST_BENCH_APPEND_GIB` and `HOLDFAST_BENCH_APPENDS` change the size and the number of appends.
 
-use holdfast_e2e::{Client, Server, cpu_s, noise, random};
+use holdfast_e2e::{
+    Client, Server, cpu_s, noise,
+    random::{self, Rng},
+};
 use std::time::Instant;
 
 const MIB: usize = 1 << 20;
@@ -32,11 +35,11 @@ struct Costs {
     cpu: Vec<f64>,
 }
 
-fn measure(server: &Server, objects: [(String, usize); 2], appends: usize) -> [Costs; 2] {
+fn measure(server: &Server, objects: [(String, usize); 2], appends: usize, seeds: &mut Rng) -> [Costs; 2] {
     let (client, mut costs) = (server.client(), [Costs::default(), Costs::default()]);
     for done in 0..appends {
         for ((path, bytes), costs) in objects.iter().zip(&mut costs) {
-            let body = noise((bytes + done) as u64, APPENDED);
+            let body = noise(seeds.bits(), APPENDED);
             let (cpu, began) = (cpu_s(server.pid()), Instant::now());
             let answer = client.append(path, bytes + done * APPENDED, &[], &body);
             costs.wall.push(began.elapsed().as_secs_f64() * 1e3);
@@ -56,7 +59,8 @@ fn main() {
     client.create_bucket("box");
     upload(&client, "/box/large", large);
     println!("{:<48} {:>8} {:>8} {:>6} {:>6}", "milliseconds", "1 MiB", "large", "ratio", "budget");
-    let mut large_bytes = large;
+    // No append repeats another's bytes, which would not be stored again.
+    let (mut large_bytes, mut seeds) = (large, Rng::new(1));
     for bucket in ["unversioned", "versioned"] {
         if bucket == "versioned" {
             let enable = b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>";
@@ -64,7 +68,7 @@ fn main() {
         }
         client.put(&format!("/box/{bucket}"), &noise(0, MIB));
         let objects = [(format!("/box/{bucket}"), MIB), ("/box/large".to_owned(), large_bytes)];
-        let [small, large] = measure(&server, objects, appends);
+        let [small, large] = measure(&server, objects, appends, &mut seeds);
         large_bytes += appends * APPENDED;
         let row = |what: &str, small: &[f64], large: &[f64]| {
             let [small, large] = [small, large].map(|costs| costs.iter().sum::<f64>() / costs.len() as f64);
