@@ -3,8 +3,10 @@
 //! A question is evaluated where the state is, on one consistent view. The variants of [`Ask`] and the shapes of their
 //! answers are a wire format: a changed question is a new variant behind the others.
 
+mod looked_up;
 mod topology;
 
+pub use looked_up::LookedUp;
 pub use topology::{PoolShown, Topology, TopologyV2, TopologyV5, TopologyV20};
 
 use crate::{
@@ -210,27 +212,6 @@ pub struct JournalPage {
     pub records: Vec<(u64, JournalRecord)>,
     /// The number of the record that comes next.
     pub next: u64,
-}
-
-/// What a key and a version's name lead to.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub enum LookedUp {
-    #[default]
-    NotAsked,
-    NoKey,
-    NoVersion,
-    Found(Box<Object>),
-}
-
-impl LookedUp {
-    /// The object that was found, unless it is a delete marker.
-    pub fn current(&self) -> Option<&Object> {
-        if let Self::Found(object) = self {
-            Some(&**object).filter(|object| !object.extra.marker)
-        } else {
-            None
-        }
-    }
 }
 
 /// An upload in progress, as listings show it.
