@@ -56,7 +56,7 @@ fn a_refused_rename_changes_nothing() {
         ("secret", "/box/new", vec![("x-amz-meta-by", "me")], 400),
         ("secret", "/box/secret", vec![], 400),
         ("secret", "/box/folder/", vec![], 400),
-        ("/other/secret", "/box/new", vec![], 400),
+        ("/other/secret", "/box/new", vec![], 404),
         ("%FF", "/box/new", vec![], 400),
         ("missing", "/box/secret", vec![], 404),
     ] {
