@@ -25,7 +25,8 @@ fn an_empty_folder_is_found_under_its_own_prefix_and_can_be_deleted() {
 fn a_folder_goes_with_its_marker_and_with_the_batch_that_empties_it() {
     let world = World::new();
     let ([laptop], client) = (world.devices(["laptop"]), world.client());
-    laptop.shell("mkdir -p marked tree/empty tree/full; echo text >tree/full/file");
+    // A device asks before it deletes its last file.
+    laptop.shell("mkdir -p marked tree/empty tree/full; echo text >tree/full/file; echo text >kept");
     laptop.wait();
     let etag = client.request("PUT", "/docs/marked/", &[], b"content").headers["etag"].clone();
     assert_eq!(client.with_headers("DELETE", "/docs/marked/", &[("if-match", &etag)], b"").status, 204);
@@ -34,5 +35,10 @@ fn a_folder_goes_with_its_marker_and_with_the_batch_that_empties_it() {
     let answer =
         client.request("POST", "/docs", &[("delete", "")], format!("<Delete>{objects}</Delete>").as_bytes());
     assert_eq!(answer.elements("Deleted").len(), keys.len(), "{}", answer.text());
-    eventually("the folders are removed", || laptop.tree().is_empty());
+    assert_eq!(
+        client.request("GET", "/docs", &[("delimiter", "/")], b"").elements("CommonPrefixes"),
+        [""; 0]
+    );
+    laptop.wait();
+    assert_eq!(laptop.shell("ls"), "kept\n");
 }
