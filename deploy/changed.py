@@ -75,6 +75,7 @@ RULES: dict[str, Selection] = {
     "docs/operations/restore-files.md": MANUAL | e2e("cluster", "restore_files"),
     "docs/operations/sizing.md": MANUAL | rust_tests("package(holdfast-server-health)"),
     "docs/reference/admin-api-routes.md": MANUAL | rust_tests("package(holdfast-server-admin)"),
+    "docs/reference/append-and-rename.md": MANUAL | e2e("s3", "append"),
     "docs/reference/audit-actions.md": MANUAL | rust_tests("package(holdfast-server-admin)"),
     "docs/reference/holdfast.md": MANUAL | rust_tests("package(holdfast-server-commands)"),
     "docs/reference/configuration.md": MANUAL | rust_tests("package(holdfast-server-config)"),
