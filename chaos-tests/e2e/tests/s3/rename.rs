@@ -119,9 +119,14 @@ fn a_rename_needs_the_rights_of_a_copy_and_a_deletion_and_opens_no_history() {
     keep_versions(&owner, "box");
     let versions_of =
         |key: &str| owner.request("GET", "/box", &[("prefix", key), ("versions", "")], b"").elements("Size");
-    for (from, to, stays) in
-        [("audit/a", "out/a", true), ("staff/a", "out/b", true), ("audit/b", "audit/c", false)]
-    {
+    // Another user's own policy may open or erase versions at the new key, so equal rules for both keys are not enough.
+    for (from, to, stays) in [
+        ("audit/a", "out/a", true),
+        ("staff/a", "out/b", true),
+        ("audit/b", "audit/c", true),
+        ("staff/b", "staff/c", true),
+        ("free/a", "out/c", false),
+    ] {
         owner.with_headers("PUT", &format!("/box/{from}"), &[("x-amz-tagging", "class=secret")], b"draft");
         owner.put(&format!("/box/{from}"), b"text");
         assert_eq!(said(&worker.rename(from, &format!("/box/{to}"), &[])), "200");

@@ -83,16 +83,18 @@ impl S3Door {
         if !key.ends_with('/') {
             return Ok(false);
         }
-        let (_, found) =
-            self.look(&scene.bucket()?.bucket.name, Some((key.as_bytes().to_vec(), None))).await?;
+        let found = crate::rename::look_up(self, scene, key).await?;
         Ok(found.current().is_none() && Box::pin(self.remove_empty_folder(scene, key, wanted)).await?)
     }
 
     /// Removes the folder that the deletion of the object `key` has left empty, which would otherwise show a marker again.
     /// The deletion has succeeded, so a folder that cannot be removed stays.
     pub async fn tidy_folder(&self, scene: &Scene, key: &str) {
-        if key.ends_with('/') {
-            let _stays = Box::pin(self.remove_empty_folder(scene, key, Precondition::default())).await;
+        if key.ends_with('/')
+            && let Err(error) = Box::pin(self.remove_empty_folder(scene, key, Precondition::default())).await
+            && *error.code() != s3s::S3ErrorCode::AccessDenied
+        {
+            tracing::warn!(%error, "cannot remove the empty folder of a deleted marker");
         }
     }
 

@@ -164,7 +164,7 @@ async fn is_done(door: &S3Door, scene: &Scene, receipt: Option<Receipt>) -> S3Re
     }
 }
 
-async fn look_up(door: &S3Door, scene: &Scene, key: &str) -> S3Result<LookedUp> {
+pub async fn look_up(door: &S3Door, scene: &Scene, key: &str) -> S3Result<LookedUp> {
     Ok(door.look(&scene.bucket()?.bucket.name, Some((key.as_bytes().to_vec(), None))).await?.1)
 }
 
@@ -199,6 +199,14 @@ fn check_destination(scene: &Scene, key: &str, object: &Extra) -> S3Result<()> {
         && (object.tags.is_empty() || writing.may_tag_new(key))
         && (!object.documents.contains_key(ACL) || writing.may_own(Action::PutObjectAcl, key, object));
     if is_allowed { Ok(()) } else { Err(error::denied()) }
+}
+
+/// Whether the earlier versions go to the new key. Other users may read or erase versions there, so the caller must be able to
+/// copy each version and erase the original anyway.
+fn may_move_history(source: &Scene, from: &str, to: &str) -> bool {
+    source.may_read(from, true).is_ok()
+        && source.may_delete(from, true)
+        && !source.separates(from, to, Carried::Versions)
 }
 
 #[boxed]
@@ -273,7 +281,7 @@ pub async fn rename_object(
             receipt,
         };
         let history_stays =
-            bucket.config.versioning != Versioning::Off && scene.separates(from, to, Carried::Versions);
+            bucket.config.versioning != Versioning::Off && !may_move_history(&source, from, to);
         if destination != LookedUp::NoKey || history_stays {
             let origin = ("Copy", request.extensions.get());
             rename =

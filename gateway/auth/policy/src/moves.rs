@@ -24,15 +24,20 @@ impl Statement {
 }
 
 impl Policy {
-    /// Whether a statement on `carried` covers one of the request's resource and `other`, but not both. Statements about
-    /// other callers count too, and conditions are assumed to hold.
+    /// Whether a statement on `carried` covers one of the request's resource and `other`, but not both, or covers only
+    /// some versions. Statements about other callers count too, and conditions are assumed to hold.
     pub fn separates(&self, request: &impl Request, other: &str, carried: Carried) -> bool {
         self.statements.iter().filter(|statement| statement.decides_on(carried)).any(|statement| {
             let covers = |resource| statement.resources.has(|pattern| pattern.matches(resource, request));
             // A variable has another value for each caller.
             let is_unknown = statement.principals.is_some()
                 && statement.resources.items.iter().any(Pattern::has_variables);
-            is_unknown || covers(request.resource()) != covers(other)
+            // The request shows only the current version, and earlier ones have other tags.
+            let tells_versions_apart = carried == Carried::Versions
+                && covers(request.resource())
+                && (statement.conditions.iter())
+                    .any(|test| test.key.starts_with("s3:existingobjecttag") || test.key == "s3:versionid");
+            is_unknown || tells_versions_apart || covers(request.resource()) != covers(other)
         })
     }
 }
