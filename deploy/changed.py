@@ -109,6 +109,7 @@ RULES: dict[str, Selection] = {
     # Other files in deploy/ select everything: the build and the tests of all kinds use them.
     "deploy/compose/*": DEPLOY,
     "deploy/debian/*": DEPLOY,
+    "deploy/desktop/*": DEPLOY,
     "deploy/helm/*": DEPLOY,
     "deploy/image/*": DEPLOY,
     "deploy/manual/*": DEPLOY | BROWSER,
@@ -116,6 +117,7 @@ RULES: dict[str, Selection] = {
     "deploy/tests/*": DEPLOY,
     "deploy/windows/*": DEPLOY,
     ".github/*": DEPLOY,
+    "client/bench/*": targets("lint-scripts"),
 }
 
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Builds tarballs, Debian packages and a container image. Usage: deploy/dist.sh [tar] [deb] [image]
+# The format hf-deb builds only the client's Debian package.
 #   HOLDFAST_BIN_DIR    package the holdfast and hf in this directory instead of building them
 #   HOLDFAST_DIST_DIR   the output directory, by default target/dist
 #   HOLDFAST_DIST_LEVEL the gzip level, by default 6
@@ -13,7 +14,7 @@ repo=$(cd "$(dirname "$0")/.." && pwd)
 formats=("$@")
 [ $# -gt 0 ] || formats=(tar deb image)
 for format in "${formats[@]}"; do
-    [[ $format =~ ^(tar|deb|image)$ ]] || { echo "usage: $0 [tar] [deb] [image]" >&2 && exit 2; }
+    [[ $format =~ ^(tar|deb|hf-deb|image)$ ]] || { echo "usage: $0 [tar] [deb] [hf-deb] [image]" >&2 && exit 2; }
 done
 out=$(realpath -m "${HOLDFAST_DIST_DIR:-$repo/target/dist}")
 level=${HOLDFAST_DIST_LEVEL:-6}
@@ -33,17 +34,19 @@ build() (
 )
 [ -n "${HOLDFAST_BIN_DIR:-}" ] || build
 bin=$(realpath "${HOLDFAST_BIN_DIR:-${CARGO_TARGET_DIR:-$repo/target}/release}")
-for name in holdfast hf; do
+programs=(holdfast hf)
+[ "${formats[*]}" != hf-deb ] || programs=(hf)
+for name in "${programs[@]}"; do
     "$repo/deploy/requirements.sh" processor "$name" "$bin/$name"
     # Debian packages declare the libraries that they need, and the image contains them.
     [[ " ${formats[*]} " != *" tar "* ]] || "$repo/deploy/requirements.sh" libraries "$name" "$bin/$name"
 done
-version=$("$bin/holdfast" --version | cut -d' ' -f2)
+version=$("$bin/${programs[0]}" --version | cut -d' ' -f2)
 arch=$(dpkg --print-architecture)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 mkdir "$work/out"
-"$repo/deploy/manual.sh" "$work/manual"
+[ "${programs[0]}" != holdfast ] || "$repo/deploy/manual.sh" "$work/manual"
 
 archive() { # directory, members
     tar --create --sort=name --numeric-owner --owner=0 --group=0 --mtime="@$SOURCE_DATE_EPOCH" -C "$@"
@@ -73,6 +76,7 @@ stage() { # program, directory, the prefix that it will be installed in
     if [ "$name" = hf ]; then
         install -D -m 644 -t "$dir/share/applications" "$repo/deploy/hf.desktop"
         install -D -m 644 "$repo/web/public/favicon.svg" "$dir/share/icons/hicolor/scalable/apps/holdfast.svg"
+        python3 -B "$repo/deploy/desktop/install.py" "$dir/share"
     else
         # The standby gets the server's confinement.
         # shellcheck disable=SC2016 # systemd expands these variables.
@@ -96,7 +100,7 @@ make_tar() {
     done
 }
 
-pack_deb() { # package, program, dependencies other than libraries, description, recommended packages
+pack_deb() { # package, program, dependencies other than libraries, description, recommended packages, suggested packages
     local package=$1 root=$work/deb-$1 libraries full_version
     # The commit's time is the revision, so that apt takes a later build as an upgrade.
     full_version=${version/-/\~}-$(date -u -d "@$SOURCE_DATE_EPOCH" +%Y%m%d.%H%M%S)
@@ -114,7 +118,8 @@ Architecture: $arch
 Maintainer: ${DEBFULLNAME:-Holdfast maintainers} <${DEBEMAIL:-root@localhost}>
 Installed-Size: $(du -sk --apparent-size "$root" | cut -f1)
 Depends: $libraries, $3${5:+
-Recommends: $5}
+Recommends: $5}${6:+
+Suggests: $6}
 Section: net
 Priority: optional
 Description: $4
@@ -133,8 +138,13 @@ make_deb() {
     pack_deb holdfast holdfast "ca-certificates, passwd" "S3 object store and file sync server
  Holdfast deduplicates, compresses and erasure-codes data over several disks.
  It serves S3, WebDAV, a web app and sync clients, on one host or as a cluster." "$converters"
+    make_hf_deb
+}
+
+# python3-nautilus pulls in neither Nautilus nor GTK. The bindings for GTK would, and GNOME has them anyway.
+make_hf_deb() {
     pack_deb holdfast-hf hf ca-certificates "file sync client for Holdfast
- hf syncs, copies, restores and shares files on a Holdfast server." fuse3
+ hf syncs, copies, restores and shares files on a Holdfast server." "fuse3, python3-nautilus" gir1.2-gtk-4.0
 }
 
 # The image has no base. Its libraries and BusyBox are those of this machine.
@@ -201,7 +211,7 @@ make_image() {
     archive "$image" manifest.json blobs >"$work/out/holdfast-$version-$arch.docker.tar"
 }
 
-for format in "${formats[@]}"; do "make_$format"; done
+for format in "${formats[@]}"; do "make_${format/-/_}"; done
 (cd "$work/out" && sha256sum -- * >"$work/SHA256SUMS")
 mkdir -p "$out"
 # Remove the files of the previous run, so that a pattern such as *.deb matches one version.

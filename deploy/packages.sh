@@ -7,6 +7,7 @@
 #   bench-peers               what the simulated hard disks need in addition to "test"
 #   deploy-quick              the quick tests in deploy/tests; "test" includes it
 #   deploy                    the tests of the Debian packages and the image
+#   desktop                   the tests of the file managers
 #   cross, wine               building for Windows and macOS, and running Windows programs
 #   unpack PACKAGE...         unpacks Debian packages into the user's cache, so that no service is started
 # Does nothing, and needs no network, when everything is installed.
@@ -126,6 +127,12 @@ deploy)
     want systemd-container "command -v systemd-nspawn"
     want umoci "command -v umoci"
     ;;
+desktop)
+    for package in at-spi2-core dbus-daemon dolphin fonts-liberation fuse3 gir1.2-gtk-4.0 imagemagick kio-extras libgdk-pixbuf2.0-bin \
+        librsvg2-common nautilus openbox python3-nautilus python3-pyatspi thunar xclip xdotool xvfb; do
+        want "$package" "dpkg-query --show --showformat='\${Status}' $package | grep -q ' installed'"
+    done
+    ;;
 cross)
     want gcc-mingw-w64-x86-64-win32 "command -v x86_64-w64-mingw32-gcc"
     want nasm "command -v nasm"
@@ -140,7 +147,7 @@ wine)
     ;;
 unpack) ;;
 *)
-    echo "usage: $0 build|run|test|test-all|bench-peers|rehearse|fuzz|dist|deploy-quick|deploy|cross|wine|unpack PACKAGE..." >&2
+    echo "usage: $0 build|run|test|test-all|bench-peers|rehearse|fuzz|dist|deploy-quick|deploy|desktop|cross|wine|unpack PACKAGE..." >&2
     exit 2
     ;;
 esac

@@ -25,6 +25,7 @@ VIAddVersionKey LegalCopyright "Apache-2.0"
 !include FileFunc.nsh
 !include LogicLib.nsh
 !include MUI2.nsh
+!include /CHARSET=UTF8 explorer-menu.nsh
 !include user-path.nsh
 
 !define MUI_ICON hf.ico
@@ -109,6 +110,7 @@ Section
     CreateShortcut "${SHORTCUT}" "$INSTDIR\hf.exe" "tray --detach" "$INSTDIR\hf.ico" 0 SW_SHOWMINIMIZED "" \
         "Sync folders with Holdfast"
     Call AddToPath
+    Call AddExplorerMenu
 
     WriteRegStr HKCU "${UNINSTALL_KEY}" DisplayName "Holdfast"
     WriteRegStr HKCU "${UNINSTALL_KEY}" DisplayVersion "${VERSION}"
@@ -138,6 +140,7 @@ Section Uninstall
     !insertmacro Hf "autostart disable"
     !insertmacro RemoveProgram
     Call un.RemoveFromPath
+    Call un.RemoveExplorerMenu
     Delete "${SHORTCUT}"
     Delete "$INSTDIR\hf.exe.new"
     Delete "$INSTDIR\hf.ico"

@@ -122,6 +122,7 @@ TOOLS: dict[str, Callable[[], Path]] = {
     "cc": partial(on_path, "cc"),
     "containers": partial(from_apt, "dist", "deploy"),
     "debian-root": debian_root,
+    "desktop": partial(from_apt, "desktop"),
     "dist": partial(from_apt, "dist"),
     "docker-compose": partial(on_path, "docker-compose"),
     "kubernetes": partial(

@@ -6,6 +6,7 @@ Wine is not Windows: NTFS, Explorer and virus scanners are not covered.
 import contextlib
 import json
 import os
+import re
 import shutil
 import signal
 import time
@@ -15,7 +16,7 @@ from typing import Literal
 
 import pytest
 
-from support.sandbox import Failure, eventually, expect
+from support.sandbox import Failure, curl, eventually, expect
 from support.sync_devices import PASSWORD, SERVER, SPACE, USER, Device, digest, expect_equal, settle, start_server_with_user
 from support.tools import require
 from windows.wine import INSTALL_DIR, PROFILE, SHORTCUT, STATE_DIR, SYNCED_DIR, Windows
@@ -24,6 +25,8 @@ pytestmark = [pytest.mark.long, pytest.mark.needs("root", "wine", "windows-insta
 
 RUN_KEY = r"Software\Microsoft\Windows\CurrentVersion\Run"
 UNINSTALL_KEY = r"Software\Microsoft\Windows\CurrentVersion\Uninstall\Holdfast"
+MENU_KEY = r"Software\Classes\Holdfast.Menu"
+MENU_PARENTS = [rf"Software\Classes\{kind}\shell\Holdfast" for kind in ("*", "Directory")]
 # Shorter than the interval of the daemon's scans, so that only a change notification can meet it.
 NOTICE_SECONDS = 20
 
@@ -370,6 +373,20 @@ def test_cp(win: Windows, linux: Device) -> None:
         expect(copy.is_file() and copy.read_bytes() == content, f"{outside / path} is downloaded")
 
 
+def test_explorer_menu(win: Windows, linux: Device) -> None:
+    """files and folders have a menu in Explorer, whose command makes a link"""
+    for key in MENU_PARENTS:
+        expect(win.registry(key, "ExtendedSubCommandsKey") == ("REG_SZ", "Holdfast.Menu"), f"{key} names the menu")
+    commands = re.findall(r"REG_SZ +(.* action .*)", win.wine("reg", "query", rf"HKCU\{MENU_KEY}", "/s"))
+    actions = ["copy-link", "share", "versions", "open", "resolve"]
+    expect(commands == [rf'"{INSTALL_DIR}\hf.exe" action {action} -- "%1"' for action in actions], f"five commands, not {commands}")
+    path = "explorer-menu/a & b.txt"
+    win.write(path, b"linked")
+    settle(win, linux)
+    link = win.wine(win.user_program, "run", commands[0].replace("%1", str(SYNCED_DIR / path))).strip()
+    expect(curl(f"{link}/a%20%26%20b.txt") == "linked", f"{link} leads to the file")
+
+
 def start_tray(win: Windows) -> None:
     win.wine("start", SHORTCUT)
     # `hf tray --detach` is a process too, until it has started the tray.
@@ -394,7 +411,8 @@ def test_uninstall(win: Windows, linux: Device) -> None:
     win.uninstall()
     expect(not win.processes("daemon") and not win.processes("tray"), "the daemon and the tray have ended")
     expect(not win.local(SHORTCUT).exists(), "the shortcut is removed")
-    for key, name in [(RUN_KEY, "Holdfast"), (UNINSTALL_KEY, "DisplayName"), ("Environment", "Path")]:
+    menu = [(key, "MUIVerb") for key in [*MENU_PARENTS, rf"{MENU_KEY}\shell\1-copy-link"]]
+    for key, name in [(RUN_KEY, "Holdfast"), (UNINSTALL_KEY, "DisplayName"), ("Environment", "Path"), *menu]:
         expect(win.registry(key, name) is None, rf"{key}\{name} is removed")
     expect_equal(win.tree(), linux.tree())
     win.install()

@@ -4,6 +4,7 @@
  *   move FROM TO     rename a file or folder
  *   remove FILE      delete a file
  *   hold FILE        open the file without sharing, print "open", and close it when standard input ends
+ *   run COMMAND      run a command line without a shell, as Explorer does, and wait for its success
  *   login            start the command that Windows runs for Holdfast at login
  */
 #include <stdio.h>
@@ -49,6 +50,14 @@ static BOOL login(void) {
            CreateProcessW(NULL, command, NULL, NULL, FALSE, CREATE_NEW_CONSOLE, NULL, NULL, &startup, &process);
 }
 
+static BOOL run(wchar_t *command) {
+    STARTUPINFOW startup = {.cb = sizeof startup};
+    PROCESS_INFORMATION process;
+    DWORD code;
+    return CreateProcessW(NULL, command, NULL, NULL, TRUE, 0, NULL, NULL, &startup, &process) &&
+           WaitForSingleObject(process.hProcess, INFINITE) == WAIT_OBJECT_0 && GetExitCodeProcess(process.hProcess, &code) && !code;
+}
+
 int wmain(int count, wchar_t **arguments) {
     BOOL done = FALSE;
     SetLastError(ERROR_BAD_ARGUMENTS);
@@ -56,6 +65,7 @@ int wmain(int count, wchar_t **arguments) {
     if (count == 4 && !wcscmp(arguments[1], L"move")) done = MoveFileW(arguments[2], arguments[3]);
     if (count == 3 && !wcscmp(arguments[1], L"remove")) done = DeleteFileW(arguments[2]);
     if (count == 3 && !wcscmp(arguments[1], L"hold")) done = hold(arguments[2]);
+    if (count == 3 && !wcscmp(arguments[1], L"run")) done = run(arguments[2]);
     if (count == 2 && !wcscmp(arguments[1], L"login")) done = login();
     if (!done) fprintf(stderr, "Windows error %lu\n", GetLastError());
     return !done;

@@ -7,7 +7,8 @@ import subprocess
 from collections.abc import Iterator
 from pathlib import Path, PureWindowsPath
 
-from support.sandbox import eventually, expect, run, spawn
+from support.desktop import start_display
+from support.sandbox import eventually, expect, run
 from support.sync_devices import Device, Result, execute, output
 
 # Wine 8 lacks this library, without which Rust programs do not start. Windows has it.
@@ -22,18 +23,6 @@ INSTALL_DIR = PROFILE / r"AppData\Local\Programs\Holdfast"
 STATE_DIR = PROFILE / r"AppData\Local\hf"
 SHORTCUT = PROFILE / r"AppData\Roaming\Microsoft\Windows\Start Menu\Programs\Holdfast.lnk"
 SYNCED_DIR = PROFILE / "My Files"
-
-
-def start_display(work: Path) -> str:
-    """Listens only on an abstract socket, which belongs to the sandbox's network namespace."""
-    log = work / "display.txt"
-    spawn(log, "Xvfb", "-displayfd", "1", "-nolisten", "unix", "-nolisten", "tcp", "-noreset")
-
-    def numbers() -> list[str]:
-        return [line for line in log.read_text().splitlines() if line.isdigit()]
-
-    eventually(lambda: expect(numbers(), f"Xvfb starts: {log.read_text()}"), 30)
-    return f":{numbers()[0]}"
 
 
 class Windows(Device):

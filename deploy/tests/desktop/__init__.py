@@ -1,0 +1,1 @@
+"""Tests of the integrations for Nautilus, Dolphin and Thunar."""
