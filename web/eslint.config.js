@@ -56,7 +56,7 @@ const untranslated = [
 ].map((selector) => ({ selector: selector + outsideCode, message: 'Use t or rich from lib/i18n.' }));
 
 export default defineConfig(
-  globalIgnores(['dist', 'test-results', 'src/api/*schema.d.ts']),
+  globalIgnores(['dist', 'dist-desktop', 'test-results', 'src/api/*schema.d.ts']),
   js.configs.recommended,
   {
     files: ['**/*.{ts,tsx}'],

@@ -12,7 +12,7 @@ const server = { target: process.env.HOLDFAST_WEB_URL ?? 'http://127.0.0.1:9003'
 export default defineConfig({
   // The server chooses the app's path at run time, and link pages load the same files from another directory.
   base: './',
-  plugins: [react(), ariaLanguages(), packCatalogues(), pdfData(), serviceWorker(), gzip()],
+  plugins: [react(), ariaLanguages(), packCatalogues(/^(?!desktop\/)/), pdfData(), serviceWorker(), gzip()],
   server: { proxy: { '/api/': server, '/dav': server, '/-/': server } },
   build: {
     // The Content-Security-Policy allows no data: scripts or styles.

@@ -6,7 +6,8 @@ import ts from 'typescript';
 const SOURCE = join(import.meta.dirname, '../src');
 const LOCALES = join(SOURCE, 'locales');
 
-export const PARTS = ['app', 'console'] as const;
+/** A message belongs to the first part that uses it. */
+export const PARTS = ['app', 'console', 'desktop'] as const;
 export type Part = (typeof PARTS)[number];
 type Catalogue = Record<string, string>;
 
@@ -22,7 +23,11 @@ export function extract(files: Map<string, string>): Extraction {
   const found: Extraction = { messages: new Map(), notLiteral: [] };
   for (const [name, text] of files) {
     const file = ts.createSourceFile(name, text, ts.ScriptTarget.Latest);
-    const part = name.startsWith('features/console/') ? 'console' : 'app';
+    const part = name.startsWith('features/console/')
+      ? 'console'
+      : name.startsWith('desktop/')
+        ? 'desktop'
+        : 'app';
     const visit = (node: ts.Node): void => {
       if (
         ts.isCallExpression(node) &&
@@ -34,7 +39,7 @@ export function extract(files: Map<string, string>): Extraction {
           found.notLiteral.push(
             `${name}:${file.getLineAndCharacterOfPosition(node.getStart(file)).line + 1}`,
           );
-        } else if (found.messages.get(message.text) !== 'app') {
+        } else if (PARTS.indexOf(part) <= PARTS.indexOf(found.messages.get(message.text) ?? part)) {
           found.messages.set(message.text, part);
         }
       }

@@ -27,7 +27,8 @@ export function pack(
   return [seed, used.map(([message]) => messageKey(message, seed)).join(''), used.map(([, text]) => text)];
 }
 
-export function packCatalogues(): Plugin {
+/** Keeps the messages of the files whose path below src matches `sources`. */
+export function packCatalogues(sources: RegExp): Plugin {
   let messages = new Set<string>();
   let seed = 0;
   return {
@@ -35,8 +36,9 @@ export function packCatalogues(): Plugin {
     apply: 'build',
     enforce: 'pre',
     buildStart() {
+      const files = new Map([...sourceFiles()].filter(([name]) => sources.test(name)));
       // Messages without a translation count too, or they could get another message's text.
-      messages = new Set(extract(sourceFiles()).messages.keys());
+      messages = new Set(extract(files).messages.keys());
       seed = findSeed(messages);
     },
     transform: {

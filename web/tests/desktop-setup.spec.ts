@@ -1,102 +1,121 @@
-import { execFileSync, spawn, spawnSync, type ChildProcessWithoutNullStreams } from 'node:child_process';
-import { once } from 'node:events';
 import { existsSync } from 'node:fs';
-import { readdir, readFile, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
-import { createInterface } from 'node:readline';
-import { button, checkScreen, expect, field, PASSWORD, signIn, test } from './fixtures.ts';
-import { BIN_DIR } from './support/server.ts';
+import { mkdir, readdir, writeFile } from 'node:fs/promises';
+import { button, checkScreen, confirm, expect, field } from './fixtures.ts';
+import { CAN_MOUNT, connect, group, test } from './support/desktop.ts';
 
-async function printedAddress(setup: ChildProcessWithoutNullStreams) {
-  for await (const line of createInterface(setup.stdout)) {
-    if (line.trim().startsWith('http')) return line.trim();
+test('the set-up page of hf leads to a synced folder @desktop', async ({
+  user,
+  server,
+  computer,
+  otherPage,
+}) => {
+  for (const path of ['plans/summer.txt', 'plans/old/1999.txt', 'films/long.txt'])
+    await user.api.put(user.space, path, 'text');
+  const { url, exited } = await computer.open('setup');
+  const page = await otherPage();
+  await page.goto(url);
+  for (const address of [url, new URL('/start', url).href, new URL('/?state=&code=1', url).href]) {
+    expect((await fetch(address, { redirect: 'manual' })).status, address).toBe(403);
   }
-  throw new Error('hf setup printed no address');
-}
+  await field(page, 'Server address').fill('not an address');
+  await button(page, 'Continue').click();
+  await expect(page.getByRole('alert')).toContainText('is not a web address');
+  await checkScreen(page, 'hf-server');
+  await connect(page, server.url, user.name);
 
-test('the set-up page of hf leads to a synced folder @desktop', async ({ user, server, otherPage }) => {
-  for (const path of ['plans/summer.txt', 'films/long.txt']) await user.api.put(user.space, path, 'text');
-  const home = join(server.directory, `computer-of-${user.name}`);
-  // Without the variables of a desktop session, hf touches nothing of the user who runs the test.
-  const env = { PATH: process.env.PATH, HOME: home, XDG_RUNTIME_DIR: home, BROWSER: 'true' };
-  const hf = (...args: string[]) => execFileSync(join(BIN_DIR, 'hf'), args, { env, stdio: 'pipe' });
-  const setup = spawn(join(BIN_DIR, 'hf'), ['setup'], { env });
-  const exited = once(setup, 'exit');
-  try {
-    const url = await printedAddress(setup);
-    const page = await otherPage();
-    await page.goto(url);
-    for (const address of [url, new URL('/start', url).href, new URL('/?state=&code=1', url).href]) {
-      expect((await fetch(address, { redirect: 'manual' })).status, address).toBe(403);
-    }
-    await checkScreen(page, 'hf-server');
-    await field(page, 'Server address').fill('not an address');
-    await button(page, 'Continue').click();
-    await expect(page.getByRole('alert')).toContainText('is not a web address');
-    await field(page, 'Server address').fill(server.url);
-    await button(page, 'Continue').click();
-    await signIn(page, user.name);
-    await button(page, 'Connect').click();
+  await page.getByRole('checkbox', { name: user.name }).uncheck();
+  const space = group(page, user.space);
+  await space.getByRole('checkbox').check();
+  await space.getByText('Choose subfolders').click();
+  await space.getByRole('checkbox', { name: 'films' }).uncheck();
+  await button(space, 'Subfolders of plans').click();
+  await space.getByRole('checkbox', { name: 'old' }).uncheck();
+  await space.getByRole('textbox').fill('Work');
+  await button(page, 'Start syncing').click();
+  await expect(page.getByRole('alert')).toContainText('Enter the full path');
+  await space.getByRole('textbox').fill('~/Work');
+  await checkScreen(page, 'hf-folders');
+  await button(page, 'Start syncing').click();
+  const done = page.getByRole('heading', { name: 'This computer is set up' });
+  await expect(done).toBeVisible();
 
-    const folder = page.getByRole('group', { name: user.space }).getByRole('textbox');
-    await page.getByText('Choose subfolders').click();
-    await page.getByRole('checkbox', { name: 'films' }).uncheck();
-    await folder.fill('Work');
-    await button(page, 'Start syncing').click();
-    await expect(page.getByRole('alert')).toContainText('Enter the full path');
-    await folder.fill('~/Work');
-    await checkScreen(page, 'hf-folders');
-    await button(page, 'Start syncing').click();
-    await expect(page.getByRole('heading', { name: 'This computer is set up' })).toBeVisible();
-    await checkScreen(page, 'hf-done');
-
-    expect(await exited).toEqual([0, null]);
-    hf('sync', 'wait');
-    expect((await readdir(join(home, 'Work'))).sort()).toEqual(['.holdfast', 'plans']);
-    expect(existsSync(join(home, '.config/autostart/hf.desktop'))).toBe(true);
-  } finally {
-    setup.kill();
-    hf('daemon', 'stop');
-  }
+  expect(await exited).toEqual([0, null]);
+  await checkScreen(page, 'hf-done');
+  await expect(done).toBeVisible();
+  await expect(page.getByText(computer.path('Work'))).toBeVisible();
+  computer.hf('sync', 'wait');
+  expect((await readdir(computer.path('Work'))).sort()).toEqual(['.holdfast', 'plans']);
+  expect(await readdir(computer.path('Work/plans'))).toEqual(['summer.txt']);
+  expect(existsSync(computer.path('.config/autostart/hf.desktop'))).toBe(true);
 });
 
-test('the set-up page of hf mounts and unmounts @desktop', async ({ user, server, otherPage }) => {
-  const hasFuse = spawnSync('sh', ['-c', 'test -w /dev/fuse && fusermount3 -V']).status === 0;
-  test.skip(!hasFuse && process.env.CI === undefined, 'mounting needs /dev/fuse and fusermount3');
-  await user.api.put(user.space, 'plan.txt', 'text');
-  const home = join(server.directory, `computer-of-${user.name}`);
-  const cloud = join(home, 'Cloud');
-  const env = { PATH: process.env.PATH, HOME: home, XDG_RUNTIME_DIR: home, BROWSER: 'true' };
-  const program = join(BIN_DIR, 'hf');
-  const hf = (args: string[], input = '') => execFileSync(program, args, { env, input, stdio: 'pipe' });
-  hf(['login', server.url, '--user', user.name, '--password-stdin'], `${PASSWORD}\n`);
-  let setup = spawn(program, ['setup', '--no-autostart'], { env });
-  try {
-    const page = await otherPage();
-    await page.goto(await printedAddress(setup));
-    for (const box of await page.getByRole('checkbox').all()) await box.uncheck();
-    await page.getByRole('checkbox', { name: 'Files on demand' }).check();
-    await field(page, 'Empty or new folder on this computer').fill('~/Cloud');
-    await button(page, 'Start syncing').click();
-    await expect(page.getByText('Files on demand: all spaces')).toBeVisible();
-    hf(['status']);
-    const space = (await readdir(cloud)).find((name) => existsSync(join(cloud, name, 'plan.txt'))) ?? '';
-    expect(await readFile(join(cloud, space, 'plan.txt'), 'utf8')).toBe('text');
-
-    setup.kill();
-    setup = spawn(program, ['setup', '--no-autostart'], { env });
-    await page.goto(await printedAddress(setup));
-    await checkScreen(page, 'hf-mounts');
-    const body = new URLSearchParams({ directory: cloud });
-    expect((await fetch(new URL('/unmount', page.url()), { method: 'POST', body })).status).toBe(403);
-    await writeFile(join(cloud, space, 'plan.txt'), 'changed');
-    await button(page, 'Unmount').click();
-    await expect(page.getByRole('status')).toContainText('Unmounted');
-    expect(await readdir(cloud)).toEqual([]);
-    expect(hf(['cat', `${user.space}/plan.txt`]).toString()).toBe('changed');
-  } finally {
-    setup.kill();
-    spawnSync(program, ['unmount', '--force', cloud], { env });
-    hf(['daemon', 'stop']);
+test('the set-up asks before others get to see files, and repeats no step @desktop', async ({
+  page,
+  user,
+  computer,
+}) => {
+  await user.api.put(user.space, 'public.txt', 'text');
+  await user.api.createLink(user.space, 'public.txt');
+  for (const name of ['Diary', 'Notes']) {
+    await mkdir(computer.path(name));
+    await writeFile(computer.path(name, 'monday.txt'), name);
   }
+  computer.logIn(user.name);
+  const added: string[] = [];
+  page.on('request', (request) => {
+    const body = request.postDataJSON() as { call: string; space: string } | null;
+    if (body?.call === 'add-folder') added.push(body.space);
+  });
+  await page.goto((await computer.open('setup', '--no-autostart')).url);
+  await page.getByRole('checkbox', { name: user.name }).check();
+  const space = group(page, user.space);
+  await space.getByRole('checkbox').check();
+  for (const name of ['Diary', 'Notes']) {
+    await space.getByRole('textbox').fill(`~/${name}`);
+    await button(page, 'Start syncing').click();
+    await expect(space).toContainText(`already in ${computer.path(name)}`);
+    await expect(field(space, 'Upload these files')).not.toBeChecked();
+    await field(space, 'Upload these files').check();
+  }
+  await checkScreen(page, 'hf-warning');
+  await button(page, 'Start syncing').click();
+  await expect(page.getByRole('heading', { name: 'This computer is set up' })).toBeVisible();
+  expect(added).toEqual([user.name, user.space, user.space, user.space]);
+  computer.hf('sync', 'wait');
+  expect(await user.api.read(user.space, 'monday.txt')).toBe('Notes');
+  expect(existsSync(computer.path('.config/autostart/hf.desktop'))).toBe(false);
+});
+
+test('the set-up page of hf mounts, and the window unmounts @desktop', async ({ page, user, computer }) => {
+  test.skip(!CAN_MOUNT, 'mounting needs /dev/fuse and fusermount3');
+  await user.api.put(user.space, 'plan.txt', 'text');
+  computer.logIn(user.name);
+  const setup = await computer.open('setup', '--no-autostart');
+  await page.goto(setup.url);
+  await page.getByRole('checkbox', { name: 'Files on demand' }).check();
+  for (const name of [user.name, user.space]) await page.getByRole('checkbox', { name }).uncheck();
+  await field(page, 'Empty or new folder on this computer').fill('~/Cloud');
+  await button(page, 'Start syncing').click();
+  await expect(page.getByText('Files on demand: all spaces')).toBeVisible();
+  computer.hf('status');
+  const cloud = computer.path('Cloud');
+  const space =
+    (await readdir(cloud)).find((name) => existsSync(computer.path('Cloud', name, 'plan.txt'))) ?? '';
+  expect(await computer.read(`Cloud/${space}/plan.txt`)).toBe('text');
+
+  await setup.exited;
+  await page.goto((await computer.open('window', '--page', 'settings')).url);
+  await expect(page.getByText(/^Cache: /)).toBeVisible();
+  await checkScreen(page, 'hf-mounts');
+  await writeFile(computer.path('Cloud', space, 'plan.txt'), 'changed');
+  await button(group(page, cloud), 'Remove').click();
+  await confirm(page, 'Remove');
+  await expect(group(page, cloud)).toBeHidden();
+  expect(await readdir(cloud)).toEqual([]);
+  expect(await user.api.read(user.space, 'plan.txt')).toBe('changed');
+
+  await button(page, 'Add files on demand').click();
+  await field(page, 'Empty or new folder on this computer').fill('~/Cloud');
+  await confirm(page, 'Add');
+  expect(await computer.read(`Cloud/${space}/plan.txt`)).toBe('changed');
 });

@@ -9,10 +9,14 @@ export type Language = keyof typeof LANGUAGES;
 
 /** The build packs the catalogues. The development server and the unit tests load them as they are. */
 type Catalogue = Record<string, string> | PackedCatalogue;
-type Part = 'app' | 'console';
+type Part = 'app' | 'console' | 'desktop';
 
 const CATALOGUES: Record<Exclude<Language, 'en'>, Record<Part, () => Promise<{ default: Catalogue }>>> = {
-  de: { app: () => import('../locales/de/app.json'), console: () => import('../locales/de/console.json') },
+  de: {
+    app: () => import('../locales/de/app.json'),
+    console: () => import('../locales/de/console.json'),
+    desktop: () => import('../locales/de/desktop.json'),
+  },
 };
 
 const STORAGE_KEY = 'holdfast.language';

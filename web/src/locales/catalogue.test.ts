@@ -29,14 +29,15 @@ function placeholders(message: string): string | undefined {
   }
 }
 
-test('a message belongs to the console only if nothing else uses it', () => {
+test('a message belongs to the first part that uses it', () => {
   const found = extract(
     new Map([
       ['ui/A.tsx', "<p>{t('Both')}</p>;\nt(name);"],
       ['features/console/b.ts', "t('Both'); rich(`Pools`, {});"],
+      ['desktop/c.ts', "t('Both'); t('Pools'); t('Paused');"],
     ]),
   );
-  expect(Object.fromEntries(found.messages)).toEqual({ Both: 'app', Pools: 'console' });
+  expect(Object.fromEntries(found.messages)).toEqual({ Both: 'app', Pools: 'console', Paused: 'desktop' });
   expect(found.notLiteral).toEqual(['ui/A.tsx:2']);
 });
 

@@ -46,6 +46,7 @@ import { useLiveListing } from './live';
 import { useMarks } from './marks';
 import { describeSharing, download, placeName, remove, undo } from './operations';
 import { sortDirection, sortEntries, sortKey, systemFiles, view } from './order';
+import { forgetAction, requestedDialog } from './requested-dialog';
 import { withAccess } from './restricted';
 import { useSelection } from './selection';
 import { ColumnHeaders, FolderToolbar, SelectionToolbar } from './Toolbar';
@@ -99,9 +100,13 @@ export function FilesPage({ space: whole, path }: { space: Space; path: string }
   const [editing, setEditing] = useState<{ path: string; entry?: Entry }>();
   const [dialog, setDialog] = useState<OpenDialog>();
   const [menu, setMenu] = useState<MenuRequest>();
-  const preview = useLocation().searchParams.get('preview');
+  const { searchParams } = useLocation();
+  const preview = searchParams.get('preview');
   const shown = useMemo(() => listing && shownId(space, listing, preview), [space, listing, preview]);
   const { isResolving } = useAddress(isGone ? null : shown);
+  const requested =
+    listing && !isResolving ? requestedDialog(searchParams, place, listing, marks, mayShare) : undefined;
+  const openDialog = dialog ?? requested;
   usePageTitle(preview === null ? placeName(place) : displayName(preview));
 
   function open(entry: Entry) {
@@ -312,7 +317,7 @@ export function FilesPage({ space: whole, path }: { space: Space; path: string }
         </Suspense>
       </div>
       <Suspense>
-        {preview !== null && listing && !isResolving && (
+        {preview !== null && listing && !isResolving && !requested && (
           <FolderPreview place={place} entries={entries} name={preview} onCommand={run} />
         )}
       </Suspense>
@@ -334,13 +339,13 @@ export function FilesPage({ space: whole, path }: { space: Space; path: string }
         )}
       </Suspense>
       <Suspense>
-        {dialog && (
+        {openDialog && (
           <FileDialogs
-            dialog={dialog}
+            dialog={openDialog}
             place={place}
             entries={byName ?? []}
             onNewFile={(name) => setEditing({ path: joinPath(path, name) })}
-            onClose={() => setDialog(undefined)}
+            onClose={dialog ? () => setDialog(undefined) : forgetAction}
           />
         )}
       </Suspense>

@@ -54,12 +54,14 @@ export function useAddress(shown: string | null | undefined) {
   // An earlier answer can be from before a rename.
   const isWaiting = isStale && (lookup.isPending || lookup.isFetching);
 
-  const commentId = url.searchParams.get('comment');
-  const comment = commentId === null ? '' : `&comment=${encodeURIComponent(commentId)}`;
+  const kept = [...url.searchParams]
+    .filter(([name]) => name === 'comment' || name === 'action')
+    .map(([name, value]) => `&${name}=${encodeURIComponent(value)}`)
+    .join('');
   let target: string | undefined;
   if (id === null && shown) target = `${here}&id=${shown}`;
   else if (isStale && !isWaiting) {
-    if (!lookup.error) target = lookup.data && lookup.data + comment;
+    if (!lookup.error) target = lookup.data && lookup.data + kept;
     else if (shown && isUnknownId(lookup.error)) target = here.replace(/([?&]id=)[^&]*/, `$1${shown}`);
   }
   const redirect = target === here ? undefined : target;
