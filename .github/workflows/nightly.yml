@@ -16,7 +16,7 @@ jobs:
       fail-fast: false
       matrix:
         # The Makefile's PARTS.
-        part: [build, lint, unit, s3, sync, web, cluster, partitions, sim, sdk, browser, packages, integrations, windows,
+        part: [build, lint, unit, s3, sync, web, cluster, partitions, sim, sdk, browser, packages, integrations, desktop, windows,
                fuzz, cross, lasting, layouts, upgrade, rehearsal, install]
     steps:
       - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2

@@ -2,6 +2,7 @@
 
 mod account;
 mod bulk;
+mod desktop;
 mod downward;
 pub mod limits;
 mod outgoing;

@@ -8,15 +8,15 @@ use crate::{
     spaces, times,
 };
 use holdfast_client_api::{Account, Api, Secret, fingerprint_of};
-use holdfast_client_daemon::{accounts, control, home::Home, mounts};
+use holdfast_client_daemon::home::Home;
 use holdfast_client_desktop::{
     browser,
     login::{self, ClientCertificate, Endpoint, GivenNetwork, LoggedIn, Network, Proxy},
-    tray,
+    logout,
 };
 use holdfast_client_engine::error::{Result, at, plain};
-use holdfast_client_platform::{autostart, process};
-use holdfast_proto::sync::{Device, failure::Code};
+use holdfast_client_platform::process;
+use holdfast_proto::sync::Device;
 use serde_json::json;
 use std::{io::IsTerminal, path::PathBuf};
 
@@ -143,53 +143,7 @@ async fn read_secret(
 }
 
 pub async fn logout(home: &Home, offline: bool) -> Result<()> {
-    let account = home.account()?;
-    let api = (!offline).then(|| Api::new(account.clone()));
-    if mounts::list(home).is_ok_and(|known| !known.is_empty()) {
-        // The mounts go before the revocation, so that they can upload. They must stay if the logout is going to fail.
-        if let Some(api) = &api {
-            check_logout(api.devices().await.map(drop))?;
-        }
-        confirm!("Uploading the last changes of the mounts, and removing them");
-    }
-    let mut notices = Vec::new();
-    let unmounted = mounts::remove_all(home, None, &mut notices).await;
-    notices.iter().for_each(|notice| confirm!("{notice}"));
-    if let Some(api) = &api {
-        check_logout(api.revoke(&account.device).await)?;
-    }
-    home.keep(&account.clone().without_secret())?;
-    let first = home.first();
-    if accounts::logged_in(&first).is_empty() {
-        if autostart::is_enabled(&first.program()?) {
-            autostart::disable().map_err(at("cannot disable autostart"))?;
-        }
-        tray::quit(&first).await?;
-        control::stop(&first).await?;
-    }
-    // The first daemon stays for the other accounts.
-    if home.path() == first.path() { control::reload(home).await } else { control::stop(home).await }?;
-    confirm!(
-        "Logged out {}. The files stay on this computer; \"hf setup\" starts syncing them again",
-        account.user
-    );
-    if offline {
-        confirm!(
-            "The device {} is not revoked yet: do that on the Account page of the web app",
-            account.name
-        );
-    }
-    unmounted
-}
-
-fn check_logout(response: Result<()>) -> Result<()> {
-    match response {
-        // The device may have been revoked before.
-        Err(error) if error.code() != Some(Code::NotSignedIn) => plain(format!(
-            "{error}. Try again later, or run \"hf logout --offline\" and revoke this device in the web app"
-        )),
-        Ok(()) | Err(_) => Ok(()),
-    }
+    logout::log_out(home, offline, |notice| confirm!("{notice}")).await
 }
 
 pub async fn whoami(home: &Home, json: bool) -> Result<()> {

@@ -6,8 +6,9 @@ mod mount;
 mod search;
 mod sync;
 
-use clap::{Parser, Subcommand, ValueEnum};
+use clap::{Parser, Subcommand};
 pub use computer::{AutostartCommand, DaemonCommand, LoginOptions, SetupOptions, TrayOptions};
+use holdfast_client_desktop::service::{actions::Action, conflicts::Kept};
 pub use mount::{MountCommand, MountOptions};
 pub use search::SearchOptions;
 use std::path::PathBuf;
@@ -17,13 +18,13 @@ pub use sync::SyncCommand;
 const STRATEGIES: [&str; 3] = ["copy", "last-writer", "manual"];
 
 const GROUPS: [holdfast_help::Group; 7] = [
-    ("Everyday", "setup status log sync conflicts"),
+    ("Everyday", "setup status state log sync conflicts"),
     ("Get files back", "versions restore trash"),
     ("Files on the server", "ls search cat cp mv mkdir rm spaces"),
     ("Sharing", "share unshare shares decline link"),
-    ("Files on demand", "mount unmount pin unpin state"),
+    ("Files on demand", "mount unmount pin unpin"),
     ("Account", "login logout whoami passwd devices"),
-    ("Background", "daemon autostart tray"),
+    ("Desktop and background", "window action tray daemon autostart report"),
 ];
 
 impl Args {
@@ -59,7 +60,7 @@ pub enum AnyCommand {
 }
 
 /// `make dist` sets the commit.
-static VERSION: std::sync::LazyLock<String> = std::sync::LazyLock::new(|| {
+pub static VERSION: std::sync::LazyLock<String> = std::sync::LazyLock::new(|| {
     format!(
         "{} ({})",
         env!("CARGO_PKG_VERSION"),
@@ -136,8 +137,41 @@ pub enum Command {
         #[command(subcommand)]
         command: Option<AutostartCommand>,
     },
-    /// Show the tray icon and start the daemon; opens the set-up page on a new computer
+    /// Show the tray icon and the window, and start the daemon
     Tray(TrayOptions),
+    /// Open the window with activity, conflicts and settings in your browser
+    Window {
+        /// Page to begin with
+        #[arg(long, value_enum, default_value_t)]
+        page: holdfast_client_desktop::window::Page,
+    },
+    /// Show whether files in a synced folder are synced, or files in a mount are downloaded
+    #[command(after_help = examples::STATE)]
+    State {
+        /// Files or folders in a synced folder or a mount
+        #[arg(required = true, value_name = "PATH")]
+        paths: Vec<PathBuf>,
+        /// Print JSON
+        #[arg(long)]
+        json: bool,
+    },
+    /// Run an entry of the file manager's menu
+    Action {
+        /// Entry to run
+        #[arg(value_enum)]
+        action: Action,
+        /// File or folder in a synced folder or a mount; several for keep-offline and free-space
+        #[arg(required = true, value_name = "PATH")]
+        paths: Vec<PathBuf>,
+    },
+    /// Tell a file manager's extension the states of files, on standard input and output
+    #[command(hide = true)]
+    Service,
+    /// Write a bug report with the status and the logs. It names files, and holds no keys or passwords
+    Report {
+        /// New file to write. Without it, the report is printed
+        file: Option<PathBuf>,
+    },
     /// List the files in a space or folder on the server
     #[command(after_help = examples::LS)]
     Ls {
@@ -430,21 +464,6 @@ pub enum ConflictsCommand {
         #[arg(long, value_enum, value_name = "WHICH")]
         keep: Kept,
     },
-}
-
-/// The version of a file that resolving a conflict keeps.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum Kept {
-    /// Keep the version that this device wrote
-    Mine,
-    /// Keep the other device's version; this device's goes to .holdfast/trash
-    Theirs,
-    /// Keep both, as two files
-    Both,
-    /// Keep the file and remove its conflicted copy
-    Original,
-    /// Replace the file with its conflicted copy
-    Copy,
 }
 
 #[derive(Debug, Subcommand)]

@@ -5,7 +5,7 @@ use crate::{
     saying::{confirm, say},
 };
 use holdfast_client_daemon::{accounts, control, home::Home};
-use holdfast_client_desktop::{setup, tray};
+use holdfast_client_desktop::{setup, tray, window};
 use holdfast_client_engine::error::{Result, at, plain};
 use holdfast_client_platform::autostart;
 
@@ -41,6 +41,7 @@ pub fn autostart(home: &Home, command: Option<AutostartCommand>) -> Result<()> {
 
 pub async fn tray(home: &Home, TrayOptions { detach, quit, at_login }: TrayOptions) -> Result<()> {
     if quit {
+        window::close_all(home).await?;
         confirm!(
             "{}",
             if tray::quit(home).await? { "Closed the tray icon" } else { "The tray icon was not running" }
@@ -53,7 +54,7 @@ pub async fn tray(home: &Home, TrayOptions { detach, quit, at_login }: TrayOptio
         control::spawn(home, "tray", if at_login { &["--at-login"] } else { &[] })?;
         confirm!("Holdfast is starting in the background");
     } else {
-        confirm!("Holdfast shows its tray icon, or its set-up page if this computer is not set up");
+        confirm!("Holdfast is running");
         tray::run(home, at_login).await?;
     }
     Ok(())

@@ -11,8 +11,13 @@ use std::path::Path;
 /// The state directory for a command: that of the `named` account, or of the one that has the command's local path. Otherwise
 /// commands about this computer cover all accounts, and the others use the first.
 pub fn home_for(home: &Home, named: Option<&str>, command: &Command) -> Result<Home> {
-    if matches!(command, Command::Daemon { command: Some(_) } | Command::Autostart { .. } | Command::Tray(_))
-    {
+    if matches!(
+        command,
+        Command::Daemon { command: Some(_) }
+            | Command::Autostart { .. }
+            | Command::Tray(_)
+            | Command::Window { .. }
+    ) {
         return Ok(home.first());
     } else if let Some(name) = named {
         return accounts::named(home, name);
@@ -27,11 +32,14 @@ pub fn home_for(home: &Home, named: Option<&str>, command: &Command) -> Result<H
             | Command::Log { .. }
             | Command::Daemon { .. }
             | Command::Conflicts { .. }
+            | Command::State { .. }
+            | Command::Action { .. }
+            | Command::Service
+            | Command::Report { .. }
             | Command::Mounts(
                 MountCommand::Mount { directory: None, .. }
                     | MountCommand::Pin { .. }
                     | MountCommand::Unpin { .. }
-                    | MountCommand::State { .. }
             )
             | Command::Sync(
                 SyncCommand::Status { .. }

@@ -8,12 +8,11 @@ use crate::{
     saying::{advise, confirm, say},
     times,
 };
+use holdfast_client_desktop::service::actions::{LINK_PREFIX, reachable_url};
 use holdfast_client_engine::error::{Result, plain};
 use holdfast_proto::sync::{Link, MadeLink, MakeLink};
 use serde_json::json;
 use std::time::Duration;
-
-const LINK_PREFIX: &str = "/-/links/";
 
 pub async fn run(remote: &Remote<'_>, command: LinkCommand) -> Result<()> {
     let api = &remote.api;
@@ -47,14 +46,6 @@ pub async fn run(remote: &Remote<'_>, command: LinkCommand) -> Result<()> {
             confirm!("Removed the link");
             Ok(())
         }
-    }
-}
-
-/// If the server has no public URL, the link gets the origin of the web app, which this device is known to reach.
-fn reachable_url(made: &MadeLink, web: Option<&str>) -> String {
-    match (web.filter(|_| made.has_listen_address), made.url.split_once(LINK_PREFIX)) {
-        (Some(web), Some((_, rest))) => format!("{}{LINK_PREFIX}{rest}", web.trim_end_matches('/')),
-        _ => made.url.clone(),
     }
 }
 
@@ -118,22 +109,4 @@ async fn list(remote: &Remote<'_>, space: Option<&str>, json: bool) -> Result<()
 fn ends(now_ms: u64, after: Duration) -> Result<u64> {
     let end = u64::try_from(after.as_millis()).ok().and_then(|after| now_ms.checked_add(after));
     end.map_or_else(|| plain("the --expires duration is too long"), Ok)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_web_apps_origin_replaces_only_a_listen_address() {
-        for (has_listen_address, web, origin) in [
-            (true, Some("https://files.example"), "https://files.example"),
-            (true, None, "http://10.0.0.1:9000"),
-            (false, Some("https://files.example"), "http://10.0.0.1:9000"),
-        ] {
-            let url = "http://10.0.0.1:9000/-/links/docs/secret".to_owned();
-            let made = MadeLink { url, name: String::new(), has_listen_address };
-            assert_eq!(reachable_url(&made, web), format!("{origin}/-/links/docs/secret"));
-        }
-    }
 }

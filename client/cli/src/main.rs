@@ -6,6 +6,7 @@ mod asking;
 mod background;
 mod choice;
 mod conflicts;
+mod desktop;
 mod download;
 mod files;
 mod history;
@@ -120,6 +121,11 @@ async fn run(home: &Home, command: Command) -> Result<ExitCode> {
         Command::Daemon { command } => background::daemon(home, command).await,
         Command::Autostart { command } => background::autostart(home, command),
         Command::Tray(options) => background::tray(home, options).await,
+        Command::Window { page } => desktop::window(home, page).await,
+        Command::State { paths, json } => desktop::state(home, &paths, json).await,
+        Command::Action { action, paths } => desktop::action(home, action, &paths).await,
+        Command::Service => holdfast_client_desktop::service::feed::run(home).await,
+        Command::Report { file } => desktop::report(home, file.as_deref()).await,
         Command::Ls { place, json } => files::list(&remote()?, place.as_deref(), json).await,
         Command::Search(options) => search::run(&remote()?, options).await,
         Command::Cat { place, version } => {

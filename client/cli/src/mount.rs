@@ -1,4 +1,4 @@
-//! `hf mount`, `unmount`, `pin`, `unpin` and `state`, and the mounts in `hf status`.
+//! `hf mount`, `unmount`, `pin` and `unpin`, and the mounts in `hf status`.
 
 #[cfg(target_os = "linux")]
 mod linux;
@@ -49,6 +49,7 @@ struct Running {
     /// The first changes: the path, and the reason if the server refused it.
     pending: Vec<(String, Option<String>)>,
     problem: Option<String>,
+    copies: Vec<String>,
 }
 
 /// One mount in a listing.
@@ -108,17 +109,13 @@ pub async fn run(home: &Home, command: MountCommand) -> Result<()> {
                 confirm!("{} is no longer pinned", path.display());
             }
         }
-        MountCommand::State { paths, json } => {
-            let states = paths.iter().map(|path| os::state_of(path)).collect::<Result<Vec<_>>>()?;
-            let mut listing = Listing::new(json, "STATE      PATH");
-            for (path, state) in paths.iter().zip(states) {
-                let path = path.display().to_string();
-                listing.row(&format!("{state:<9}  {path}"), json!({ "path": path, "state": state }));
-            }
-            listing.finish("No path was given");
-        }
     }
     Ok(())
+}
+
+/// The state of a path in any mount, also one of another state directory.
+pub fn state_of(path: &Path) -> Result<String> {
+    os::state_of(path)
 }
 
 fn report(removal: &Removal) {
@@ -244,6 +241,9 @@ fn running_row(mount: &Mount, running: &Running) -> Row {
     if let more @ 1.. = running.refused_changes.saturating_sub(lines.len() as u64 - 1) {
         lines.push(format!("    and {}", count(more, "more refused change")));
     }
+    if let copies @ 1.. = running.copies.len() as u64 {
+        lines.push(format!("    {}: see \"hf conflicts\"", count(copies, "conflict")));
+    }
     Row {
         lines,
         json: to_json(mount, state, Some(running), Some(running.pending_changes), running.problem.as_deref()),
@@ -300,5 +300,6 @@ fn to_json(
         "pending_bytes": running.map(|running| running.pending_bytes),
         "refused_changes": running.map(|running| running.refused_changes), "pending": pending,
         "paused": running.map(|running| running.paused), "problem": problem,
+        "copies": running.map(|running| &running.copies),
     })
 }

@@ -1,10 +1,8 @@
-//! Reads paths on the server: SPACE/PATH, SPACE:PATH, or a local path in a synced folder.
+//! Reads paths on the server: SPACE/PATH, SPACE:PATH, or a local path in a synced folder or a mount.
 
 use holdfast_client_api::Api;
-use holdfast_client_daemon::{
-    folders::{self, without_pin},
-    home::Home,
-};
+use holdfast_client_daemon::{folders::without_pin, home::Home};
+use holdfast_client_desktop::service::Item;
 use holdfast_client_engine::{
     error::{Result, plain},
     server::Server,
@@ -114,25 +112,23 @@ pub struct Remote<'a> {
 }
 
 impl Remote<'_> {
-    /// Rewrites a local path in a synced folder as a path on the server. A text that begins with a space's name stays as it is.
+    /// Rewrites a local path in a synced folder or a mount as a path on the server. A text that begins with a space's name stays as it is.
     ///
     /// # Errors
-    /// If the text can only be a local path, and is in no synced folder.
+    /// If the text can only be a local path, and is in neither.
     pub async fn on_server(&self, text: &str) -> Result<String> {
         let is_local = is_local(text);
+        // Other accounts' folders lead to other servers.
+        let (home, path) = (self.home.alone(), Path::new(text));
         let found = match is_local {
-            true => Some(folders::locate(self.home, Path::new(text))?),
-            false => folders::find(self.home, Path::new(text)).ok().flatten(),
+            true => Some(Item::at(&home, path)?.server_path()?),
+            false => Item::find(&home, path).ok().flatten().and_then(|item| item.server_path().ok()),
         };
-        let Some((root, names)) = found else { return Ok(text.to_owned()) };
-        let Ok(inside) = String::from_utf8(names.join(&b'/')) else {
+        let Some((space, path)) = found else { return Ok(text.to_owned()) };
+        let Ok(path) = String::from_utf8(path) else {
             return plain(format!("the path of {text} is not UTF-8 text: rename it, or use the web app"));
         };
-        let synced = root.synced.space.as_str();
-        let (space, top) =
-            synced.split_once('/').filter(|_| without_pin(synced) == synced).unwrap_or((synced, ""));
-        let place =
-            Place { space: space.to_owned(), path: format!("{top}/{inside}").trim_matches('/').to_owned() };
+        let place = Place { space, path };
         let first = text.split(['/', ':']).next();
         if !is_local
             && self.api.spaces().await?.spaces.iter().any(|space| space.name.split('/').next() == first)

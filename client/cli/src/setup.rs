@@ -15,13 +15,14 @@ use holdfast_client_daemon::{
     home::Home,
 };
 use holdfast_client_desktop::{
-    login, page, setup,
+    login, setup,
     space_choice::{self, Audience, Exposure},
+    window,
 };
 use holdfast_client_engine::error::{Result, plain};
 use holdfast_client_platform::process;
 use holdfast_proto::sync::Space;
-use std::{io::IsTerminal, path::PathBuf};
+use std::io::IsTerminal;
 
 pub async fn run(home: &Home, options: SetupOptions) -> Result<()> {
     let (autostart, tray) = (!options.no_autostart, !options.no_tray);
@@ -32,7 +33,13 @@ pub async fn run(home: &Home, options: SetupOptions) -> Result<()> {
         let network = account::given_network(&options.login)?;
         let device = options.login.device.unwrap_or_else(process::host_name);
         let show = |url: &str| say!("Continue in a browser on this computer:\n  {url}");
-        page::run(home, page::Options { device, autostart, tray, network }, show).await?;
+        let (page, version) = (window::Page::Add, crate::args::VERSION.clone());
+        window::run(
+            home,
+            window::Options { device, autostart, tray, network, page, version, is_setup: true },
+            show,
+        )
+        .await?;
         confirm!("This computer is set up. Check the progress with \"hf status\"");
         return Ok(());
     };
@@ -94,7 +101,7 @@ async fn add_folder(home: &Home, options: &SetupOptions) -> Result<()> {
         Some(directory) => directory,
         None => setup::typed_folder(&asking::with_default(
             "Folder on this computer",
-            &free_default_folder(home, &space, &account.server)?.to_string_lossy(),
+            &setup::free_default_folder(home, &space, &account.server)?.to_string_lossy(),
         )?),
     };
     let new = NewFolder { space, directory, conflicts: None, without: options.without.clone() };
@@ -105,17 +112,6 @@ async fn add_folder(home: &Home, options: &SetupOptions) -> Result<()> {
         confirm_upload(&api, &new, options.space.is_some()).await?;
     }
     folders::add(home, &api, &new).await.map(drop)
-}
-
-/// Another account may have a space of the same name.
-fn free_default_folder(home: &Home, space: &str, server: &str) -> Result<PathBuf> {
-    let mut folder = setup::default_folder(space);
-    for other in home.all().iter().filter(|other| other.path() != home.path()) {
-        if folders::find(other, &folder)?.is_some() {
-            folder.as_mut_os_string().push(format!(" on {}", server.replace(':', "_")));
-        }
-    }
-    Ok(folder)
 }
 
 fn choose_space(spaces: &[Space], user: &str) -> Result<String> {

@@ -147,12 +147,7 @@ async fn select(home: &Home, folder: &Path, selected: bool) -> Result<()> {
 }
 
 async fn limit(home: &Home, up: Option<Rate>, down: Option<Rate>) -> Result<()> {
-    for home in home.covered().iter().filter(|_| up.is_some() || down.is_some()) {
-        let database = Database::open(home)?;
-        up.map_or(Ok(()), |rate| database.limit("up", rate))?;
-        down.map_or(Ok(()), |rate| database.limit("down", rate))?;
-        control::reload(home).await?;
-    }
+    control::limit(home, up, down).await?;
     let Rates { up, down } = Database::open(home)?.limits()?;
     say!("up {up}, down {down}");
     Ok(())

@@ -1,6 +1,7 @@
 //! Starts, stops and queries the daemon from another process.
 
 use crate::{Order, Shown, accounts, database::Database, home::Home, mounts, order};
+use holdfast_client_api::limits::Rate;
 use holdfast_client_engine::error::{Result, at, plain};
 use holdfast_client_platform::{autostart, process};
 use std::{
@@ -149,6 +150,20 @@ pub async fn pause(home: &Home, paused: bool) -> Result<bool> {
         is_running |= reload(&home).await?;
     }
     Ok(is_running)
+}
+
+/// Sets the given limits for all covered accounts.
+///
+/// # Errors
+/// If they cannot be stored.
+pub async fn limit(home: &Home, up: Option<Rate>, down: Option<Rate>) -> Result<()> {
+    for home in home.covered().iter().filter(|_| up.is_some() || down.is_some()) {
+        let database = Database::open(home)?;
+        up.map_or(Ok(()), |rate| database.limit("up", rate))?;
+        down.map_or(Ok(()), |rate| database.limit("down", rate))?;
+        reload(home).await?;
+    }
+    Ok(())
 }
 
 /// The state of all synced folders.

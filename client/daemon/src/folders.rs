@@ -71,12 +71,6 @@ pub fn resolve(path: &Path) -> Result<PathBuf> {
 /// If the database cannot be read.
 pub fn find(home: &Home, path: &Path) -> Result<Option<(Root, Names)>> {
     let roots = Database::open(home)?.roots()?;
-    let absolute = std::path::absolute(path).map_err(at(path))?;
-    // A link in a synced folder means the link itself. A link from outside is followed.
-    let link_itself = match absolute.parent().zip(absolute.file_name()) {
-        Some((above, name)) => resolve(above).ok().map(|above| above.join(name)),
-        None => None,
-    };
     let within = |path: PathBuf| {
         roots.iter().find_map(|root| {
             let below =
@@ -84,7 +78,19 @@ pub fn find(home: &Home, path: &Path) -> Result<Option<(Root, Names)>> {
             Some((root.clone(), paths::names(below.ok()?)))
         })
     };
-    Ok(link_itself.into_iter().chain(resolve(&absolute).ok()).find_map(within))
+    Ok(readings(path)?.find_map(within))
+}
+
+/// The absolute paths that `path` can mean, the likelier first. A link in a synced folder means the link itself, and a link from
+/// outside is followed.
+///
+/// # Errors
+/// If the path is empty, or the current directory is gone.
+pub fn readings(path: &Path) -> Result<impl Iterator<Item = PathBuf> + use<>> {
+    let absolute = std::path::absolute(path).map_err(at(path))?;
+    let link_itself = absolute.parent().zip(absolute.file_name());
+    let link_itself = link_itself.and_then(|(above, name)| Some(resolve(above).ok()?.join(name)));
+    Ok(link_itself.into_iter().chain(resolve(&absolute).ok()))
 }
 
 /// As [`find`].

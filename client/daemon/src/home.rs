@@ -2,7 +2,7 @@
 
 use holdfast_client_api::Account;
 use holdfast_client_engine::error::{Error, Result, at, plain};
-use holdfast_client_platform::{autostart::Program, fs as private, paths};
+use holdfast_client_platform::{autostart::Program, fs as private, paths, upgrade};
 use serde::Serialize;
 use std::{
     fs,
@@ -95,11 +95,9 @@ impl Home {
     /// # Errors
     /// If the system does not tell where the program is.
     pub fn program(&self) -> Result<Program> {
-        let executable = std::env::current_exe().map_err(at("the path of hf"))?;
-        // After an upgrade, Linux marks the path of the running program.
-        let current = paths::to_bytes(&executable).strip_suffix(b" (deleted)").map(paths::from_bytes);
+        let (executable, _) = upgrade::executable().map_err(at("the path of hf"))?;
         let state = Some(self.path.clone()).filter(|state| paths::default_state().as_ref() != Some(state));
-        Ok(Program { executable: current.map_or(executable, PathBuf::from), state })
+        Ok(Program { executable, state })
     }
 
     pub fn database(&self) -> PathBuf {

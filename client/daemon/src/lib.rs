@@ -6,7 +6,7 @@ use holdfast_client_engine::{
     engine,
     error::{Result, at, plain},
 };
-use holdfast_client_platform::{Folder, ipc::Listener, process, sqlite};
+use holdfast_client_platform::{Folder, ipc::Listener, process, sqlite, upgrade};
 use std::{
     collections::HashMap, io::Write, ops::ControlFlow, path::PathBuf, pin::pin, sync::Arc, time::Duration,
 };
@@ -39,7 +39,7 @@ pub use orders::{Order, Shown, order};
 pub use ownership::hold;
 use work::{PAUSE_MAX, work};
 
-/// How often the daemon checks whether a synced folder was moved.
+/// How often the daemon checks whether a synced folder was moved, or its program was upgraded.
 const MOVE_CHECK: Duration = Duration::from_secs(5);
 
 /// How long a worker may take to end.
@@ -89,7 +89,7 @@ pub async fn run(home: &Home) -> Result<()> {
     // Nobody may listen.
     let _unheard = writeln!(std::io::stdout(), "ready");
     let (mut ticks, mut move_checks) = (interval(PAUSE_MAX), interval(MOVE_CHECK));
-    let mut finder = moved::Finder::default();
+    let (mut finder, mut successor) = (moved::Finder::default(), None);
     loop {
         tokio::select! {
             _ = ticks.tick() => {
@@ -102,6 +102,11 @@ pub async fn run(home: &Home) -> Result<()> {
                 }
             }
             _ = move_checks.tick() => {
+                // The first daemon restarts those of the other accounts.
+                successor = (!home.is_alone()).then(upgrade::successor).flatten();
+                if successor.is_some() {
+                    break;
+                }
                 if let Err(error) = daemon.follow_moved_folders(&mut finder).await {
                     tracing::warn!(%error, "cannot follow a moved folder");
                 }
@@ -127,7 +132,9 @@ pub async fn run(home: &Home) -> Result<()> {
     accounts::stop_daemons(home).await;
     drop(listener);
     drop(lock);
-    Ok(())
+    successor.map_or(Ok(()), |program| {
+        Err(at(&program)(upgrade::become_successor(&program, std::env::args_os().skip(1))))
+    })
 }
 
 /// All that a daemon works with.

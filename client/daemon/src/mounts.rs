@@ -222,6 +222,14 @@ pub(crate) fn restore(home: &Home) {
     }
 }
 
+/// Starts a remembered mount, and waits until it answers.
+///
+/// # Errors
+/// The message of `hf mount`.
+pub async fn start(home: &Home, mount: &Mount) -> Result<()> {
+    run_async(mount.command(home, false)?).await.map(drop)
+}
+
 /// Mounts all spaces at `directory`, which must be absolute, and waits until the mount answers.
 ///
 /// # Errors

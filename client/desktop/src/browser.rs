@@ -26,7 +26,7 @@ impl Grant {
     pub(crate) fn parse(query: &str, state: &str, web: &str) -> Option<Self> {
         let fields: BTreeMap<_, _> = form_urlencoded::parse(query.as_bytes()).collect();
         let field = |name| fields.get(name).map(ToString::to_string);
-        field("state").filter(|given| crate::page::is_same_secret(given, state))?;
+        field("state").filter(|given| crate::window::is_same_secret(given, state))?;
         let endpoint = Endpoint {
             address: field("server")?,
             fingerprint: Some(field("fingerprint")?),

@@ -1,6 +1,6 @@
 //! Explains why the web app could not be reached, without the HTTP and TLS libraries' texts.
 
-use holdfast_client_link::{CHECK_ADDRESS, describe_tls};
+use holdfast_client_link::{CHECK_ADDRESS, describe_tls, local_network_hint};
 use std::{error::Error, io};
 
 /// The message for a failed request to the web app at the origin `web`.
@@ -16,6 +16,11 @@ pub fn describe(web: &str, error: &reqwest::Error) -> String {
         format!("the server did not answer in time. {CHECK_ADDRESS}, and your network connection")
     } else if has_kind(io::ErrorKind::ConnectionRefused) {
         format!("the connection was refused. {CHECK_ADDRESS}, including the port and http:// or https://")
+    } else if has_kind(io::ErrorKind::HostUnreachable) {
+        format!(
+            "there is no route to the host{}. {CHECK_ADDRESS}",
+            local_network_hint(io::ErrorKind::HostUnreachable)
+        )
     } else if error.is_connect() {
         format!("{}. {CHECK_ADDRESS}", causes(error).last().map(ToString::to_string).unwrap_or_default())
     } else if error.is_body() || error.is_decode() {

@@ -2,7 +2,7 @@
 
 use crate::tray;
 use holdfast_client_api::Api;
-use holdfast_client_daemon::{control, home::Home};
+use holdfast_client_daemon::{control, folders, home::Home};
 use holdfast_client_engine::error::{Result, at};
 use holdfast_client_platform::{autostart, paths};
 use holdfast_proto::sync::MakeSpace;
@@ -18,6 +18,20 @@ pub fn default_folder(space: &str) -> PathBuf {
     let name = space.rsplit('/').next().unwrap_or_default().replace(['\\', ':'], "_");
     let name = name.trim_matches('.');
     paths::home().unwrap_or_default().join("Holdfast").join(if name.is_empty() { "shared" } else { name })
+}
+
+/// [`default_folder`], unless that is taken. Another account may have a space of the same name.
+///
+/// # Errors
+/// If the synced folders cannot be listed.
+pub fn free_default_folder(home: &Home, space: &str, server: &str) -> Result<PathBuf> {
+    let mut folder = default_folder(space);
+    for other in home.all().iter().filter(|other| other.path() != home.path()) {
+        if folders::find(other, &folder)?.is_some() {
+            folder.as_mut_os_string().push(format!(" on {}", server.replace(':', "_")));
+        }
+    }
+    Ok(folder)
 }
 
 /// `~/Cloud`. It is outside `~/Holdfast`, where any name may be a space's.

@@ -1,6 +1,6 @@
 //! Decides which space the set-up suggests, and when it asks before existing files are uploaded.
 //!
-//! `hf setup`, the set-up page and `hf sync add` all use these rules.
+//! `hf setup`, the window and `hf sync add` all use these rules.
 
 use holdfast_client_api::Api;
 use holdfast_client_engine::error::Result;
@@ -12,7 +12,8 @@ use std::{fs, io::ErrorKind, path::Path};
 const HOUSEKEEPING: [&str; 4] = [".holdfast", ".DS_Store", "desktop.ini", "Thumbs.db"];
 
 /// Who besides the user can see the files in a space.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize)]
+#[serde(rename_all = "lowercase")]
 pub enum Audience {
     Nobody,
     /// The user's own space has a share, a link or a policy.

@@ -1,8 +1,6 @@
 //! The tray icon: the state of syncing at a glance, a menu, and notifications for stops, shares, conflicts and questions.
 
-mod checks;
 mod icon;
-mod mounted;
 #[cfg(target_os = "linux")]
 #[path = "tray/linux.rs"]
 mod os;
@@ -12,25 +10,34 @@ mod os;
 mod shares;
 mod view;
 
-use checks::{ConflictCheck, ServerCheck};
+use crate::{
+    service::{
+        self, Kind,
+        monitor::{Fix, Login, Monitor},
+    },
+    window::{self, Page},
+};
 use holdfast_client_daemon::{
-    Order, accounts,
-    activity::{Entry, Log},
-    control,
-    database::Database,
+    Order, Shown,
+    activity::Entry,
+    control::{self, Status},
     home::Home,
-    mounts,
 };
 use holdfast_client_engine::error::{Result, at};
-use holdfast_client_platform::process;
+use holdfast_client_platform::{process, upgrade};
+use shares::KnownShares;
 use std::{
+    collections::{BTreeSet, HashMap},
     fs,
     path::PathBuf,
-    process::Child,
-    time::{Duration, Instant},
+    time::Duration,
 };
-use tokio::{sync::mpsc, task::spawn_blocking, time::interval};
-use view::{Action, Findings, Notification, Notifier, STOPPED, View};
+use tokio::{
+    sync::mpsc,
+    task::{block_in_place, spawn_blocking},
+    time::interval,
+};
+use view::{Action, Findings, Notification, Notifier, View};
 
 const REFRESH: Duration = Duration::from_secs(1);
 
@@ -65,40 +72,29 @@ pub async fn quit(home: &Home) -> Result<bool> {
 
 /// Starts the daemon and shows the icon until the user quits. Must be called on the main thread.
 ///
-/// Unless `at_login`, the user has started it and sees a result: the set-up page, or the folder if the icon is there already.
+/// Unless `at_login`, the user has started it and sees the window, also on a desktop that shows no icons.
 ///
 /// # Errors
 /// If the desktop cannot show an icon.
 pub async fn run(home: &Home, at_login: bool) -> Result<()> {
-    let mut directories = Vec::new();
-    for (home, _) in accounts::logged_in(home) {
-        directories.extend(Database::open(&home)?.roots()?.into_iter().map(|root| root.directory));
-        directories.extend(mounts::list(&home)?.into_iter().map(|mount| mount.directory));
+    let is_set_up = !service::places(home)?.is_empty();
+    let started = if is_set_up { control::start(home).await.map(drop) } else { Ok(()) };
+    if !at_login {
+        window::open(home, if is_set_up { Page::Activity } else { Page::Add })?;
     }
-    let first = directories.into_iter().next();
-    if first.is_none() && !at_login {
-        // The page starts the icon when it is done.
-        return control::spawn(home, "setup", &[]).map(drop);
-    }
-    let started = if first.is_some() { control::start(home).await.map(drop) } else { Ok(()) };
-    let Some(_lock) = home.lock("tray")? else {
-        let folder = first.filter(|_| !at_login);
-        return started
-            .and(folder.map_or(Ok(()), |folder| process::open(folder.as_os_str()).map_err(at(&folder))));
-    };
+    // The window starts the icon when the set-up is done.
+    let Some(_lock) = home.lock("tray")?.filter(|_| is_set_up || at_login) else { return started };
     let _none_left = fs::remove_file(quit_file(home));
     let (actions, received) = mpsc::channel(8);
     let mut controller = Controller {
         home: home.clone(),
-        notifier: Notifier::default(),
-        server: ServerCheck::default(),
-        conflicts: ConflictCheck::default(),
-        setup: None,
-        log: None,
-        started: Instant::now(),
+        monitor: Monitor::new(home, MOUNT_START),
+        notifiers: HashMap::new(),
+        announced_updates: BTreeSet::new(),
+        actions: actions.clone(),
     };
     if let Err(error) = started {
-        notify(Notification::new("Syncing did not start", error.to_string()));
+        controller.notify(Notification::new("Syncing did not start", error.to_string()));
     }
     os::run(actions, move |show| tokio::spawn(async move { controller.run(received, show).await })).await
 }
@@ -106,23 +102,23 @@ pub async fn run(home: &Home, at_login: bool) -> Result<()> {
 /// Shows a view, or ends the icon with `None`.
 type Show = Box<dyn Fn(Option<View>) + Send + Sync>;
 
-fn notify(notification: Notification) {
-    spawn_blocking(move || {
-        if let Err(error) = os::notify(&notification) {
-            tracing::warn!(%error, title = notification.title, "cannot show a notification");
-        }
-    });
+/// Shows a notification from a program that has no icon, if there is a desktop. Blocks.
+pub fn tell(title: &'static str, body: String) {
+    if has_desktop()
+        && let Err(error) = os::notify(&Notification::new(title, body), None)
+    {
+        tracing::debug!(%error, title, "cannot show a notification");
+    }
 }
 
 struct Controller {
     home: Home,
-    notifier: Notifier,
-    server: ServerCheck,
-    conflicts: ConflictCheck,
-    /// The process that serves the set-up page.
-    setup: Option<Child>,
-    log: Option<Log>,
-    started: Instant,
+    monitor: Monitor,
+    /// One for each account's state directory.
+    notifiers: HashMap<PathBuf, Notifier>,
+    announced_updates: BTreeSet<String>,
+    /// For the buttons of notifications.
+    actions: mpsc::Sender<Action>,
 }
 
 impl Controller {
@@ -130,6 +126,12 @@ impl Controller {
         let (mut ticks, mut shown) = (interval(REFRESH), None);
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         while fs::remove_file(quit_file(&self.home)).is_err() {
+            if let Some(program) = block_in_place(upgrade::successor) {
+                let words =
+                    ["--home".as_ref(), self.home.path().as_os_str(), "tray".as_ref(), "--at-login".as_ref()];
+                let error = upgrade::become_successor(&program, words.map(ToOwned::to_owned));
+                tracing::warn!(%error, "cannot start the new version");
+            }
             let view = self.refresh().await.unwrap_or_else(|error| View::of_failure(&error.to_string()));
             if shown.as_ref() != Some(&view) {
                 shown = Some(view.clone());
@@ -141,7 +143,7 @@ impl Controller {
             };
             let Some(action) = action else { break };
             if let Err(error) = self.act(&action).await {
-                notify(Notification::new("That did not work", error.to_string()));
+                self.notify(Notification::new("That did not work", error.to_string()));
             }
             if action == Action::Quit {
                 break;
@@ -150,39 +152,70 @@ impl Controller {
         show(None);
     }
 
-    fn entries(&mut self) -> Vec<Entry> {
-        if self.log.is_none() {
-            self.log = Log::open(&self.home).ok();
-        }
-        self.log.as_ref().and_then(|log| log.newest(ENTRIES_READ).ok()).unwrap_or_default()
+    fn notify(&self, notification: Notification) {
+        let actions = self.actions.clone();
+        spawn_blocking(move || {
+            if let Err(error) = os::notify(&notification, Some(actions)) {
+                tracing::warn!(%error, title = notification.title, "cannot show a notification");
+            }
+        });
     }
 
     async fn refresh(&mut self) -> Result<View> {
-        let mut status = control::status(&self.home).await?;
-        let (home, may_be_starting) = (self.home.clone(), self.started.elapsed() < MOUNT_START);
-        let mounted =
-            spawn_blocking(move || mounted::states(&home, may_be_starting)).await.unwrap_or_default();
-        let (home, account) = accounts::logged_in(&self.home).into_iter().next().unzip();
-        let (home, entries) = (home.unwrap_or_else(|| self.home.clone()), self.entries());
-        let newest_entry = entries.first().map_or(0, |entry| entry.id);
-        let mut news = self.notifier.news(&[status.folders.as_slice(), &mounted].concat(), &entries);
-        if news.iter().any(|told| told.title == STOPPED) {
-            self.server.hurry();
+        let folders = self.monitor.folders().await?;
+        let logins = self.monitor.logins(&folders).await;
+        let mut entries = Vec::new();
+        for login in &logins {
+            let own = folders.iter().filter(|folder| folder.place.home.path() == login.home.path());
+            // A mount that is starting has not listed its conflicted copies yet.
+            let are_copies_listed = own.clone().all(|folder| match folder.place.kind {
+                Kind::Synced(_) => folder.are_copies_current,
+                Kind::Mount(_) => folder.cache.is_some() || folder.shown.state == "stopped",
+            });
+            let own: Vec<Shown> = own.map(|folder| folder.shown.clone()).collect();
+            let recent = self.monitor.activity(&login.home, ENTRIES_READ);
+            self.news(login, &own, &recent, are_copies_listed).into_iter().for_each(|news| self.notify(news));
+            entries.extend(recent);
         }
-        if let Some(found) = self.conflicts.poll(&self.home, &status, newest_entry).await {
-            news.extend(self.notifier.new_copies(found));
-        }
-        news.extend(self.server.poll(&home, account.as_ref(), &status).await);
-        news.into_iter().for_each(notify);
-        self.conflicts.add_to(&mut status);
+        entries.sort_by_key(|entry| std::cmp::Reverse(entry.time_ms));
         let findings = Findings {
-            is_signed_out: self.server.is_signed_out,
-            are_conflicts_listed: status.folders.is_empty() || self.conflicts.is_current(newest_entry),
+            is_signed_out: logins.iter().any(|login| login.is_signed_out),
+            are_conflicts_listed: folders.iter().all(|folder| folder.are_copies_current),
         };
-        // Mounts need no daemon.
-        status.is_running |= status.folders.is_empty();
-        status.folders.extend(mounted);
-        Ok(View::of(account.as_ref(), &status, &entries, findings))
+        let is_running = folders.iter().all(|folder| folder.fix != Some(Fix::Start));
+        let status = Status { is_running, folders: folders.into_iter().map(|folder| folder.shown).collect() };
+        let mut view = View::of(logins.first().map(|login| &login.account), &status, &entries, findings);
+        if let Some((version, action)) = logins.iter().find_map(update_of) {
+            view.offer_update(version, action);
+        }
+        Ok(view)
+    }
+
+    fn news(
+        &mut self,
+        login: &Login,
+        folders: &[Shown],
+        entries: &[Entry],
+        are_copies_listed: bool,
+    ) -> Vec<Notification> {
+        let notifier = self.notifiers.entry(login.home.path().to_owned()).or_default();
+        let mut news = notifier.news(folders, entries);
+        if are_copies_listed {
+            news.extend(notifier.new_copies(folders));
+        }
+        if let Some(spaces) = &login.spaces {
+            news.extend(KnownShares::update(&login.home, &login.account, spaces, folders));
+        }
+        if let Some((version, action)) = update_of(login)
+            && self.announced_updates.insert(version.to_owned())
+        {
+            let body = format!(
+                "Your server offers version {version}. This computer has {}.",
+                env!("CARGO_PKG_VERSION")
+            );
+            news.push(Notification::new("A new version of Holdfast", body).with_button("Download", action));
+        }
+        news
     }
 
     async fn act(&mut self, action: &Action) -> Result<()> {
@@ -197,13 +230,16 @@ impl Controller {
                     .map(drop)
             }
             Action::StartDaemon => control::start(home).await.map(drop),
-            Action::SetUp => {
-                if let Some(mut earlier) = self.setup.replace(control::spawn(home, "setup", &[])?) {
-                    let _may_have_ended = earlier.kill().and_then(|()| earlier.wait());
-                }
-                Ok(())
-            }
+            Action::OpenWindow(page) => window::open(home, *page),
             Action::Quit => control::stop(home).await.map(drop),
         }
     }
+}
+
+/// The newer version that an account's server offers, and the way to it.
+fn update_of(login: &Login) -> Option<(&str, Action)> {
+    Some((
+        login.update.as_deref()?,
+        login.download_page().map_or(Action::OpenWindow(Page::Activity), Action::OpenWeb),
+    ))
 }

@@ -45,6 +45,7 @@ mod vain;
 
 use apply::left::bring_back;
 pub use apply::left::recover_all;
+pub(crate) use apply::local::HOLDS_IGNORED;
 pub use apply::under_way::put_down;
 use apply::under_way::take_up;
 use groups::{DeleteGuard, Pass, RetryState};
@@ -274,11 +275,7 @@ impl Engine {
 
     /// What a node is called, on whichever side it is.
     fn called(&self, id: Id) -> Result<String> {
-        if self.store.local(id)?.is_some() {
-            return Ok(shown(&self.store.disk_names(id)?));
-        }
-        let own = || Ok::<_, Error>(self.store.remote(id)?.map(|remote| remote.name).into_iter().collect());
-        Ok(shown(&self.store.remote_names(id)?.map_or_else(own, Ok)?))
+        self.store.shown_path(id)
     }
 
     /// Has what could not be synced be tried again; where somebody `asked`, also what was in vain a moment ago.

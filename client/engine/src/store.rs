@@ -18,6 +18,7 @@ mod scratch;
 mod selection;
 mod sent;
 mod sweep;
+pub mod view;
 
 pub use deleted::Brake;
 pub use doing::{Agreed, Doing};
@@ -29,7 +30,7 @@ use crate::{
     error::{Result, plain},
     params,
     sql::{Database, Params, Row},
-    state::{Info, Local, aside_names},
+    state::{Info, Local, aside_names, shown},
     system::{Class, Names},
 };
 use holdfast_client_sync::{Base, Content, Id, Kind, Place, Side, Times, are_zones_apart, is_marked};
@@ -486,6 +487,15 @@ impl Store {
         }
         names.reverse();
         Ok(names)
+    }
+
+    /// A node's path for messages: the local one, or else the server's.
+    pub fn shown_path(&self, id: Id) -> Result<String> {
+        if self.local(id)?.is_some() {
+            return Ok(shown(&self.disk_names(id)?));
+        }
+        let own = || Result::<Names>::Ok(self.remote(id)?.map(|remote| remote.name).into_iter().collect());
+        Ok(shown(&self.remote_names(id)?.map_or_else(own, Ok)?))
     }
 
     /// Where a place in a local directory is on the disk.

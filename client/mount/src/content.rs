@@ -157,6 +157,16 @@ impl Contents {
         self.0.cache.unpin(file)
     }
 
+    /// Removes a file's chunks from the disk, except those that a pinned file has too. Blocks.
+    pub fn evict(&self, file: FileVersion) {
+        let cache = &self.0.cache;
+        for number in manifest::page_numbers(&(0..file.bytes)) {
+            if let Some(data) = cache.peek(manifest::page_key(file, number)) {
+                Page(data).spans().for_each(|span| cache.remove_unpinned(span.key(file)));
+            }
+        }
+    }
+
     /// The versions whose `pin` has finished, in no order.
     pub fn pinned(&self) -> Result<Vec<FileVersion>> {
         Ok(self.0.cache.pinned())

@@ -1,11 +1,16 @@
 //! How commands talk to a running mount: extended attributes, and one JSON message each way on a socket in its
 //! state directory. A mount with `--read-only` cannot take `setxattr`.
 
-use crate::{pins, tree::Tree};
+use crate::{
+    browsing::{self, Child, OnServer},
+    pins,
+    tree::{Tree, block},
+};
 use futures::{StreamExt, stream::FuturesUnordered};
 use holdfast_client_engine::error::{Error, Result, at, plain};
 use rustix::io::Errno;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, de::DeserializeOwned};
+use serde_json::{Value, json};
 use std::{
     ffi::OsString,
     fmt,
@@ -62,6 +67,12 @@ pub struct Status {
     pub pending: Vec<PendingChange>,
     /// The changes that the server refused, or that wait for a refused one. They are retried.
     pub refused_changes: u64,
+    /// The conflicted copies in the folders that were opened, relative to the mount point.
+    #[serde(default)]
+    pub copies: Vec<String>,
+    /// The bytes that the process has sent and received.
+    #[serde(default)]
+    pub traffic: (u64, u64),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -72,7 +83,7 @@ pub struct PendingChange {
 }
 
 /// Where a file's content is.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum FileState {
     /// At least a part is only on the server.
@@ -103,9 +114,13 @@ enum Request {
     Hurry,
     HandOver,
     SetPinned { inode: u64, pinned: bool },
+    FreeSpace { inode: u64 },
+    Children { inode: u64 },
+    Revision { inode: u64 },
+    OnServer { inode: u64 },
 }
 
-type Response = Result<Status, String>;
+type Response<T = Status> = Result<T, String>;
 
 /// The status of the mount with this state directory, or `None` if it is not running.
 pub fn status(state: &Path) -> Result<Option<Status>> {
@@ -120,12 +135,12 @@ pub fn upload_now(state: &Path) -> Result<Option<Status>> {
 
 /// Like [`upload_now`], but a pause holds.
 pub fn hurry(state: &Path) {
-    let _stopped_or_older = call(state, &Request::Hurry);
+    let _stopped_or_older = call::<Status>(state, &Request::Hurry);
 }
 
 /// Ends a process that only finishes its uploads, so that a new mount can take them over.
 pub fn hand_over(state: &Path) {
-    let _stopped_or_older = call(state, &Request::HandOver);
+    let _stopped_or_older = call::<Status>(state, &Request::HandOver);
 }
 
 fn status_after(state: &Path, request: &Request) -> Result<Option<Status>> {
@@ -145,9 +160,46 @@ pub fn state_of(path: &Path) -> Result<FileState> {
 /// Pins or unpins a file or folder in a mount. The download runs in the background.
 pub fn set_pinned(path: &Path, pinned: bool) -> Result<()> {
     let state = PathBuf::from(OsString::from_vec(attribute(path, DIRECTORY_ATTRIBUTE)?));
-    let inode = fs::metadata(path).map_err(at(path))?.ino();
-    let response = call(&state, &Request::SetPinned { inode, pinned }).map_err(at(&state))?;
-    response.map(drop).or_else(|why| plain(format!("{}: {why}", path.display())))
+    let path = fs::canonicalize(path).map_err(at(path))?;
+    ask::<Status>(&state, &path, |inode| Request::SetPinned { inode, pinned }).map(drop)
+}
+
+/// Unpins a file or folder of the mount with this state directory, and removes its downloaded content.
+pub fn free_space(state: &Path, path: &Path) -> Result<()> {
+    ask::<Status>(state, path, |inode| Request::FreeSpace { inode }).map(drop)
+}
+
+/// The entries of a folder, as far as it was listed. The mount then fetches their thumbnails.
+pub fn children(state: &Path, folder: &Path) -> Result<Vec<Child>> {
+    ask(state, folder, |inode| Request::Children { inode })
+}
+
+/// A number that changes when another device changes a folder, or its thumbnails arrive.
+pub fn revision(state: &Path, folder: &Path) -> Result<u64> {
+    ask(state, folder, |inode| Request::Revision { inode })
+}
+
+/// `None` if the server does not have it.
+pub fn on_server(state: &Path, path: &Path) -> Result<Option<OnServer>> {
+    ask(state, path, |inode| Request::OnServer { inode })
+}
+
+fn ask<T: DeserializeOwned>(state: &Path, path: &Path, request: impl FnOnce(u64) -> Request) -> Result<T> {
+    let found = fs::symlink_metadata(path).map_err(at(path))?;
+    // An inode of another file system would name another file here.
+    let inside = if found.is_symlink() { path.parent().unwrap_or(path) } else { path };
+    if attribute(inside, DIRECTORY_ATTRIBUTE)
+        .and_then(|own| fs::canonicalize(OsString::from_vec(own)).map_err(at(state)))?
+        != fs::canonicalize(state).map_err(at(state))?
+    {
+        return outside(path);
+    }
+    match call(state, &request(found.ino())) {
+        Err(error) if is_stopped(&error) => plain(
+            "the mount did not answer. If hf was upgraded, log in to this computer again, which restarts the mount",
+        ),
+        response => response.map_err(at(state))?.or_else(|why| plain(format!("{}: {why}", path.display()))),
+    }
 }
 
 fn is_stopped(error: &io::Error) -> bool {
@@ -173,7 +225,7 @@ fn socket_in(directory: &File) -> String {
     format!("/proc/self/fd/{}/{SOCKET}", directory.as_raw_fd())
 }
 
-fn call(state: &Path, request: &Request) -> io::Result<Response> {
+fn call<T: DeserializeOwned>(state: &Path, request: &Request) -> io::Result<Response<T>> {
     let directory = File::open(state)?;
     let mut stream = std::os::unix::net::UnixStream::connect(socket_in(&directory))?;
     stream.set_read_timeout(Some(TIMEOUT))?;
@@ -209,16 +261,24 @@ pub async fn serve(tree: &Tree, listener: UnixListener) {
 async fn answer(tree: &Tree, mut stream: UnixStream) -> io::Result<()> {
     let mut request = Vec::new();
     (&mut stream).take(REQUEST_BYTES_MAX).read_to_end(&mut request).await?;
-    let done = match serde_json::from_slice::<Request>(&request)? {
-        Request::Status => Ok(()),
-        Request::UploadNow => tree.uploads.hurry_all(&tree.store),
-        Request::Hurry => tree.uploads.end_delays(&tree.store),
+    let response: Response<Value> =
+        carry_out(tree, &serde_json::from_slice(&request)?).map_err(|error| error.to_string());
+    stream.write_all(&serde_json::to_vec(&response)?).await
+}
+
+fn carry_out(tree: &Tree, request: &Request) -> Result<Value> {
+    match *request {
+        Request::Status => {}
+        Request::UploadNow => tree.uploads.hurry_all(&tree.store)?,
+        Request::Hurry => tree.uploads.end_delays(&tree.store)?,
         Request::HandOver => {
             tree.is_handed_over.fetch_or(tree.is_unmounted.load(Ordering::Relaxed), Ordering::Relaxed);
-            Ok(())
         }
-        Request::SetPinned { inode, pinned } => pins::set_pinned(tree, inode, pinned),
-    };
-    let response: Response = done.and_then(|()| tree.status()).map_err(|error| error.to_string());
-    stream.write_all(&serde_json::to_vec(&response)?).await
+        Request::SetPinned { inode, pinned } => pins::set_pinned(tree, inode, pinned)?,
+        Request::FreeSpace { inode } => block(|| pins::free_space(tree, inode))?,
+        Request::Children { inode } => return Ok(json!(block(|| browsing::children(tree, inode))?)),
+        Request::Revision { inode } => return Ok(json!(tree.store.revision(inode))),
+        Request::OnServer { inode } => return Ok(json!(browsing::on_server(tree, inode)?)),
+    }
+    Ok(json!(tree.status()?))
 }

@@ -320,6 +320,9 @@ impl Filesystem for Adapter {
         let (is_writer, truncates) =
             (flags.acc_mode() != OpenAccMode::O_RDONLY, flags.0 & libc::O_TRUNC != 0);
         let caller = request.pid();
+        if !is_writer && self.operations.is_sniffing(inode.0, flags.0, caller) {
+            return reply.error(Errno::EACCES);
+        }
         let open_flags =
             if is_writer || truncates { OPEN_FLAGS } else { OPEN_FLAGS | FopenFlags::FOPEN_NOFLUSH };
         self.run(|files| async move {

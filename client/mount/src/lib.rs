@@ -7,6 +7,7 @@
 #![cfg(target_os = "linux")]
 
 mod attributes;
+mod browsing;
 pub mod cache;
 pub mod content;
 mod control;
@@ -24,12 +25,15 @@ mod shared_store;
 mod spaces;
 mod state;
 mod store;
+mod thumbnails;
 mod tree;
 mod unsent;
 mod upload;
 
+pub use browsing::{Child, OnServer};
 pub use control::{
-    FileState, PendingChange, Status, hand_over, hurry, set_pinned, state_of, status, upload_now,
+    FileState, PendingChange, Status, children, free_space, hand_over, hurry, on_server, revision,
+    set_pinned, state_of, status, upload_now,
 };
 pub use mount_point::{is_mounted, unmount};
 pub use pause::Pause;
@@ -113,6 +117,7 @@ pub async fn run(
         () = &mut stop => return Ok(()),
     }
     let mut tasks = spawn_tasks(&tree, selection, &state.path)?;
+    tasks.spawn(thumbnails::run(tree.clone(), directory.clone()));
 
     let adapter = Adapter::new(Operations::new(tree.clone(), state.path.clone()));
     let path = directory.clone();

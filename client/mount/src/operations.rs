@@ -7,7 +7,7 @@ use crate::{
     control::{DIRECTORY_ATTRIBUTE, STATE_ATTRIBUTE},
     draft::Draft,
     errors::{errno, refuse},
-    indexers::is_indexer,
+    indexers::{Program, is_indexer},
     store::{Attributes, Entry, Kind, Listed, NAME_BYTES_MAX, change, clock_ms},
     tree::{Tree, block},
 };
@@ -226,13 +226,27 @@ impl Operations {
         self.add_writer(&entry, truncates).await
     }
 
+    /// Whether a file manager would download a file only to guess its type. GLib opens it with `O_NOATIME` for that, and not for
+    /// a copy.
+    pub fn is_sniffing(&self, inode: u64, flags: i32, caller: u32) -> bool {
+        flags & libc::O_NOATIME != 0
+            && Program::of(caller) == Some(Program::FileManager)
+            && self
+                .entry(inode)
+                .is_ok_and(|entry| entry.file().is_some_and(|file| !self.tree.contents.is_cached(file)))
+    }
+
     fn reader(&self, inode: u64, caller: u32) -> Result<Handle> {
         let draft = match self.tree.drafts.loaded(inode) {
             Some(draft) => draft,
             None => self.tree.drafts.get(&self.entry(inode)?)?,
         };
-        let (source, cached_only) = (draft.entry(&self.tree.drafts)?.0.file(), is_indexer(caller));
+        let (entry, program) = (draft.entry(&self.tree.drafts)?.0, Program::of(caller));
+        let (source, cached_only) = (entry.file(), program.is_some_and(Program::reads_unasked));
         if cached_only && source.is_some_and(|file| !self.tree.contents.is_cached(file)) {
+            if program == Some(Program::Thumbnailer) {
+                self.tree.thumbnails.request(entry.parent);
+            }
             return refuse(libc::EACCES);
         }
         let handle = Handle { draft, is_writer: false, cached_only, source: Mutex::default() };

@@ -2,9 +2,10 @@
 //! A pinned file shows a new version only once that is downloaded.
 
 use crate::{
+    browsing,
     cache::lock,
     content::FileVersion,
-    pause,
+    pause, restore,
     store::{Entry, Kind, Store},
     tree::{Tree, block},
 };
@@ -79,6 +80,29 @@ pub fn set_pinned(tree: &Tree, inode: u64, pinned: bool) -> Result<()> {
     block(|| tree.store.sync())?;
     tree.pins.requests.fetch_add(1, SeqCst);
     tree.pins.requested.notify_one();
+    Ok(())
+}
+
+/// Unpins a file or folder, and removes its downloaded content. Files with unsent changes keep theirs. Blocks.
+pub fn free_space(tree: &Tree, inode: u64) -> Result<()> {
+    if restore::has_lost_files(&tree.drafts)? {
+        return plain("the server was restored, and this computer may have the only copy: see \"hf status\"");
+    }
+    set_pinned(tree, inode, false)?;
+    let (mut open, mut files) = (vec![browsing::entry(tree, inode)?], Vec::new());
+    while let Some(entry) = open.pop() {
+        files.extend(entry.file().filter(|_| entry.changes == 0));
+        if entry.kind == Kind::Folder {
+            browsing::each_child(tree, entry.id, |child| {
+                open.push(child);
+                Ok(())
+            })?;
+        }
+    }
+    // All pins go first, because files can share chunks.
+    let pinned: HashSet<FileVersion> = tree.contents.pinned()?.into_iter().collect();
+    files.iter().filter(|file| pinned.contains(file)).try_for_each(|file| release(tree, *file))?;
+    files.into_iter().for_each(|file| tree.contents.evict(file));
     Ok(())
 }
 

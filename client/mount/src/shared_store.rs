@@ -6,8 +6,10 @@ use crate::{
     store::{Invalidation, Store},
 };
 use holdfast_client_engine::error::{Result, at};
+use lru::LruCache;
 use std::{
     fs::File,
+    num::NonZeroUsize,
     path::{Path, PathBuf},
     sync::{
         Mutex,
@@ -17,9 +19,14 @@ use std::{
 };
 use tokio::sync::Notify;
 
+/// The folders whose changes are counted for file managers.
+const WATCHED_MAX: NonZeroUsize = NonZeroUsize::new(64).unwrap();
+
 pub struct SharedStore {
     store: Mutex<Store>,
     invalidations: Option<SyncSender<Invalidation>>,
+    /// See [`revision`](Self::revision).
+    revisions: Mutex<LruCache<u64, u64>>,
     /// Signals a change that a program made.
     pub changed: Notify,
     /// Layers that the store no longer has, and whose files are still there.
@@ -41,6 +48,7 @@ impl SharedStore {
         Ok(Self {
             store: Mutex::new(store),
             invalidations,
+            revisions: Mutex::new(LruCache::new(WATCHED_MAX)),
             changed: Notify::new(),
             dropped_layers: Mutex::default(),
             log,
@@ -59,11 +67,25 @@ impl SharedStore {
         let (value, invalidations) = self.transaction(write)?;
         if let Some(kernel) = &self.invalidations {
             for invalidation in invalidations {
+                let (Invalidation::Name { parent: inode, .. } | Invalidation::Attributes(inode)) =
+                    &invalidation;
+                self.note_change(*inode);
                 // If the queue is full, the kernel's entry expires by itself.
                 kernel.try_send(invalidation).ok();
             }
         }
         Ok(value)
+    }
+
+    /// Counts a folder's changes since the first call, apart from those that programs make. FUSE cannot report them to inotify.
+    pub fn revision(&self, folder: u64) -> u64 {
+        *lock(&self.revisions).get_or_insert(folder, || 0)
+    }
+
+    pub fn note_change(&self, folder: u64) {
+        if let Some(revision) = lock(&self.revisions).peek_mut(&folder) {
+            *revision += 1;
+        }
     }
 
     /// Makes a program's change in one transaction. The kernel knows of it already.

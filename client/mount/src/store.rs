@@ -84,6 +84,7 @@ const SCHEMA: &str = "
     CREATE INDEX IF NOT EXISTS by_source ON entries (source_node) WHERE changes & 2 AND source_node IS NOT NULL;
     CREATE INDEX IF NOT EXISTS unsent_by_name ON entries (name, bytes) WHERE changes & 2;
     CREATE INDEX IF NOT EXISTS unsent_by_time ON entries (mtime_ns, bytes) WHERE changes & 2;
+    CREATE INDEX IF NOT EXISTS copies ON entries (id) WHERE instr(name, CAST(' (conflicted copy, ' AS BLOB));
     CREATE TABLE IF NOT EXISTS layers (
         number INTEGER PRIMARY KEY, entry INTEGER NOT NULL, size INTEGER NOT NULL, kept INTEGER NOT NULL,
         written INTEGER NOT NULL, extents BLOB NOT NULL, data BLOB

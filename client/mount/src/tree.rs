@@ -62,6 +62,7 @@ pub struct Tree {
     /// What keeps the mount from following the server, other than the network.
     pub problem: Mutex<Option<String>>,
     pub pins: PinState,
+    pub thumbnails: crate::thumbnails::Queue,
     /// Asks for an early check of the connection.
     pub check_connection: Notify,
     /// Signals that a space is now followed.
@@ -101,6 +102,7 @@ impl Tree {
             online,
             problem: Mutex::default(),
             pins: PinState::default(),
+            thumbnails: crate::thumbnails::Queue::default(),
             check_connection: Notify::new(),
             followed: Notify::new(),
             restart_poll: tokio::sync::broadcast::channel(64).0,
@@ -172,6 +174,8 @@ impl Tree {
             pending_bytes: pending_bytes.saturating_sub(self.uploads.sent_bytes()),
             pending,
             refused_changes,
+            copies: self.store.read(Store::copies)?,
+            traffic: holdfast_client_link::traffic(),
         })
     }
 

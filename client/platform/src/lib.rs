@@ -7,6 +7,7 @@ pub mod process;
 pub mod sqlite;
 #[cfg(unix)]
 mod unix;
+pub mod upgrade;
 pub mod watching;
 #[cfg(windows)]
 mod windows;

@@ -4,7 +4,7 @@ use holdfast_client_engine::{
     error::{Error, Result},
     sql::{Columns, Database, Params, Row, Value},
 };
-use rusqlite::{Connection, ErrorCode, config::DbConfig, params_from_iter, types::ValueRef};
+use rusqlite::{Connection, ErrorCode, OpenFlags, config::DbConfig, params_from_iter, types::ValueRef};
 use std::{
     fs, io,
     ops::ControlFlow,
@@ -22,6 +22,15 @@ struct Sqlite(Connection);
 /// Where it cannot be opened.
 pub fn open(path: &Path) -> Result<Box<dyn Database>> {
     Ok(Box::new(Sqlite(connect(path)?)))
+}
+
+/// An existing database that another process may be writing to.
+///
+/// # Errors
+/// If it is missing, or cannot be opened.
+pub fn open_read_only(path: &Path) -> Result<Box<dyn Database>> {
+    let flags = OpenFlags::SQLITE_OPEN_READ_ONLY | OpenFlags::SQLITE_OPEN_NO_MUTEX;
+    Ok(Box::new(Sqlite(Connection::open_with_flags(path, flags).map_err(failed)?)))
 }
 
 fn connect(path: &Path) -> Result<Connection> {

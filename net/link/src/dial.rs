@@ -141,6 +141,17 @@ impl fmt::Display for Origin {
     }
 }
 
+/// What follows the text of a failed connection. macOS reports a missing permission for the local network as a missing route.
+pub fn local_network_hint(kind: io::ErrorKind) -> &'static str {
+    match cfg!(target_os = "macos") && kind == io::ErrorKind::HostUnreachable {
+        true => {
+            ". If the server is on your local network, macOS may be blocking it: allow hf, or your terminal, in System \
+             Settings > Privacy & Security > Local Network"
+        }
+        false => "",
+    }
+}
+
 /// One way to reach a gateway over TCP.
 #[derive(Clone)]
 pub(crate) enum Dial {
@@ -170,7 +181,10 @@ impl Dial {
     }
 
     pub async fn open(&self) -> io::Result<Box<dyn Duplex>> {
-        self.try_open().await.map_err(|error| io::Error::new(error.kind(), format!("{self}: {error}")))
+        self.try_open().await.map_err(|error| {
+            let hint = local_network_hint(error.kind());
+            io::Error::new(error.kind(), format!("{self}: {error}{hint}"))
+        })
     }
 
     async fn try_open(&self) -> io::Result<Box<dyn Duplex>> {

@@ -22,6 +22,7 @@ mod websocket;
 
 pub use congestion::is_loss_tolerant;
 pub use connection::{Connection, Transport};
+pub use dial::local_network_hint;
 pub use holdfast_proto::LinkError;
 pub use listener::{Arriving, Bound, Listener, Peer};
 pub use path::PathStats;

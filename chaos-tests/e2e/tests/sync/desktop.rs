@@ -9,6 +9,7 @@ use std::{
     fs,
     path::Path,
     process::{Child, Command, Stdio},
+    sync::{Arc, Mutex},
 };
 
 /// Keeps a command away from the desktop and the service manager of the user who runs the tests.
@@ -88,12 +89,41 @@ fn one_command_leads_to_a_folder_that_is_synced_after_a_new_login() {
 const BUS_CONFIG: &str = r#"<busconfig><type>session</type><listen>unix:path=HOME/bus</listen><policy context="default">
     <allow send_destination="*" eavesdrop="true"/><allow eavesdrop="true"/><allow own="*"/></policy></busconfig>"#;
 
+const NOTIFICATIONS: &str = "org.freedesktop.Notifications";
+const NOTIFICATIONS_PATH: &str = "/org/freedesktop/Notifications";
+
+/// Records the text and the buttons of each notification. Their ids count from 1.
+struct Notifications(Arc<Mutex<Vec<String>>>);
+
+#[zbus::interface(name = "org.freedesktop.Notifications")]
+impl Notifications {
+    #[expect(clippy::too_many_arguments, reason = "the specification gives them")]
+    fn notify(
+        &self,
+        app: &str,
+        replaces: u32,
+        icon: &str,
+        title: &str,
+        body: &str,
+        buttons: Vec<&str>,
+        hints: std::collections::HashMap<&str, zbus::zvariant::Value<'_>>,
+        timeout: i32,
+    ) -> u32 {
+        let mut shown = self.0.lock().expect("no panic");
+        shown.push(format!("{:?}", (app, replaces, icon, title, body, buttons, hints, timeout)));
+        shown.len() as u32
+    }
+}
+
 #[test]
 fn the_tray_icon_shows_the_state_notifies_and_answers_a_question() {
     if !can("D-Bus", || succeeds("dbus-daemon", &["--version"])) {
         return;
     }
-    let world = World::new();
+    let world = World::prepared(&[], |data| {
+        fs::create_dir(data.join("client-packages")).expect("it is made");
+        fs::write(data.join("client-packages/hf-99.0.0-linux-amd64.tar.gz"), "").expect("it is written");
+    });
     let [a, b] = world.devices(["laptop", "desk"]);
     (0..20).for_each(|number| a.write(&format!("file{number}"), "text"));
     agree(&[&a, &b]);
@@ -107,9 +137,17 @@ fn the_tray_icon_shows_the_state_notifies_and_answers_a_question() {
         .expect("it is written");
     let _bus = Running::start(program("dbus-daemon", &["--config-file=bus.xml"]));
     eventually("the bus listens", || home.join("bus").exists());
-    let _monitor = Running::start(program("sh", &["-c", "exec dbus-monitor member=Notify > notifications"]));
+    let shown = Arc::<Mutex<Vec<String>>>::default();
+    let server =
+        zbus::blocking::connection::Builder::address(format!("unix:path={}/bus", home.display()).as_str())
+            .and_then(|bus| {
+                bus.name(NOTIFICATIONS)?.serve_at(NOTIFICATIONS_PATH, Notifications(shown.clone()))?.build()
+            })
+            .expect("it serves notifications");
+    fs::write(home.join("browser"), "#!/bin/sh\necho \"$1\" > \"$0.opened\"\n").expect("it is written");
+    assert!(succeeds("chmod", &["+x", &home.join("browser").display().to_string()]));
     let mut tray = isolated(a.command(&["tray", "--at-login"]), home);
-    tray.env("HF_HOME", &a.home);
+    tray.env("HF_HOME", &a.home).env("BROWSER", home.join("browser"));
     let mut tray = Running::start(tray);
     let destination = format!("--dest=org.kde.StatusNotifierItem-{}-1", tray.0.id());
     let call = |args: &[&str]| {
@@ -138,8 +176,21 @@ fn the_tray_icon_shows_the_state_notifies_and_answers_a_question() {
     eventually("it is paused", || menu().contains("Paused"));
     a.shell("rm file*");
     click("Resume syncing");
-    let notifications = || fs::read_to_string(home.join("notifications")).unwrap_or_default();
-    eventually("the question is announced", || notifications().contains("docs: 20 of 20 files"));
+    let id_of = |text: &str| {
+        (1_u32..)
+            .zip(shown.lock().expect("no panic").iter())
+            .find(|(_, told)| told.contains(text))
+            .map(|(id, _)| id)
+    };
+    eventually("the question is announced", || id_of("docs: 20 of 20 files").is_some());
+    assert!(id_of("offers version 99.0.0").is_some() && menu().contains("Download version 99.0.0"));
+    let press = (id_of("Review…").expect("a button"), "button");
+    server
+        .emit_signal(None::<&str>, NOTIFICATIONS_PATH, NOTIFICATIONS, "ActionInvoked", &press)
+        .expect("it is sent");
+    eventually("the window opens", || {
+        fs::read_to_string(home.join("browser.opened")).is_ok_and(|url| url.contains("/open/"))
+    });
     click("Restore them");
     eventually("the files are back", || a.tree().len() == 20);
     a.run(&["tray", "--quit"]);

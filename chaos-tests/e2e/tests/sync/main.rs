@@ -11,6 +11,7 @@ mod incoming;
 mod links;
 mod mount;
 mod ordinary_programs;
+mod path_states;
 mod periodic_scan;
 mod progress;
 mod restricted_networks;

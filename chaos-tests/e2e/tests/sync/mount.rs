@@ -2,6 +2,7 @@
 
 mod access;
 mod crash;
+mod desktop;
 mod harness;
 mod lifecycle;
 mod long;

@@ -35,7 +35,7 @@ pub struct LoginOptions {
 
 #[derive(Debug, Args)]
 pub struct SetupOptions {
-    /// URL of the web app, or the server's sync address as HOST:PORT. Without it, a set-up page opens in your browser
+    /// URL of the web app, or the server's sync address as HOST:PORT. Without it, the set-up opens in your browser
     #[arg(value_name = "SERVER")]
     pub server: Option<String>,
     /// Space or shared folder to sync; created if you have no space besides your personal one. Defaults to your personal space
@@ -78,10 +78,10 @@ pub struct TrayOptions {
     /// Run in the background
     #[arg(long)]
     pub detach: bool,
-    /// Close the tray icon and keep syncing
+    /// Close the tray icon and the window, and keep syncing
     #[arg(long, conflicts_with = "detach")]
     pub quit: bool,
-    /// Open neither the set-up page nor a folder
+    /// Do not open the window
     #[arg(long, conflicts_with = "quit")]
     pub at_login: bool,
 }

@@ -205,9 +205,16 @@ Pinned files count towards the cache size.";
 
 pub const STATE: &str = "\
 Examples:
-  hf state ~/Cloud/docs/*
+  hf state ~/Holdfast/docs/*
 
-States:
+States in a synced folder:
+  synced     The server has it as it is here
+  syncing    It is being uploaded or downloaded
+  waiting    It may not be synced, and syncing is paused, offline or stopped
+  problem    It, or something in it, cannot be synced
+  ignored    It is never synced
+
+States in a mount:
   online     Reading it needs the server
   cached     It is on this computer until the cache needs the space
   pinned     It is kept on this computer for offline use

@@ -53,16 +53,6 @@ pub enum MountCommand {
         #[arg(required = true, value_name = "PATH")]
         paths: Vec<PathBuf>,
     },
-    /// Show whether files in a mount are online, cached, pinned or uploading
-    #[command(after_help = examples::STATE)]
-    State {
-        /// Files or folders in a mount
-        #[arg(required = true, value_name = "PATH")]
-        paths: Vec<PathBuf>,
-        /// Print JSON
-        #[arg(long)]
-        json: bool,
-    },
 }
 
 #[derive(Debug, Args)]

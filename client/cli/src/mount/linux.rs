@@ -341,6 +341,7 @@ pub(super) fn status(state: &Path) -> Result<Option<Running>> {
         refused_changes: status.refused_changes,
         pending: status.pending.into_iter().map(|change| (change.path, change.error)).collect(),
         problem: status.problem,
+        copies: status.copies,
     }))
 }
 

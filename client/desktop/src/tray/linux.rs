@@ -10,8 +10,12 @@ use ksni::{
     blocking::TrayMethods,
     menu::{StandardItem, SubMenu},
 };
-use std::collections::HashMap;
+use std::{
+    collections::{BTreeMap, HashMap},
+    sync::{Mutex, PoisonError},
+};
 use tokio::{sync::mpsc::Sender, task::JoinHandle};
+use zbus::blocking::{Connection, MessageIterator};
 
 struct Tray {
     view: View,
@@ -82,15 +86,65 @@ pub async fn run(actions: Sender<Action>, start: impl FnOnce(Show) -> JoinHandle
     start(Box::new(show)).await.or_else(|error| plain(format!("the tray icon failed: {error}")))
 }
 
-pub fn notify(notification: &Notification) -> zbus::Result<()> {
-    const SERVICE: &str = "org.freedesktop.Notifications";
+const SERVICE: &str = "org.freedesktop.Notifications";
+
+/// The buttons that still work. Older notifications lose theirs.
+const BUTTONS_MAX: usize = 100;
+
+/// The connection that has sent the notifications, and the action of each one's button by its id.
+static SENT: Mutex<Option<(Connection, BTreeMap<u32, Action>)>> = Mutex::new(None);
+
+/// Shows a notification. A press of its button is sent to `actions`. Blocks.
+pub fn notify(notification: &Notification, actions: Option<Sender<Action>>) -> zbus::Result<()> {
+    // It is held during the call, so that a press cannot arrive before its id is known.
+    let mut sent = SENT.lock().unwrap_or_else(PoisonError::into_inner);
+    let (bus, buttons) = match &mut *sent {
+        Some(sent) => sent,
+        None => sent.insert((connect(actions)?, BTreeMap::new())),
+    };
     // The body is markup.
     let body = notification.body.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
-    let (actions, hints) = (Vec::<&str>::new(), HashMap::<&str, zbus::zvariant::Value<'_>>::new());
+    let keys =
+        notification.button.as_ref().map_or(Vec::new(), |(label, _)| vec!["default", label, "button", label]);
+    let hints = HashMap::<&str, zbus::zvariant::Value<'_>>::new();
     let (replaces, default_timeout) = (0u32, -1i32);
     let arguments =
-        ("Holdfast", replaces, "holdfast", notification.title, body, actions, hints, default_timeout);
-    let bus = zbus::blocking::Connection::session()?;
-    bus.call_method(Some(SERVICE), "/org/freedesktop/Notifications", Some(SERVICE), "Notify", &arguments)
-        .map(drop)
+        ("Holdfast", replaces, "holdfast", notification.title, body, keys, hints, default_timeout);
+    let reply = bus.call_method(
+        Some(SERVICE),
+        "/org/freedesktop/Notifications",
+        Some(SERVICE),
+        "Notify",
+        &arguments,
+    )?;
+    if let Some((_, action)) = &notification.button {
+        if buttons.len() == BUTTONS_MAX {
+            buttons.pop_first();
+        }
+        buttons.insert(reply.body().deserialize()?, action.clone());
+    }
+    Ok(())
+}
+
+fn connect(actions: Option<Sender<Action>>) -> zbus::Result<Connection> {
+    let bus = zbus::blocking::connection::Builder::session()?
+        .method_timeout(std::time::Duration::from_secs(10))
+        .build()?;
+    if let Some(actions) = actions {
+        let rule = format!("type='signal',interface='{SERVICE}',member='ActionInvoked'");
+        let presses = MessageIterator::for_match_rule(rule.as_str(), &bus, None)?;
+        std::thread::spawn(move || {
+            for (id, _) in
+                presses.flatten().filter_map(|press| press.body().deserialize::<(u32, String)>().ok())
+            {
+                let action = SENT
+                    .lock()
+                    .unwrap_or_else(PoisonError::into_inner)
+                    .as_mut()
+                    .and_then(|(_, buttons)| buttons.remove(&id));
+                let _busy = action.map(|action| actions.try_send(action));
+            }
+        });
+    }
+    Ok(bus)
 }

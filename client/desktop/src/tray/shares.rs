@@ -1,7 +1,11 @@
 //! Remembers the user's spaces across restarts, so that each new or ended share is reported once.
 
-use super::view::{Notification, and_more};
-use crate::space_choice::{self, Audience};
+use super::view::{Action, Notification, and_more};
+use crate::{
+    space_choice::{self, Audience},
+    window::Page,
+};
+use holdfast_client_api::Account;
 use holdfast_client_daemon::{Shown, home::Home};
 use holdfast_client_engine::error::{Result, at, plain};
 use holdfast_proto::sync::Space;
@@ -30,6 +34,20 @@ fn is_share(space: &Space) -> bool {
 }
 
 impl KnownShares {
+    /// Stores the present list, and returns the notifications for what has changed.
+    pub fn update(home: &Home, account: &Account, spaces: &[Space], folders: &[Shown]) -> Vec<Notification> {
+        let (known, name) = (Self::load(home), format!("{} at {}", account.user, account.server));
+        let (news, current) = (known.news(&name, spaces, folders), Self::new(name.clone(), spaces));
+        if current != known
+            && let Err(error) = current.store(home)
+        {
+            // The same news would otherwise be repeated after every request.
+            tracing::warn!(%error, "cannot store the list of shares");
+            return Vec::new();
+        }
+        news
+    }
+
     pub fn new(account: String, spaces: &[Space]) -> Self {
         let entry = |space: &Space| (key(space), is_share(space).then(|| space.name.clone()));
         Self { account, spaces: spaces.iter().map(entry).collect() }
@@ -56,12 +74,11 @@ impl KnownShares {
         let added: Vec<&Space> =
             spaces.iter().filter(|space| is_share(space) && !self.spaces.contains_key(&key(space))).collect();
         if let Some(first) = added.first() {
-            let body = format!(
-                "{}{}. To sync it, choose \"Add a folder\" in the Holdfast menu.",
-                space_choice::title(first),
-                and_more(added.len())
+            let body = format!("{}{}.", space_choice::title(first), and_more(added.len()));
+            news.push(
+                Notification::new("Shared with you", body)
+                    .with_button("Sync it…", Action::OpenWindow(Page::Add)),
             );
-            news.push(Notification::new("Shared with you", body));
         }
         let is_listed = |id: &str| spaces.iter().any(|space| key(space) == id);
         // A synced folder has its own notification when it stops.

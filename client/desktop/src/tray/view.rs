@@ -1,12 +1,12 @@
 //! Decides what the tray icon, its menu and its notifications say.
 
+use crate::{service::actions::folder_around, window::Page};
 use holdfast_client_api::Account;
 use holdfast_client_daemon::{
     Shown,
     activity::{CONFLICT, DOWNLOADED, Entry, UPLOADED},
     control::Status,
 };
-use holdfast_client_platform::paths;
 use holdfast_core::text::in_one_line;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -18,7 +18,7 @@ const PROBLEMS_MAX: usize = 10;
 const LABEL_CHARS_MAX: usize = 110;
 
 /// The title of the notification that a folder has stopped.
-pub const STOPPED: &str = "Syncing has stopped";
+const STOPPED: &str = "Syncing has stopped";
 
 /// What the tray icon has found out besides the daemon's status.
 #[derive(Debug, Clone, Copy)]
@@ -51,7 +51,7 @@ pub enum Action {
     Pause(bool),
     Confirm { directory: PathBuf, undo: bool },
     StartDaemon,
-    SetUp,
+    OpenWindow(Page),
     Quit,
 }
 
@@ -92,9 +92,9 @@ impl View {
 
     pub fn of(account: Option<&Account>, status: &Status, entries: &[Entry], findings: Findings) -> Self {
         let (state, headline) = summary(account.is_some(), status, findings);
-        let mut menu = vec![text(&headline)];
+        let mut menu = vec![text(&headline), button("Open Holdfast", Action::OpenWindow(Page::Activity))];
         if findings.is_signed_out {
-            menu.push(button("Sign in again…", Action::SetUp));
+            menu.push(button("Sign in again…", Action::OpenWindow(Page::SignIn)));
         }
         menu.extend(conflict_menu(&status.folders));
         menu.extend(status.folders.iter().filter(|_| status.is_running).flat_map(troubles));
@@ -123,9 +123,17 @@ impl View {
                 },
             );
         }
-        menu.push(button(if account.is_some() { "Add a folder…" } else { "Set up…" }, Action::SetUp));
+        menu.push(button(
+            if account.is_some() { "Add a folder…" } else { "Set up…" },
+            Action::OpenWindow(Page::Add),
+        ));
+        menu.push(button("Settings…", Action::OpenWindow(Page::Settings)));
         menu.extend([Item::Separator, button("Quit Holdfast", Action::Quit)]);
         Self { state, headline, menu }
+    }
+
+    pub fn offer_update(&mut self, version: &str, action: Action) {
+        self.menu.insert(1, button(&format!("Download version {version}…"), action));
     }
 }
 
@@ -179,7 +187,7 @@ fn conflict_menu(folders: &[Shown]) -> Option<Item> {
         .take(PROBLEMS_MAX)
         .map(|(folder, path)| button(path, show_file(Path::new(&folder.directory), path)))
         .collect();
-    items.extend([Item::Separator, text("\"hf conflicts\" lists and resolves them")]);
+    items.extend([Item::Separator, button("Resolve…", Action::OpenWindow(Page::Conflicts))]);
     (!all.is_empty()).then(|| Item::Submenu(format!("Conflicts ({})", all.len()), items))
 }
 
@@ -208,9 +216,10 @@ fn troubles(folder: &Shown) -> Vec<Item> {
         };
         return vec![Item::Submenu(label(&question(folder)), answers)];
     }
-    if let Some(reason) =
-        folder.reason.as_ref().filter(|_| ["stopped", "offline"].contains(&folder.state.as_str()))
-    {
+    if let Some(reason) = folder.reason.as_ref().filter(|_| {
+        ["stopped", "offline"].contains(&folder.state.as_str())
+            || folder.state == "problems" && folder.problems.is_empty()
+    }) {
         return vec![text(&format!("{}: {reason}", folder.space))];
     }
     let problems = folder.problems.iter().take(PROBLEMS_MAX);
@@ -221,16 +230,8 @@ fn troubles(folder: &Shown) -> Vec<Item> {
     )
 }
 
-/// Opens the nearest folder around a file. The file itself is never opened, because another user may have made it a program.
 fn show_file(directory: &Path, path: &str) -> Action {
-    // On macOS, a folder with an extension may be an application.
-    let is_plain = |name: &&str| !name.contains(['.', '\\', ':']);
-    let above = path.rsplit_once('/').map_or("", |(above, _)| above);
-    let plain: Vec<&str> = above.split('/').take_while(is_plain).collect();
-    let folder = paths::below(directory, &plain.join("/"));
-    let is_folder =
-        |path: &&Path| *path == directory || path.symlink_metadata().is_ok_and(|found| found.is_dir());
-    Action::OpenFolder(folder.ancestors().find(is_folder).unwrap_or(directory).to_owned())
+    Action::OpenFolder(folder_around(directory, path))
 }
 
 fn file_name(entry: &Entry) -> &str {
@@ -251,11 +252,21 @@ fn recent(entries: &[Entry]) -> Vec<Item> {
 pub struct Notification {
     pub title: &'static str,
     pub body: String,
+    /// It only opens something, because a notification can be pressed long after its cause is gone.
+    pub button: Option<(&'static str, Action)>,
 }
 
 impl Notification {
     pub fn new(title: &'static str, body: String) -> Self {
-        Self { title, body: in_one_line(&body) }
+        Self { title, body: in_one_line(&body), button: None }
+    }
+
+    pub fn with_button(self, label: &'static str, action: Action) -> Self {
+        Self { button: Some((label, action)), ..self }
+    }
+
+    fn of_conflict(title: &'static str, body: String) -> Self {
+        Self::new(title, body).with_button("Resolve…", Action::OpenWindow(Page::Conflicts))
     }
 }
 
@@ -277,11 +288,11 @@ pub struct Notifier {
 fn both_kept(paths: &[&str]) -> Option<Notification> {
     let name = paths.first()?.rsplit('/').next().unwrap_or_default();
     let body = format!("Both versions were kept. See {name}{}.", and_more(paths.len()));
-    Some(Notification::new("Two devices changed the same file", body))
+    Some(Notification::of_conflict("Two devices changed the same file", body))
 }
 
 impl Notifier {
-    /// Reports the conflicted copies that other devices have made. Those in the first list are old.
+    /// Reports the conflicted copies of other devices and of mounts. Those in the first list are old.
     pub fn new_copies(&mut self, folders: &[Shown]) -> Option<Notification> {
         let mut listed = BTreeSet::new();
         for folder in folders {
@@ -298,7 +309,10 @@ impl Notifier {
         let reason = folder.reason.as_ref().filter(|_| folder.state == "stopped" && !folder.asks)?;
         let is_known = self.stopped.values().any(|known| known == reason);
         self.stopped.insert(folder.directory.clone(), reason.clone());
-        (!is_known).then(|| Notification::new(STOPPED, format!("{}: {reason}", folder.space)))
+        (!is_known).then(|| {
+            Notification::new(STOPPED, format!("{}: {reason}", folder.space))
+                .with_button("Show…", Action::OpenWindow(Page::Activity))
+        })
     }
 
     pub fn news(&mut self, folders: &[Shown], entries: &[Entry]) -> Vec<Notification> {
@@ -317,7 +331,7 @@ impl Notifier {
         if let Some(entry) = locked.first() {
             let name = entry.path.rsplit('/').next().unwrap_or_default();
             let body = format!("Your changes are in {name}, because {}.", entry.detail);
-            news.push(Notification::new("A file that you edited is locked", body));
+            news.push(Notification::of_conflict("A file that you edited is locked", body));
         }
         let is_other = |path: &&str| locked.iter().all(|entry| entry.path != *path);
         news.extend(both_kept(&copies.into_iter().filter(is_other).collect::<Vec<&str>>()));
@@ -333,7 +347,10 @@ impl Notifier {
                 } else {
                     "Delete these files?"
                 };
-                news.push(Notification::new(title, body));
+                news.push(
+                    Notification::new(title, body)
+                        .with_button("Review…", Action::OpenWindow(Page::Conflicts)),
+                );
             } else if ["synced", "problems"].contains(&folder.state.as_str()) {
                 self.asking.remove(&folder.directory);
                 self.stopped.remove(&folder.directory);
@@ -346,9 +363,8 @@ impl Notifier {
                 .filter(|(path, _)| self.undecided.insert((folder.directory.clone(), (*path).clone())))
                 .collect();
             if let Some((path, _)) = new.first() {
-                let body =
-                    format!("{path} is not synced until you choose a version with \"hf conflicts resolve\".");
-                news.push(Notification::new("Two devices changed the same file", body));
+                let body = format!("{path} is not synced until you choose a version.");
+                news.push(Notification::of_conflict("Two devices changed the same file", body));
             }
         }
         news
@@ -441,7 +457,7 @@ mod tests {
         );
         assert_eq!(conflict_menu(&clean.folders), None);
         let signed_out = View::of(None, &clean, &[], Findings { is_signed_out: true, ..USUAL });
-        assert!(signed_out.menu.contains(&button("Sign in again…", Action::SetUp)));
+        assert!(signed_out.menu.contains(&button("Sign in again…", Action::OpenWindow(Page::SignIn))));
     }
 
     #[test]

@@ -132,15 +132,22 @@ fn run_event_loop(actions: Sender<Action>, start: impl FnOnce(Show) -> JoinHandl
 }
 
 #[cfg(windows)]
-pub fn notify(notification: &Notification) -> Fallible<()> {
+pub fn notify(notification: &Notification, actions: Option<Sender<Action>>) -> Fallible<()> {
     use tauri_winrt_notification::Toast;
     let app = holdfast_client_platform::process::register_for_notifications()?;
-    Ok(Toast::new(app).title(notification.title).text1(&notification.body).show()?)
+    let mut toast = Toast::new(app).title(notification.title).text1(&notification.body);
+    if let Some(((label, action), actions)) = notification.button.clone().zip(actions) {
+        toast = toast.add_button(label, "button").on_activated(move |_| {
+            let _busy = actions.try_send(action.clone());
+            Ok(())
+        });
+    }
+    Ok(toast.show()?)
 }
 
 /// Only an application bundle may post notifications itself. The texts are arguments, and never part of the script.
 #[cfg(target_os = "macos")]
-pub fn notify(notification: &Notification) -> Fallible<()> {
+pub fn notify(notification: &Notification, _no_buttons: Option<Sender<Action>>) -> Fallible<()> {
     let script =
         ["on run argv", "display notification (item 2 of argv) with title (item 1 of argv)", "end run"];
     let mut command = std::process::Command::new("osascript");

@@ -124,6 +124,15 @@ impl ChunkCache {
         self.evict(bytes);
     }
 
+    pub(crate) fn remove_unpinned(&self, key: Key) {
+        let (_disk, slot) = (lock(&self.0.disk), key.slot());
+        let mut state = self.state();
+        if !state.index.is_pinned(slot) && state.index.remove(slot).is_some() {
+            drop(state);
+            let _ = fs::remove_file(self.entry_path(slot));
+        }
+    }
+
     fn evict(&self, bytes: u64) {
         let taken = {
             let state = self.state();

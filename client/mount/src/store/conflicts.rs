@@ -1,10 +1,18 @@
 //! Rearranges entries where a local change meets another one. No function here loses unsent content.
 
-use super::{Entry, Kind, Listed, Store, change};
-use holdfast_client_engine::{error::Result, params};
+use super::{DELETED, Entry, Kind, Listed, Store, change};
+use holdfast_client_engine::{error::Result, params, state::shown, store::LISTED_MAX};
 use holdfast_client_sync::conflicted;
 
 impl Store {
+    /// The paths of the conflicted copies in the folders that were opened, as far as lists go.
+    pub fn copies(&self) -> Result<Vec<String>> {
+        let marked = "INDEXED BY copies WHERE instr(name, CAST(' (conflicted copy, ' AS BLOB))
+            AND parent <> ? AND detached IS NULL LIMIT ?";
+        let copies = self.all(marked, params![DELETED, LISTED_MAX])?;
+        copies.iter().map(|copy| Ok(shown(&self.shown_names(copy.id)?))).collect()
+    }
+
     /// Undoes the given kinds of local changes, so that the entry shows the server's state.
     pub fn revert(&mut self, entry: &Entry, changes: i64) -> Result<()> {
         self.forget_move(entry)?;

@@ -7,6 +7,7 @@ mod account;
 mod arriving;
 mod commit;
 mod delta;
+mod desktop;
 mod history;
 mod incoming;
 mod limit;
@@ -52,6 +53,7 @@ use holdfast_gateway_common::{
 use holdfast_gateway_files::{Caller, ErrorKind, Files, GatewayError, Space, VersionRef, parse_pinned};
 use holdfast_gateway_identity::IdentityError;
 use holdfast_gateway_pipeline::engine::EngineError;
+use holdfast_gateway_preview::Previews;
 use holdfast_gateway_search::Search;
 use holdfast_meta_raft_machine::command::{Changed, Rejection};
 use holdfast_meta_raft_server::{Meta, MetaError};
@@ -120,6 +122,8 @@ const OVER_QUOTA: &str = "the owner of the space has reached the storage quota: 
 pub struct SyncDoor {
     files: Files,
     search: Search,
+    previews: Previews,
+    client_packages: Arc<std::path::Path>,
     waiting: Arc<Semaphore>,
     strangers: Arc<Semaphore>,
     connections: ConnectionLimit,
@@ -277,6 +281,8 @@ impl SyncDoor {
     pub async fn new(
         files: Files,
         search: Search,
+        previews: Previews,
+        client_packages: &std::path::Path,
         connections: ConnectionLimit,
     ) -> Result<(Self, Identity), IdentityError> {
         let identity = found(files.gateway().meta()).await?;
@@ -298,6 +304,8 @@ impl SyncDoor {
             id: rand::random(),
             files,
             search,
+            previews,
+            client_packages: client_packages.into(),
         };
         Ok((door, identity))
     }
@@ -491,6 +499,8 @@ impl Session {
             Asked::MakeCode(_) => self.make_code(stream).await,
             Asked::ListShares(list) => self.list_shares(stream, list).await,
             Asked::Search(search) => self.search(stream, search).await,
+            Asked::ReadThumbnail(read) => Box::pin(self.read_thumbnail(stream, read)).await,
+            Asked::ListClientPackages(_) => self.list_client_packages(stream).await,
         }
     }
 

@@ -13,9 +13,9 @@ macro_rules! name_of {
 pub fn operation(call: &Call) -> &'static str {
     name_of!(call,
         ChangePassword Commit CommitStaged EmptyTrash Fetch FetchFiles FindRestricted FindVersions
-        Have KeepSegments ListDevices ListDirectory ListLinks ListNames ListShares
+        Have KeepSegments ListClientPackages ListDevices ListDirectory ListLinks ListNames ListShares
         ListSpaces ListTrash ListTrashItems ListVersions MakeCode MakeLink MakeSpace
-        NameVersion Pair PurgeTrashItem ReadChanges ReadManifest ReadSignatures RemoveLink
+        NameVersion Pair PurgeTrashItem ReadChanges ReadManifest ReadSignatures ReadThumbnail RemoveLink
         RemoveSpace RenameSpace ResolvePath Restore RestoreSelectively RestoreTo RestoreTrashItem
         RevokeDevice Search ShareFolder SignIn Stage Subscribe Upload
     )

@@ -7,6 +7,7 @@
 //! same name relative to the bucket; the two differ when the space is a shared directory.
 
 mod activity;
+mod client_packages;
 mod content;
 mod history;
 mod link;
@@ -23,6 +24,7 @@ mod uploads;
 pub use activity::file_events::PendingEvents;
 pub use activity::new_files::{HistoryPoint, UPLOAD_LINK_DEVICE};
 pub use activity::{Activity, ActivityPage, EventKind};
+pub use client_packages::list_client_packages;
 pub use content::archive::{ARCHIVE_ENTRIES_MAX, ArchiveItem};
 pub use content::no_such_file;
 pub use content::read::{ByteStream, OpenFile};

@@ -30,8 +30,7 @@ const OCCUPIED: &str =
 
 /// Why a directory that was deleted on the server stays. The first is a problem, and the second is only a note.
 const HOLDS_UNSENT: &str = "deleted on the server, but kept here because it contains unsynced files";
-pub(in crate::engine) const HOLDS_IGNORED: &str =
-    "deleted on the server, but kept here because of ignored files";
+pub(crate) const HOLDS_IGNORED: &str = "deleted on the server, but kept here because of ignored files";
 
 /// Bytes of files that are prepared together, on the fastest line.
 const WINDOW_BYTES: u64 = 256 << 20;

@@ -14,7 +14,7 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use serde::Serialize;
-use std::{fs, io};
+use std::io;
 use tokio::io::AsyncReadExt;
 use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
@@ -43,18 +43,9 @@ fn unreadable(error: io::Error) -> ApiError {
     ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "busy", message)
 }
 
-/// Symbolic links are left out, because the folder lies beside the host's keys.
 async fn list(app: &App) -> ApiResult<Vec<ClientPackage>> {
-    let directory = app.endpoints.client_packages.clone();
-    let package = |entry: fs::DirEntry| {
-        let name = entry.file_name().into_string().ok().filter(|name| !name.starts_with('.'))?;
-        Some(ClientPackage { name, bytes: entry.metadata().ok().filter(fs::Metadata::is_file)?.len() })
-    };
-    let read = move || fs::read_dir(directory).map(|entries| entries.flatten().filter_map(package).collect());
-    match tokio::task::spawn_blocking(read).await.map_err(|error| unreadable(error.into()))? {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
-        listed => listed.map_err(unreadable),
-    }
+    let found = holdfast_gateway_files::list_client_packages(app.endpoints.client_packages.clone()).await;
+    Ok(found.map_err(unreadable)?.into_iter().map(|(name, bytes)| ClientPackage { name, bytes }).collect())
 }
 
 /// List the installers of the clients
@@ -62,9 +53,7 @@ async fn list(app: &App) -> ApiResult<Vec<ClientPackage>> {
 /// They are the files in the folder `client-packages` of the gateway's data directory.
 #[utoipa::path(get, path = "/client-packages", responses((status = 200, body = ClientPackages)))]
 async fn list_client_packages(State(app): State<App>) -> ApiResult<Json<ClientPackages>> {
-    let mut packages = list(&app).await?;
-    packages.sort_by(|one, other| one.name.cmp(&other.name));
-    Ok(Json(ClientPackages { packages }))
+    Ok(Json(ClientPackages { packages: list(&app).await? }))
 }
 
 /// Download an installer

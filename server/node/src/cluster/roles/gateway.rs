@@ -66,7 +66,9 @@ pub(super) async fn start(
         Endpoints { s3_url, sync: None, public_sync_address, nextcloud_apps, client_packages };
     let mut tunnels = None;
     if let Some(bound) = sync {
-        let (endpoint, sender) = start_sync(host, &files, search.clone(), bound, ready, duties).await?;
+        let services = (files.clone(), search.clone(), previews.clone());
+        let (endpoint, sender) =
+            start_sync(host, services, &endpoints.client_packages, bound, ready, duties).await?;
         (endpoints.sync, tunnels) = (Some(endpoint), Some(sender));
     }
     if let Some(address) = web_address {
@@ -92,15 +94,15 @@ pub(super) async fn start(
 /// Returns the address and the fingerprint of the sync service, and the web port's way to it.
 async fn start_sync(
     host: &Host,
-    files: &Files,
-    search: Search,
+    (files, search, previews): (Files, Search, holdfast_gateway_preview::Previews),
+    client_packages: &std::path::Path,
     bound: Bound,
     ready: &mut String,
     duties: &mut Duties,
 ) -> Result<((SocketAddr, String), TunnelSender), SystemError> {
     let connections = ConnectionLimit::new(host.budgets.sync_connections);
     host.watch.monitor.report_sync_connections(connections.clone());
-    let (sync, identity) = SyncDoor::new(files.clone(), search, connections).await?;
+    let (sync, identity) = SyncDoor::new(files, search, previews, client_packages, connections).await?;
     let listener = SyncListener::over(bound, &identity)?;
     println!(
         "Sync address:      {} (UDP and TCP)\nSync fingerprint:  {}",
