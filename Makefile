@@ -49,7 +49,7 @@ SHELL_SCRIPTS = deploy/cross.sh deploy/dist.sh deploy/manual.sh deploy/nextcloud
 NPM = node_dir="$$(deploy/node.sh)" && export PATH="$$node_dir:$$PATH" && cd web && npm
 # Directories are listed too, so that removing a file rebuilds the app.
 WEB_SOURCES = $(shell find web/src web/public web/build web/service-worker ! -name '*schema.d.ts' ! -path web/src/api) \
-	web/index.html web/vite.config.ts $(wildcard web/tsconfig*.json)
+	web/index.html web/vite.config.ts web/vite.desktop.config.ts $(wildcard web/tsconfig*.json)
 
 help: ## Show this list
 	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 13
@@ -84,7 +84,7 @@ run: ## Build and start a whole system in one process
 server: setup web
 	@$(RELEASE) --bin holdfast
 
-hf: setup ## Build target/release/hf, or wait until make run has built it
+hf: setup web ## Build target/release/hf, or wait until make run has built it
 	@$(RELEASE) --bin hf
 
 programs: setup-test web
@@ -119,7 +119,7 @@ test-changed: ## Run what make test would, but only where the changes since BASE
 	@python3 deploy/changed.py --base='$(BASE)' $(TEST_STAGES)
 
 SUITES = s3 sync web cluster
-DEPLOY_FOLDERS = packages integrations windows
+DEPLOY_FOLDERS = packages integrations desktop windows
 PARTS = build lint unit $(SUITES) partitions sim sdk browser $(DEPLOY_FOLDERS) fuzz cross lasting layouts upgrade rehearsal install
 LAST_RELEASE = fb4116e3
 
@@ -208,7 +208,9 @@ lint-web: web/node_modules/.package-lock.json
 lint-scripts: setup-test
 	@shellcheck --external-sources $(SHELL_SCRIPTS)
 	@export PYTHONPATH="$(PYTHON_TOOLS)" && "$(PYTHON_TOOLS)/bin/ruff" check --no-cache --quiet deploy/changed.py deploy/manual deploy/tests chaos-tests/e2e/fixtures chaos-tests/peers chaos-tests/cluster && \
-		python3 -m mypy --strict --no-error-summary --cache-dir target/mypy deploy/changed.py deploy/manual deploy/tests && \
+		"$(PYTHON_TOOLS)/bin/ruff" check --no-cache --quiet --config deploy/tests/pyproject.toml deploy/desktop client/bench/file_manager.py && \
+		python3 -m mypy --strict --no-error-summary --cache-dir target/mypy deploy/changed.py deploy/desktop/install.py deploy/manual deploy/tests client/bench/file_manager.py && \
+		python3 -m mypy --strict --no-error-summary --ignore-missing-imports --cache-dir target/mypy-desktop deploy/desktop/nautilus && \
 		python3 -m mypy --strict --no-error-summary --ignore-missing-imports --cache-dir target/mypy-fixtures chaos-tests/e2e/fixtures chaos-tests/cluster
 
 check-cross: ## Run clippy on hf for Windows and macOS
