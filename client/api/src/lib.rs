@@ -9,6 +9,7 @@ mod outgoing;
 mod receipts;
 mod search;
 mod small_files;
+mod streaming;
 mod subscription;
 mod trash;
 mod upward;

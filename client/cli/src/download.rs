@@ -6,7 +6,7 @@ use holdfast_client_engine::{
     chunks,
     download::{Download, Found},
     error::{Error, Result, at, plain},
-    server::{Listed, Receiving, Server},
+    server::{Listed, Server},
     system::File as _,
 };
 use holdfast_client_platform::{
@@ -15,7 +15,7 @@ use holdfast_client_platform::{
     paths,
 };
 use holdfast_core::ids::ChunkId;
-use holdfast_proto::sync::{Range, VersionOf, failure::Code};
+use holdfast_proto::sync::{VersionOf, failure::Code};
 use indicatif::ProgressBar;
 use std::{
     fs::{self, File},
@@ -28,48 +28,6 @@ const RESUMED_FROM: u64 = 8 << 20;
 
 /// Bytes of the file that is replaced which are read, at most, for each that might not have to be fetched then.
 const READ_FOR_FETCHED: u64 = 8;
-
-/// Writes a file in order. A slow reader can outlast the connection, so a download that made progress is resumed.
-async fn write_to(api: &Api, from: &Place, listed: Listed, sink: &mut impl Write) -> Result<()> {
-    let of = VersionOf { node: listed.node, version: listed.file.version };
-    let (end, mut rest) = (chunks::size(&listed.chunks), listed.chunks.as_slice());
-    while chunks::size(rest) > 0 {
-        let (before, range) = (rest.len(), Range { start: end - chunks::size(rest), end });
-        let receiving = api.fetch(&from.space, from.bytes(), of, vec![range]).await?;
-        match write_chunks(receiving, &mut rest, &from.path, sink).await {
-            Err(error) if !error.is_broken_link() || rest.len() == before => return Err(error),
-            Ok(()) if rest.len() == before => {
-                return plain(format!("the download of {} is incomplete: try again", from.path));
-            }
-            Ok(()) | Err(_) => {}
-        }
-    }
-    Ok(())
-}
-
-/// Verifies and writes the chunks that arrive, and removes them from `rest`.
-async fn write_chunks(
-    mut receiving: Box<dyn Receiving + '_>,
-    rest: &mut &[(ChunkId, u32)],
-    name: &str,
-    sink: &mut impl Write,
-) -> Result<()> {
-    let mut held = bytes::BytesMut::new();
-    while let Some(data) = receiving.next().await? {
-        held.extend_from_slice(&data);
-        while let [(id, length), later @ ..] = *rest
-            && held.len() >= *length as usize
-        {
-            let chunk = held.split_to(*length as usize);
-            if ChunkId::of(&chunk) != *id {
-                return plain(format!("the downloaded data of {name} is damaged: try again"));
-            }
-            sink.write_all(&chunk).map_err(at(name))?;
-            *rest = later;
-        }
-    }
-    Ok(())
-}
 
 /// Prints a file, or one of its versions.
 pub async fn cat(api: &Api, from: &Place, version: Option<u64>) -> Result<()> {
@@ -88,7 +46,7 @@ pub async fn cat(api: &Api, from: &Place, version: Option<u64>) -> Result<()> {
         listed => listed?,
     };
     let mut out = std::io::stdout().lock();
-    let written = write_to(api, from, listed, &mut out).await;
+    let written = api.read_into(&from.space, from.bytes(), listed, &mut out).await;
     match written.and_then(|()| out.flush().map_err(at("standard output"))) {
         // Whoever reads it has seen enough.
         Err(Error::File(_, error)) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
@@ -102,7 +60,7 @@ pub async fn download(api: &Api, from: &Place, to: &Path, shown: bool) -> Result
     let listed = api.manifest(&from.space, from.bytes(), None).await?;
     if listed.file.link {
         let mut target = Vec::new();
-        write_to(api, from, listed, &mut target).await?;
+        api.read_into(&from.space, from.bytes(), listed, &mut target).await?;
         let link = tempfile::Builder::new().suffix(".part").make_in(dir, |path| create_link(&target, path));
         link.map_err(at(dir))?.persist(to).map_err(|error| at(to)(error.error))?;
     } else if listed.file.bytes < RESUMED_FROM {

@@ -70,7 +70,7 @@ async fn wait_for_browser(web: &str, device: &str, show: impl FnOnce(&str)) -> i
             accepted = listener.accept() => {
                 let (stream, peer) = accepted?;
                 // Other users can read `state` from the browser's command line.
-                if process::is_own_connection(peer.port(), listener.local_addr()?.port()) {
+                if process::is_own_connection(peer, listener.local_addr()?.port()) {
                     requests.spawn(answer(stream, state.clone(), web.to_owned()));
                 }
             }

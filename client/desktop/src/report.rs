@@ -18,15 +18,12 @@ pub async fn collect(home: &Home, version: &str) -> String {
     let (system, processor) = (std::env::consts::OS, std::env::consts::ARCH);
     let mut text = format!("hf {version} on {system} {processor}\n");
     let mut add = |title: &str, body: &str| text.extend(["\n== ", title, " ==\n", body, "\n"]);
-    let status =
-        tokio::time::timeout(std::time::Duration::from_secs(10), monitor::reported(home, false)).await;
-    match status {
-        Ok(Ok(folders)) => folders.iter().for_each(|folder| {
+    match monitor::reported(home, false).await {
+        Ok(folders) => folders.iter().for_each(|folder| {
             let title = if matches!(folder.place.kind, Kind::Mount(_)) { "Mount" } else { "Synced folder" };
             add(title, &format!("{:#}", json!({ "status": folder.shown, "cache": folder.cache })));
         }),
-        Ok(Err(error)) => add("Status", &error.to_string()),
-        Err(_) => add("Status", "the daemon does not answer"),
+        Err(error) => add("Status", &error.to_string()),
     }
     let mut secrets = Vec::new();
     for home in home.covered() {

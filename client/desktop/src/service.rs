@@ -81,10 +81,6 @@ impl Place {
         });
         below.map(paths::names)
     }
-
-    fn state_directory(&self) -> PathBuf {
-        mounts::state_directory(&self.home, &self.directory)
-    }
 }
 
 /// # Errors
@@ -129,43 +125,43 @@ impl Item {
     /// The space and the path that it has on the server, or would get there.
     ///
     /// # Errors
-    /// If a mount is not running, or the item is in none of its spaces.
+    /// If a mount is not running, or the item is in none of its spaces or is not uploaded yet.
     pub fn server_path(&self) -> Result<(String, Vec<u8>)> {
         if let Kind::Synced(root) = &self.place.kind {
-            return Ok(in_space(root, &self.names));
+            return Ok(in_space(root, &self.names.join(&b'/')));
         }
-        for known in (0..=self.names.len()).rev() {
-            let above = self.sibling(self.names[..known].to_vec());
-            if above.path().symlink_metadata().is_ok()
-                && let Some(found) = mounted::on_server(&above)?
-            {
-                return Ok((found.space, joined(&found.path, &self.names[known..])));
-            }
+        let start = |count: usize| self.sibling(self.names[..count].to_vec());
+        let existing = (1..=self.names.len())
+            .rev()
+            .find(|count| start(*count).path().symlink_metadata().is_ok())
+            .unwrap_or(0);
+        // The server may have another file under the name of one that is not uploaded yet.
+        match mounted::on_server(&start(existing))? {
+            Some((space, known)) => Ok((space, joined(&known.path, &self.names[existing..].join(&b'/')))),
+            None if existing == 0 => plain(format!(
+                "{} is not in a space: choose one of the folders at the top of the mount",
+                self.path().display()
+            )),
+            None => start(existing).not_synced(),
         }
+    }
+
+    fn not_synced<T>(&self) -> Result<T> {
         plain(format!(
-            "{} is not in a space: choose one of the folders at the top of the mount",
+            "{} is not on the server as it is here: try again when it is synced",
             self.path().display()
         ))
     }
 }
 
-/// Where the server has an item.
-struct OnServer {
-    space: String,
-    path: Vec<u8>,
-    /// `None` for the top of a place or a space.
-    node: Option<u64>,
-}
-
-fn joined(top: &[u8], names: &[Vec<u8>]) -> Vec<u8> {
-    let top = Some(top).filter(|top| !top.is_empty());
-    Vec::from_iter(top.into_iter().chain(names.iter().map(Vec::as_slice))).join(&b'/')
+fn joined(top: &[u8], rest: &[u8]) -> Vec<u8> {
+    Vec::from_iter([top, rest].into_iter().filter(|part| !part.is_empty())).join(&b'/')
 }
 
 /// A folder of one's own space is addressed through the whole space, and a shared folder by its id.
-fn in_space(root: &Root, names: &[Vec<u8>]) -> (String, Vec<u8>) {
+fn in_space(root: &Root, path: &[u8]) -> (String, Vec<u8>) {
     let synced = root.synced.space.as_str();
     let (space, top) =
         synced.split_once('/').filter(|_| without_pin(synced) == synced).unwrap_or((synced, ""));
-    (space.to_owned(), joined(top.as_bytes(), names))
+    (space.to_owned(), joined(top.as_bytes(), path))
 }

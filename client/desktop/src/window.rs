@@ -244,7 +244,7 @@ async fn guard(
         && (request.method().is_safe()
             || headers.get(header::CONTENT_TYPE).is_some_and(|kind| kind == "application/json"))
         && !window.is_ticket_stolen.load(Ordering::Acquire)
-        && process::is_own_connection(peer.port(), window.port);
+        && process::is_own_connection(peer, window.port);
     let mut response = if is_allowed { next.run(request).await } else { refusal() };
     for (name, value) in [
         ("content-security-policy", POLICY),

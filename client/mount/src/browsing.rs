@@ -5,7 +5,10 @@ use crate::{
     store::{Entry, Kind},
     tree::Tree,
 };
-use holdfast_client_engine::error::{Result, plain};
+use holdfast_client_engine::{
+    error::{Result, plain},
+    store::view::Known,
+};
 use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -13,16 +16,6 @@ pub struct Child {
     pub name: String,
     pub is_folder: bool,
     pub state: FileState,
-}
-
-/// Where the server has a file or folder.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct OnServer {
-    /// The space's name in calls.
-    pub space: String,
-    pub path: Vec<u8>,
-    /// 0 for the top of a space.
-    pub node: u64,
 }
 
 pub fn entry(tree: &Tree, inode: u64) -> Result<Entry> {
@@ -53,13 +46,12 @@ pub fn children(tree: &Tree, inode: u64) -> Result<Vec<Child>> {
     Ok(children)
 }
 
-/// `None` if it is not uploaded yet, or is the folder that lists the spaces.
-pub fn on_server(tree: &Tree, inode: u64) -> Result<Option<OnServer>> {
+/// The name of the entry's space in calls, and what the server has. `None` if it is not uploaded yet, or is the folder that lists
+/// the spaces.
+pub fn on_server(tree: &Tree, inode: u64) -> Result<Option<(String, Known)>> {
     let entry = entry(tree, inode)?;
-    let place = tree.store.read(|store| store.locate(entry.id))?;
-    Ok(place.zip(entry.server).map(|((space, path), server)| OnServer {
-        space: space.remote,
-        path,
-        node: server.node,
-    }))
+    let node = entry.server.as_ref().map(|server| server.node).filter(|node| *node != 0);
+    let (version, place) =
+        (entry.file().map(|file| file.version), tree.store.read(|store| store.locate(entry.id))?);
+    Ok(place.map(|(space, path)| (space.remote, Known { space_id: space.id, path, node, version })))
 }

@@ -2,12 +2,15 @@
 //! state directory. A mount with `--read-only` cannot take `setxattr`.
 
 use crate::{
-    browsing::{self, Child, OnServer},
+    browsing::{self, Child},
     pins,
     tree::{Tree, block},
 };
 use futures::{StreamExt, stream::FuturesUnordered};
-use holdfast_client_engine::error::{Error, Result, at, plain};
+use holdfast_client_engine::{
+    error::{Error, Result, at, plain},
+    store::view::Known,
+};
 use rustix::io::Errno;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use serde_json::{Value, json};
@@ -179,8 +182,8 @@ pub fn revision(state: &Path, folder: &Path) -> Result<u64> {
     ask(state, folder, |inode| Request::Revision { inode })
 }
 
-/// `None` if the server does not have it.
-pub fn on_server(state: &Path, path: &Path) -> Result<Option<OnServer>> {
+/// The name of a path's space in calls, and what the server has there. `None` if that is nothing.
+pub fn on_server(state: &Path, path: &Path) -> Result<Option<(String, Known)>> {
     ask(state, path, |inode| Request::OnServer { inode })
 }
 

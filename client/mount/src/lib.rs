@@ -30,7 +30,7 @@ mod tree;
 mod unsent;
 mod upload;
 
-pub use browsing::{Child, OnServer};
+pub use browsing::Child;
 pub use control::{
     FileState, PendingChange, Status, children, free_space, hand_over, hurry, on_server, revision,
     set_pinned, state_of, status, upload_now,

@@ -2,14 +2,19 @@
 
 #[cfg(windows)]
 pub use crate::os::process::register_for_notifications;
-pub use crate::os::process::{
-    detach, host_name, is_own_connection, memory_bytes, open, raise_file_limit, stop_signal,
-};
+pub use crate::os::process::{detach, host_name, memory_bytes, open, raise_file_limit, stop_signal};
 use std::{
     ffi::OsStr,
     io,
+    net::{Ipv4Addr, SocketAddr},
     process::{Command, Stdio},
 };
+
+/// Whether a connection to a port of 127.0.0.1 comes from this user, as far as the system tells.
+pub fn is_own_connection(peer: SocketAddr, server_port: u16) -> bool {
+    // Another user could take the same port on another loopback address.
+    peer.ip() == Ipv4Addr::LOCALHOST && crate::os::process::is_own_connection(peer.port(), server_port)
+}
 
 /// Opens a web page in the browser that `BROWSER` names, or in the default one.
 ///

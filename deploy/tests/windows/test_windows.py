@@ -9,6 +9,7 @@ import os
 import re
 import shutil
 import signal
+import subprocess
 import time
 from collections.abc import Collection, Iterator
 from pathlib import Path, PureWindowsPath
@@ -385,6 +386,21 @@ def test_explorer_menu(win: Windows, linux: Device) -> None:
     settle(win, linux)
     link = win.wine(win.user_program, "run", commands[0].replace("%1", str(SYNCED_DIR / path))).strip()
     expect(curl(f"{link}/a%20%26%20b.txt") == "linked", f"{link} leads to the file")
+
+
+def test_window(win: Windows) -> None:
+    """the window serves its page and the state of the folder, and ends with the tray icon"""
+    command = ["wine", str(INSTALL_DIR / "hf.exe"), "window"]
+    with subprocess.Popen(command, env=win.env | {"BROWSER": "hostname"}, stdout=subprocess.PIPE, text=True) as window:
+        try:
+            ticket = next(line.strip() for line in window.stdout or () if "/open/" in line)
+            page = curl(ticket, "--output", os.devnull, "--write-out", "%{redirect_url}").partition("#")[0]
+            expect('id="root"' in curl(page), "the page is embedded")
+            [folder] = json.loads(curl(f"{page}api", "--json", '{"call": "overview"}'))["folders"]
+            expect(folder["directory"] == str(SYNCED_DIR) and folder["fix"] is None, f"the folder works: {folder}")
+        finally:
+            win.hf("tray", "--quit")
+        expect(window.wait(30) == 0, "the window ends")
 
 
 def start_tray(win: Windows) -> None:

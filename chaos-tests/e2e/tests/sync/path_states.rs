@@ -65,8 +65,7 @@ impl Drop for Service {
 /// The file behind a link.
 pub fn download(url: &str, name: &str) -> String {
     let url = format!("{}/{name}", url.trim());
-    let output =
-        Command::new("curl").args(["--silent", "--fail", &url]).output().expect("curl is installed");
+    let output = Command::new("curl").args(["--silent", "--fail", &url]).output().expect("curl is installed");
     String::from_utf8_lossy(&output.stdout).into_owned()
 }
 
@@ -154,7 +153,10 @@ fn a_copied_link_is_for_the_file_that_the_user_sees() {
     ["offer", "salary", "open/a", "closed/b", "memo"].iter().for_each(|file| laptop.write(file, file));
     laptop.wait();
     let link = copy_link(&laptop, &laptop.path("offer")).expect("a link");
-    assert_eq!((download(&link, "offer").as_str(), copy_link(&laptop, &laptop.path("offer"))), ("offer", Ok(link)));
+    assert_eq!(
+        (download(&link, "offer").as_str(), copy_link(&laptop, &laptop.path("offer"))),
+        ("offer", Ok(link))
+    );
     laptop.kill();
     laptop.shell("mv open x; mv closed open; mv x closed; cp offer new; cp offer memo");
     laptop.run(&["mv", "docs/offer", "docs/old"]);
@@ -166,6 +168,34 @@ fn a_copied_link_is_for_the_file_that_the_user_sees() {
         );
     }
     assert_eq!(laptop.json(&["link", "list"]).as_array().map(Vec::len), Some(1));
+}
+
+#[test]
+fn no_link_is_made_to_content_that_differs_from_this_computers() {
+    let world = World::new();
+    let [mut laptop] = world.devices(["laptop"]);
+    ["in/edited", "behind", "team/menu", "hr/pay"].iter().for_each(|file| laptop.write(file, "secret"));
+    laptop.wait();
+    let team = world.dir.path().join("team").display().to_string();
+    laptop.run(&["sync", "add", "docs/team", &team]);
+    laptop.wait();
+    assert!(copy_link(&laptop, &team).is_ok());
+    laptop.run(&["sync", "limit", "--up", "20K"]);
+    fs::write(laptop.root.join("in/edited"), crate::common::noise(1, 4_000_000)).expect("it is written");
+    eventually("the upload has begun", || {
+        laptop.json(&["sync", "status"])[0]["bytes_left"].as_u64() > Some(0)
+    });
+    assert!(["in/edited", "in"].iter().all(|path| copy_link(&laptop, &laptop.path(path)).is_err()));
+    laptop.kill();
+    world.client().put("/docs/behind", b"newer");
+    laptop.run(&["mv", "docs/team", "docs/old"]);
+    laptop.run(&["mv", "docs/hr", "docs/team"]);
+    assert!([laptop.path("behind"), team].iter().all(|path| copy_link(&laptop, path).is_err()));
+    assert_eq!(laptop.json(&["link", "list"]).as_array().map(Vec::len), Some(1));
+    laptop.run(&["spaces", "delete", "docs", "--with-files"]);
+    laptop.start();
+    eventually("the lost space is noticed", || laptop.json(&["sync", "status"])[0]["state"] == "stopped");
+    assert_eq!(laptop.json(&["state", &laptop.path("hr/pay")])[0]["state"], "waiting");
 }
 
 #[test]

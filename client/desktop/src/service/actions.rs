@@ -1,8 +1,13 @@
 //! What the menus do with a file or folder.
 //!
-//! A link or a page is only ever for the file that the user sees, also if its name means another one on the server by now.
+//! A link or a page is only ever for the file that the user sees, also if its name means another one on the server by now. A link
+//! is made only while the server has the content that the user sees.
 
-use super::{Item, Kind, OnServer, in_space, mounted, view};
+use super::{
+    Item, Kind, in_space, monitor, mounted,
+    states::{self, State},
+    view,
+};
 use crate::{tray, window};
 use holdfast_client_api::Api;
 use holdfast_client_daemon::{folders::open_disk, home::Home};
@@ -94,50 +99,71 @@ async fn run_on_one(home: &Home, action: Action, path: &Path, say: impl FnOnce(&
     })
 }
 
-fn not_synced<T>(item: &Item) -> Result<T> {
-    plain(format!(
-        "{} is not on the server as it is here: try again when it is synced",
-        item.path().display()
-    ))
+/// An item's place on the server.
+struct Confirmed {
+    space: String,
+    path: Vec<u8>,
+    /// `None` for a whole space.
+    node: Option<u64>,
+    /// The server has no other version of the file than the one that this computer knows.
+    is_current: bool,
 }
 
-/// Where the server has the item, confirmed by the server. The node is `None` only for a whole space.
-async fn confirmed(api: &Api, item: &Item) -> Result<OnServer> {
-    let known = block_in_place(|| match &item.place.kind {
+/// Asks the server whether the item's space and path still lead to the item.
+async fn confirmed(api: &Api, item: &Item) -> Result<Confirmed> {
+    let found = block_in_place(|| match &item.place.kind {
         Kind::Mount(_) => mounted::on_server(item),
         Kind::Synced(root) => {
-            let found = match item.names.is_empty() {
-                true => Some((None, Vec::new())),
-                false => {
-                    let found = view(root)?.on_server(&open_disk(&root.directory)?, &item.names)?;
-                    found.map(|(node, names)| (Some(node), names))
-                }
-            };
-            Ok(found.map(|(node, names)| {
-                let (space, path) = in_space(root, &names);
-                OnServer { space, path, node }
-            }))
+            let known = view(root)?.on_server(&open_disk(&root.directory)?, &item.names)?;
+            Ok(known.map(|known| (root.synced.space.clone(), known)))
         }
     })?;
-    let Some(known) = known else { return not_synced(item) };
-    let is_folder = item.names.is_empty() || item.path().symlink_metadata().is_ok_and(|found| found.is_dir());
-    let node = match is_folder {
-        true => api.directory(&known.space, &known.path, Vec::new()).await.map(|page| Some(page.node)),
-        false => api.versions(&known.space, &known.path).await.map(|versions| {
-            versions.iter().find(|version| version.latest && !version.deleted).map(|version| version.node)
-        }),
+    let Some((top, known)) = found else { return item.not_synced() };
+    let (space, path) = match &item.place.kind {
+        Kind::Mount(_) => (top.clone(), known.path),
+        Kind::Synced(root) => in_space(root, &known.path),
     };
-    match node {
-        Ok(Some(node)) if known.node.is_none_or(|known| known == node) => {
-            let is_whole = known.path.is_empty() && !known.space.contains('/');
-            // A folder that stands for a space calls itself 0, and has its id in its name.
-            let pinned = known.space.rsplit_once('@').and_then(|(_, id)| id.parse().ok());
-            let node = if known.path.is_empty() { pinned.or(Some(node)) } else { Some(node) };
-            Ok(OnServer { node: node.filter(|_| !is_whole), ..known })
+    let ask = async {
+        let now = match known.version {
+            None => Some((api.directory(&space, &path, Vec::new()).await?.node, None)),
+            Some(_) => {
+                let mut versions = api.versions(&space, &path).await?.into_iter();
+                versions
+                    .find(|version| version.latest && !version.deleted)
+                    .map(|file| (file.node, Some(file.version)))
+            }
+        };
+        let is_same_space = api.changes(&top, 0, 0).await?.space == known.space_id;
+        Result::<_>::Ok(
+            now.filter(|(node, _)| is_same_space && known.node.is_none_or(|known| known == *node)),
+        )
+    };
+    let (node, version) = match ask.await {
+        Ok(Some(now)) => now,
+        Err(error) if error.code() != Some(Code::NotFound) => return Err(error),
+        Ok(None) | Err(_) => return item.not_synced(),
+    };
+    // A folder that stands for a space has its id in its name.
+    let pinned = || space.rsplit_once('@').and_then(|(_, id)| id.parse().ok());
+    let node =
+        if path.is_empty() { space.contains('/').then(|| pinned().unwrap_or(node)) } else { Some(node) };
+    Ok(Confirmed { space, path, node, is_current: version == known.version })
+}
+
+/// Whether the server may still have content that the user has changed or deleted here.
+async fn has_unsent_changes(item: &Item) -> Result<bool> {
+    let folders = monitor::reported(&item.place.home, false).await?;
+    let Some(folder) = folders.iter().find(|folder| folder.place.directory == item.place.directory) else {
+        return Ok(true);
+    };
+    Ok(match block_in_place(|| states::of_item(folder, item))?.state {
+        State::Synced => false,
+        State::Online | State::Cached | State::Pinned => {
+            // A mount lists only its first changes, so each counts for every folder.
+            item.path().is_dir() && !(folder.transfers.is_empty() && folder.shown.problems.is_empty())
         }
-        Err(error) if error.code() != Some(Code::NotFound) => Err(error),
-        Ok(_) | Err(_) => not_synced(item),
-    }
+        State::Syncing | State::Waiting | State::Problem | State::Ignored | State::Uploading => true,
+    })
 }
 
 /// A public download link. One that this device made earlier is used again.
@@ -147,7 +173,10 @@ async fn confirmed(api: &Api, item: &Item) -> Result<OnServer> {
 pub async fn link(item: &Item) -> Result<String> {
     let account = item.place.home.account()?;
     let api = Api::new(account.clone());
-    let OnServer { space, path, .. } = confirmed(&api, item).await?;
+    let Confirmed { space, path, is_current, .. } = confirmed(&api, item).await?;
+    if !is_current || has_unsent_changes(item).await? {
+        return item.not_synced();
+    }
     let label = Some(
         format!("{} on {}", account.user, account.name).chars().take(LABEL_CHARS_MAX).collect::<String>(),
     );

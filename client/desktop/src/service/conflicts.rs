@@ -14,7 +14,7 @@ use holdfast_client_engine::{
     system::{Class, Names},
 };
 use holdfast_client_sync::{is_copy_of, is_marked};
-use holdfast_proto::sync::failure::Code;
+use holdfast_proto::sync::{VersionOf, failure::Code};
 use serde::{Deserialize, Serialize};
 use std::{fs, time::UNIX_EPOCH};
 use tokio::task::block_in_place;
@@ -62,14 +62,39 @@ fn name_of(names: &[Vec<u8>]) -> String {
     shown(&names[names.len().saturating_sub(1)..])
 }
 
+fn text_of(bytes: &[u8]) -> Option<String> {
+    holdfast_core::text::decode(bytes).ok().filter(|text| !text.contains('\0'))
+}
+
+/// The server's present version.
+async fn server_version(item: &Item) -> Result<Option<Version>> {
+    let (api, (space, path)) = (Api::new(item.place.home.account()?), block_in_place(|| item.server_path())?);
+    let all = api.versions(&space, &path).await?;
+    let Some(theirs) = all.into_iter().find(|version| version.latest && !version.deleted) else {
+        return Ok(None);
+    };
+    let mut text = None;
+    if theirs.bytes <= TEXT_BYTES_MAX {
+        let (of, mut content) = (VersionOf { node: theirs.node, version: theirs.version }, Vec::new());
+        api.read_into(&space, &path, api.manifest(&space, &path, Some(of)).await?, &mut content).await?;
+        text = text_of(&content);
+    }
+    let (name, author) = (name_of(&item.names), Some(theirs.author).filter(|author| !author.is_empty()));
+    Ok(Some(Version {
+        keep: Kept::Theirs,
+        name,
+        bytes: theirs.bytes,
+        modified_ms: theirs.modified_ms,
+        author,
+        text,
+    }))
+}
+
 /// `None` for a folder or a link.
 fn local_version(item: &Item, keep: Kept) -> Option<Version> {
     let (path, name) = (item.path(), name_of(&item.names));
     let found = path.symlink_metadata().ok().filter(fs::Metadata::is_file)?;
-    let content = (found.len() <= TEXT_BYTES_MAX).then(|| fs::read(&path).ok()).flatten();
-    let text = content
-        .and_then(|bytes| holdfast_core::text::decode(&bytes).ok())
-        .filter(|text| !text.contains('\0'));
+    let text = (found.len() <= TEXT_BYTES_MAX).then(|| text_of(&fs::read(&path).ok()?)).flatten();
     let author = name.split_once(MARK).and_then(|(_, label)| Some(label.rsplit_once(", ")?.0.to_owned()));
     let modified_ms =
         found.modified().ok()?.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis() as u64;
@@ -90,22 +115,20 @@ pub async fn versions(item: &Item) -> Result<Versions> {
         versions.extend(local(copy, Kept::Copy));
     } else {
         versions.extend(local(item.names.clone(), Kept::Mine));
-        let (space, path) = block_in_place(|| item.server_path())?;
-        let all = Api::new(item.place.home.account()?).versions(&space, &path).await?;
-        versions.extend(all.into_iter().find(|version| version.latest && !version.deleted).map(|theirs| {
-            let (name, author) =
-                (name_of(&item.names), Some(theirs.author).filter(|author| !author.is_empty()));
-            Version {
-                keep: Kept::Theirs,
-                name,
-                bytes: theirs.bytes,
-                modified_ms: theirs.modified_ms,
-                author,
-                text: None,
-            }
-        }));
+        versions.extend(server_version(item).await?);
     }
-    Ok(Versions { can_choose: versions.len() == 2, versions })
+    Ok(Versions { can_choose: versions.len() == 2 && keeps_dropped_version(item).await?, versions })
+}
+
+/// A synced folder has a trash of its own. In a mount, only a space with versions keeps what is replaced or deleted.
+async fn keeps_dropped_version(item: &Item) -> Result<bool> {
+    if matches!(item.place.kind, Kind::Synced(_)) {
+        return Ok(true);
+    }
+    let (space, _) = block_in_place(|| {
+        item.sibling(item.names[..item.names.len().saturating_sub(1)].to_vec()).server_path()
+    })?;
+    Ok(Api::new(item.place.home.account()?).changes(&space, 0, 0).await?.versioned)
 }
 
 fn no_copy<T>(item: &Item) -> Result<T> {
@@ -131,6 +154,11 @@ pub async fn resolve(item: &Item, kept: Kept) -> Result<String> {
     };
     let disk = folders::open_disk(&item.place.directory)?;
     if let Some(pair) = if is_held { None } else { block_in_place(|| Pair::find(&disk, path))? } {
+        if kept != Kept::Both && !keeps_dropped_version(item).await? {
+            return plain(
+                "this space keeps no versions, so the other one would be lost: keep both, and delete the one that you do not need",
+            );
+        }
         let is_own_copy = matches!(kept, Kept::Mine | Kept::Theirs) && pair.is_own_copy(item).await?;
         return block_in_place(|| pair.resolve(item, &disk, kept, is_own_copy));
     }

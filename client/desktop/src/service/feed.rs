@@ -18,20 +18,13 @@ use std::{
     path::{Path, PathBuf},
     time::{Duration, Instant},
 };
-use tokio::{
-    sync::mpsc,
-    task::block_in_place,
-    time::{sleep_until, timeout},
-};
+use tokio::{sync::mpsc, task::block_in_place, time::sleep_until};
 
 const WATCHED_MAX: usize = 16;
 const REFRESH: Duration = Duration::from_secs(1);
 
 /// Unless everything is synced, a folder is read this often, because the daemon may not be watching it.
 const REREAD: Duration = Duration::from_secs(3);
-
-/// A daemon that takes longer counts as absent.
-const PATIENCE: Duration = Duration::from_secs(5);
 
 #[derive(Deserialize)]
 struct Request {
@@ -100,7 +93,7 @@ pub async fn run(home: &Home) -> Result<()> {
         };
         let mut folders = Vec::new();
         if places(home).is_ok_and(|places| places.iter().any(is_ours)) {
-            folders.extend(timeout(PATIENCE, monitor.folders()).await.into_iter().flatten().flatten());
+            folders = monitor.folders().await.unwrap_or_default();
         }
         block_in_place(|| watches.iter_mut().try_for_each(|watch| watch.refresh(&folders)))?;
         due = tokio::time::Instant::now() + REFRESH;

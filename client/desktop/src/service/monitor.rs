@@ -10,7 +10,10 @@ use holdfast_client_daemon::{
     home::Home,
     mounts,
 };
-use holdfast_client_engine::{error::Result, store::view::Transfer};
+use holdfast_client_engine::{
+    error::{Result, plain},
+    store::view::Transfer,
+};
 use holdfast_proto::sync::Space;
 use serde::Serialize;
 use std::{
@@ -18,9 +21,10 @@ use std::{
     path::{Path, PathBuf},
     time::{Duration, Instant, SystemTime},
 };
-use tokio::task::block_in_place;
+use tokio::{task::block_in_place, time::timeout};
 
 const TRANSFERS_MAX: usize = 20;
+const DAEMON_PATIENCE: Duration = Duration::from_secs(4);
 
 /// Reading a large folder's database again waits this many times as long as the last reading took.
 pub(super) const REST_FACTOR: u32 = 10;
@@ -96,22 +100,42 @@ struct Reading {
     transfers: Vec<Transfer>,
 }
 
+async fn daemon_reports(home: &Home) -> Result<Vec<Shown>> {
+    match timeout(DAEMON_PATIENCE, control::status(home)).await {
+        Ok(status) => Ok(status?.folders),
+        Err(_) => plain("the daemon does not answer. If that lasts, log in to this computer again"),
+    }
+}
+
 /// The daemon's and the mounts' own reports, without what takes reading a database.
 ///
 /// # Errors
-/// If a daemon does not answer.
+/// If the folders cannot be listed.
 pub async fn reported(home: &Home, may_be_starting: bool) -> Result<Vec<Folder>> {
-    let reports = control::status(home).await?.folders;
+    let reports = match daemon_reports(home).await {
+        // A daemon that is just ending drops the connection.
+        Err(_) => daemon_reports(home).await,
+        reports => reports,
+    };
     let describe = |place: Place| {
         if matches!(place.kind, Kind::Mount(_)) {
             return mounted::folder(place, may_be_starting);
         }
         let directory = place.directory.display().to_string();
-        // The daemon has not heard of a new folder yet.
-        let unheard =
-            || Shown { directory: directory.clone(), state: "syncing".to_owned(), ..Shown::default() };
-        let mut shown =
-            reports.iter().find(|shown| shown.directory == directory).cloned().unwrap_or_else(unheard);
+        let unreported = |state: &str, reason| Shown {
+            directory: directory.clone(),
+            state: state.to_owned(),
+            reason,
+            ..Shown::default()
+        };
+        let mut shown = match &reports {
+            Ok(reports) => {
+                let report = reports.iter().find(|shown| shown.directory == directory).cloned();
+                // The daemon has not heard of a new folder yet.
+                report.unwrap_or_else(|| unreported("syncing", None))
+            }
+            Err(error) => unreported("stopped", Some(error.to_string())),
+        };
         shown.conflicts = shown.problems.keys().filter(|path| shown.is_held(path)).cloned().collect();
         let fix = match shown.state.as_str() {
             "stopped" if shown.reason.as_deref() == Some(NO_DAEMON) => Some(Fix::Start),
@@ -159,7 +183,7 @@ impl Monitor {
     }
 
     /// # Errors
-    /// If a daemon does not answer.
+    /// If the folders cannot be listed.
     pub async fn folders(&mut self) -> Result<Vec<Folder>> {
         let mut folders = reported(&self.home, Instant::now() < self.mounts_due).await?;
         for folder in &mut folders {

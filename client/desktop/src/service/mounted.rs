@@ -1,16 +1,22 @@
 //! Asks a mount's process, and puts its answers into the terms of synced folders. Every function blocks.
 
 use super::{
-    Item, OnServer, Place,
+    Item, Place,
     monitor::{Cache, Fix, Folder},
     states::State,
 };
-use holdfast_client_daemon::Shown;
+use holdfast_client_daemon::{Shown, mounts};
 use holdfast_client_engine::{
     error::{Result, plain},
-    store::view::{Direction, Transfer},
+    store::view::{Direction, Known, Transfer},
 };
 use holdfast_client_mount::{self as mount, FileState, Status};
+
+impl Place {
+    fn state_directory(&self) -> std::path::PathBuf {
+        mounts::state_directory(&self.home, &self.directory)
+    }
+}
 
 /// While `may_be_starting`, a mount without a process does not count as stopped.
 pub fn folder(place: Place, may_be_starting: bool) -> Folder {
@@ -94,13 +100,8 @@ pub fn revision(folder: &Item) -> Result<u64> {
     mount::revision(&running(folder)?, &folder.path())
 }
 
-pub fn on_server(item: &Item) -> Result<Option<OnServer>> {
-    let found = mount::on_server(&running(item)?, &item.path())?;
-    Ok(found.map(|mount::OnServer { space, path, node }| OnServer {
-        space,
-        path,
-        node: (node != 0).then_some(node),
-    }))
+pub fn on_server(item: &Item) -> Result<Option<(String, Known)>> {
+    mount::on_server(&running(item)?, &item.path())
 }
 
 pub fn keep_offline(item: &Item, keeps: bool) -> Result<()> {

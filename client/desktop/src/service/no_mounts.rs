@@ -1,8 +1,11 @@
 //! Systems without mounts. Only a state directory that was copied from Linux lists one.
 
-use super::{Item, OnServer, Place, monitor::Folder, states::State};
+use super::{Item, Place, monitor::Folder, states::State};
 use holdfast_client_daemon::Shown;
-use holdfast_client_engine::error::{Result, plain};
+use holdfast_client_engine::{
+    error::{Result, plain},
+    store::view::Known,
+};
 
 const NEEDS_LINUX: &str = "files on demand need Linux";
 
@@ -23,7 +26,7 @@ pub fn revision(_: &Item) -> Result<u64> {
     plain(NEEDS_LINUX)
 }
 
-pub fn on_server(_: &Item) -> Result<Option<OnServer>> {
+pub fn on_server(_: &Item) -> Result<Option<(String, Known)>> {
     plain(NEEDS_LINUX)
 }
 

@@ -2,7 +2,12 @@
 //!
 //! A file is never shown as synced unless the server has its present content.
 
-use super::{Item, Kind, actions::Action, monitor::Folder, mounted, view};
+use super::{
+    Item, Kind,
+    actions::Action,
+    monitor::{Fix, Folder},
+    mounted, view,
+};
 use holdfast_client_daemon::{database::Root, folders::open_disk};
 use holdfast_client_engine::{
     error::{Result, at, plain},
@@ -64,10 +69,12 @@ impl<'a> Marks<'a> {
     fn synced_state(&self, name: &str, is_folder: bool, status: Status) -> State {
         // Only the daemon notices a change deep inside a folder.
         let is_watched = self.is_working() || self.folder.shown.state == "offline";
+        // After any other stop, the server may have lost the space.
+        let is_resting = self.folder.shown.state == "paused" || self.folder.fix == Some(Fix::Start);
         match status {
             _ if self.problems.contains(name) => State::Problem,
             Status::Ignored => State::Ignored,
-            Status::Synced if is_watched || !is_folder => State::Synced,
+            Status::Synced if is_watched || is_resting && !is_folder => State::Synced,
             Status::Unsynced if self.is_working() => State::Syncing,
             Status::Synced | Status::Unsynced => State::Waiting,
         }
@@ -123,7 +130,7 @@ pub fn of_top(folder: &Folder) -> Description {
         "synced" if !folder.shown.asks => State::Synced,
         "syncing" if !folder.shown.asks => State::Syncing,
         "paused" | "offline" => State::Waiting,
-        _ if folder.fix == Some(super::monitor::Fix::Start) => State::Waiting,
+        _ if folder.fix == Some(Fix::Start) => State::Waiting,
         _ => State::Problem,
     };
     let state = match &folder.place.kind {

@@ -9,7 +9,7 @@ use crate::{
     params,
     sql::Database,
     state::{Local, shown},
-    system::{Class, Names, Stat},
+    system::{Class, Stat},
 };
 use holdfast_client_sync::{Id, Place};
 use std::{cell::Cell, collections::BTreeSet};
@@ -40,6 +40,19 @@ pub struct Transfer {
     pub path: String,
     pub direction: Direction,
     pub bytes: Option<u64>,
+}
+
+/// A file or folder as the server last reported it.
+#[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub struct Known {
+    /// The number in the space's `Changes`.
+    pub space_id: u64,
+    /// Below the top of the synced or mounted space.
+    pub path: Vec<u8>,
+    /// `None` for that top.
+    pub node: Option<u64>,
+    /// `None` for a folder.
+    pub version: Option<u64>,
 }
 
 /// One snapshot of the database. Drop it soon, because the engine's log grows meanwhile.
@@ -93,11 +106,15 @@ impl View {
         Ok(Some(self.0.ids(sql, params![HOLDS_IGNORED])?.into_iter().collect()))
     }
 
-    /// The node and the path that the server last had for the file or folder that is at `path` now.
+    /// What the server last had for the file or folder that is at `path` now.
     ///
     /// # Errors
     /// If the database or the disk cannot be read.
-    pub fn on_server(&self, disk: &Disk, path: &[Vec<u8>]) -> Result<Option<(u64, Names)>> {
+    pub fn on_server(&self, disk: &Disk, path: &[Vec<u8>]) -> Result<Option<Known>> {
+        let space_id = self.0.life()?.space;
+        if path.is_empty() {
+            return Ok(Some(Known { space_id, path: Vec::new(), node: None, version: None }));
+        }
         let Some(id @ Id::Known(node)) = self.0.local_named(path)? else { return Ok(None) };
         let known = self.0.local(id)?.zip(disk.stat(path).map_err(at(shown(path)))?);
         // Another file may have taken the name since the last scan.
@@ -108,7 +125,9 @@ impl View {
             Class::Directory => local.class == Class::Directory,
             Class::File | Class::Link | Class::Other => is_unchanged(&local, &stat),
         });
-        Ok(self.0.remote_names(id)?.filter(|_| is_same).map(|names| (node.0, names)))
+        let version = self.0.remote(id)?.and_then(|remote| remote.file).map(|file| file.version);
+        let names = self.0.remote_names(id)?.filter(|_| is_same);
+        Ok(names.map(|names| Known { space_id, path: names.join(&b'/'), node: Some(node.0), version }))
     }
 
     /// Some of the files that are still to be synced.

@@ -181,6 +181,8 @@ mod tests {
         let client = std::net::TcpStream::connect(server)?;
         assert!(is_own_connection(client.local_addr()?.port(), server.port()));
         assert!(!is_own_connection(server.port(), server.port()));
+        let twin = ([127, 0, 0, 2], client.local_addr()?.port());
+        assert!(!crate::process::is_own_connection(twin.into(), server.port()));
         Ok(())
     }
 }

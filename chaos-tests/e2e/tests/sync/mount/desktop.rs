@@ -105,6 +105,33 @@ fn conflicts_in_a_mount_are_listed_and_resolved_without_losing_a_version() {
 }
 
 #[test]
+fn a_mount_neither_links_to_other_content_nor_drops_an_only_copy() {
+    if !has_fuse() {
+        return;
+    }
+    let world = World::new();
+    let laptop = world.device("laptop");
+    laptop.run(&["spaces", "create", "docs"]);
+    let mount = Mount::at(&laptop, "cloud");
+    mount.start(&["docs"]);
+    mount.shell("mkdir in; for name in in/edited moved plan 'plan (conflicted copy, bob on desk, 2027-01-01)'; do echo secret > \"$name\"; done");
+    mount.wait_until_uploaded();
+    laptop.run(&["sync", "pause"]);
+    eventually("the mount is paused", || mount.status()["paused"] == true);
+    mount.shell("echo redacted > in/edited; mv moved private; echo harmless > moved");
+    let path = |name: &str| format!("{}/{name}", mount.top);
+    assert!(["in/edited", "in", "moved"].iter().all(|name| copy_link(&laptop, &path(name)).is_err()));
+    assert!(laptop.refused(&["link", "create", &path("moved")]).contains("when it is synced"));
+    let suspend = b"<VersioningConfiguration><Status>Suspended</Status></VersioningConfiguration>";
+    assert_eq!(world.client().request("PUT", "/docs", &[("versioning", "")], suspend).status, 200);
+    assert!(
+        laptop
+            .refused(&["conflicts", "resolve", &path("plan"), "--keep", "original"])
+            .contains("keeps no versions")
+    );
+}
+
+#[test]
 fn a_shown_folder_gets_thumbnails_and_news_and_downloads_nothing() {
     if !has_fuse() {
         return;
@@ -119,7 +146,7 @@ fn a_shown_folder_gets_thumbnails_and_news_and_downloads_nothing() {
     let (mount, cache) = (Mount::at(&laptop, "cloud"), world.dir.path().join("cache"));
     let started = laptop.command(&["mount", &mount.top, "docs"]).env("XDG_CACHE_HOME", &cache).output();
     assert!(started.expect("it ends").status.success());
-    assert_eq!(mount.names("shown").len(), 2);
+    assert_eq!(["shown", "other"].map(|folder| mount.names(folder).len()), [2, 1]);
     let service = Service::watching(&laptop, &mount.path("shown"));
     service.shows("a.png", "online");
     eventually("the thumbnails have come", || service.reloads() == 1);
