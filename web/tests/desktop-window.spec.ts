@@ -45,8 +45,17 @@ test('a newcomer sets up two accounts, resolves conflicts and shares a file @des
     await expect(overall(page)).toBeVisible();
     await goTo(page, 'Settings');
     await page.getByRole('link', { name: 'Add an account' }).click();
-    await page.context().clearCookies();
-    await connect(page, server.url, user.name);
+    for (const choice of ['Cancel', 'Use another account']) {
+      await field(page, 'Server address').fill(server.url);
+      await button(page, 'Continue').click();
+      await expect(page.getByText(`Signs in as ${bob}`)).toBeVisible();
+      await button(page, choice).click();
+      if (choice !== 'Cancel') break;
+      await goTo(page, 'Settings');
+      await page.getByRole('link', { name: 'Add an account' }).click();
+    }
+    await signIn(page, user.name);
+    await button(page, 'Connect').click();
     await page.getByRole('checkbox', { name: user.name }).uncheck();
     const space = group(page, user.space);
     await space.getByRole('checkbox').check();
@@ -84,6 +93,12 @@ test('a newcomer sets up two accounts, resolves conflicts and shares a file @des
     await expect(field(conflict('copy'), 'Conflicted copy')).toHaveValue('from the laptop');
     await checkScreen(page, 'hf-conflicts');
     await button(conflict('both'), 'Keep both').click();
+    await user.api.put(user.space, 'copy.txt', 'unseen');
+    await expect.poll(() => computer.read('Documents/Work/copy.txt')).toBe('unseen');
+    await button(conflict('copy'), 'Keep this copy').click();
+    await expect(conflict('copy')).toContainText('has changed since it was shown');
+    await expect(field(conflict('copy'), 'Original')).toHaveValue('unseen');
+    await expect(conflict('copy')).toContainText('Your version');
     await button(conflict('copy'), 'Keep this copy').click();
     await button(conflict('original'), 'Keep the original').click();
     await expect(page.getByText('Nothing needs your decision')).toBeVisible();
@@ -117,6 +132,9 @@ test('a newcomer sets up two accounts, resolves conflicts and shares a file @des
     await versions.close();
     await page.context().clearCookies();
     const tab = await openTab('Share');
+    await signIn(tab, bob);
+    await expect(tab.getByText(`It belongs to the account ${user.name}`)).toBeVisible();
+    await button(tab, 'Use another account').click();
     await signIn(tab, user.name);
     const dialog = tab.getByRole('dialog', { name: 'Share “copy.txt”' });
     await field(dialog, 'Add people or groups').fill(bob);

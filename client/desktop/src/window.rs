@@ -277,8 +277,13 @@ async fn redeem_ticket(State(window): Shared, Path(ticket): Path<String>) -> Res
 }
 
 async fn return_from_sign_in(State(window): Shared, RawQuery(query): RawQuery) -> Response {
-    let Some(grant) = adding::take_grant(&window, &query.unwrap_or_default()) else { return refusal() };
+    let query = query.unwrap_or_default();
+    let grant = adding::take_grant(&window, &query);
+    if grant.is_none() && !adding::take_cancellation(&window, &query) {
+        return refusal();
+    }
     *lock(&window.last_call) = Some(Instant::now());
+    let Some(grant) = grant else { return window.redirect(Page::Activity, None) };
     match adding::finish_sign_in(&window, grant).await {
         Ok(account) => window.redirect(Page::Add, Some(("account", &account))),
         Err(error) => window.redirect(Page::SignIn, Some(("error", &error.to_string()))),

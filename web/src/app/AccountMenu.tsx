@@ -1,24 +1,18 @@
 import { CircleQuestionMark, LogOut, Monitor, Moon, Sun, UserRound } from 'lucide-react';
-import { api, unwrap, type Profile } from '../api';
+import type { Profile } from '../api';
 import { t } from '../lib/i18n';
 import { helpUrl } from '../lib/manual';
 import { usePreference } from '../lib/preference';
 import { routes, useLocation } from '../lib/router';
 import { theme } from '../lib/theme';
 import { Button, displayName, Menu, MenuChoice, MenuItem, MenuSeparator, toastError } from '../ui';
+import { signOut } from './sign-out';
 
 const THEMES = [
   { value: 'system', label: t('System'), icon: Monitor },
   { value: 'light', label: t('Light'), icon: Sun },
   { value: 'dark', label: t('Dark'), icon: Moon },
 ] as const;
-
-async function signOut() {
-  // Offline copies go first: they must not outlive a sign-out that fails halfway.
-  await (await import('../features/offline')).clearOfflineData();
-  await unwrap(api.DELETE('/api/v1/session'));
-  location.assign(routes.home);
-}
 
 export function AccountMenu({ user }: { user: Profile }) {
   const name = displayName(user.display_name || user.name);
@@ -40,7 +34,10 @@ export function AccountMenu({ user }: { user: Profile }) {
       <MenuSeparator />
       <MenuChoice label={t('Theme')} value={usePreference(theme)} options={THEMES} onChange={theme.set} />
       <MenuSeparator />
-      <MenuItem icon={LogOut} onAction={() => void signOut().catch(toastError)}>
+      <MenuItem
+        icon={LogOut}
+        onAction={() => void signOut(() => location.assign(routes.home)).catch(toastError)}
+      >
         {t('Sign out')}
       </MenuItem>
     </Menu>

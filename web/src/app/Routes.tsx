@@ -23,6 +23,7 @@ import {
   StoragePage,
   TrashPage,
 } from './lazy';
+import { SwitchAccount } from './sign-out';
 
 export function LoadingPage() {
   return (
@@ -34,6 +35,16 @@ export function LoadingPage() {
 
 function NotFound({ title, children }: { title: string; children: string }) {
   usePageTitle(title);
+  // The desktop client names the account that has the file.
+  const wanted = useLocation().searchParams.get('account');
+  const user = useUser()?.name ?? '';
+  if (wanted !== null && wanted !== user) {
+    return (
+      <EmptyState icon={Compass} title={title} actions={<SwitchAccount />}>
+        {t('It belongs to the account {wanted}, and this browser is signed in as {user}.', { wanted, user })}
+      </EmptyState>
+    );
+  }
   return (
     <EmptyState
       icon={Compass}

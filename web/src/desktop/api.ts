@@ -101,6 +101,8 @@ export interface Version {
   bytes: number | null;
   modified_ms: number | null;
   author: string | null;
+  /** It was written on this computer. */
+  is_own: boolean;
   text: string | null;
 }
 
@@ -146,8 +148,8 @@ interface Calls {
   'set-autostart': [{ enabled: boolean }, None];
   fix: [{ directory: string }, None];
   answer: [{ directory: string; undo: boolean }, None];
-  conflict: [Place, { versions: Version[]; can_choose: boolean }];
-  resolve: [Place & { keep: Version['keep'] | 'both' }, None];
+  conflict: [Place, { versions: Version[]; can_choose: boolean; tag: string }];
+  resolve: [Place & { keep: Version['keep'] | 'both'; tag: string }, None];
   show: [Place, None];
   link: [Place, { url: string }];
   'web-address': [Place & { action: 'open' | 'share' | 'versions' }, { url: string }];

@@ -147,6 +147,20 @@ fn a_file_manager_hears_of_changes_also_without_the_daemon() {
 }
 
 #[test]
+fn a_folder_with_an_offline_change_is_not_shown_as_synced() {
+    let mut world = World::new();
+    let [laptop] = world.devices(["laptop"]);
+    ["in/deep/edited", "in/kept"].iter().for_each(|file| laptop.write(file, "one"));
+    laptop.wait();
+    world.server.take().expect("it runs").kill();
+    laptop.write("in/deep/edited", "two");
+    eventually("it is offline", || laptop.json(&["sync", "status"])[0]["state"] == "offline");
+    let states = ["in", "in/deep/edited", "in/kept"]
+        .map(|path| laptop.json(&["state", &laptop.path(path)])[0]["state"].clone());
+    assert_eq!(states, ["waiting", "waiting", "synced"]);
+}
+
+#[test]
 fn a_copied_link_is_for_the_file_that_the_user_sees() {
     let world = World::new();
     let [mut laptop] = world.devices(["laptop"]);

@@ -28,7 +28,7 @@ const LABEL_CHARS_MAX: usize = 60;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, clap::ValueEnum)]
 #[serde(rename_all = "kebab-case")]
 pub enum Action {
-    /// Put a public download link on the clipboard, and print it
+    /// Put a public download link on the clipboard, and print it. On Linux it runs until something else is copied
     CopyLink,
     /// Open the web app's dialog for sharing
     Share,
@@ -118,7 +118,10 @@ async fn confirmed(api: &Api, item: &Item) -> Result<Confirmed> {
             Ok(known.map(|known| (root.synced.space.clone(), known)))
         }
     })?;
-    let Some((top, known)) = found else { return item.not_synced() };
+    // The top of a mount of all spaces has an error of its own.
+    let Some((top, known)) = found else {
+        return block_in_place(|| item.server_path()).and_then(|_| item.not_synced());
+    };
     let (space, path) = match &item.place.kind {
         Kind::Mount(_) => (top.clone(), known.path),
         Kind::Synced(root) => in_space(root, &known.path),
@@ -202,7 +205,7 @@ pub async fn web_address(item: &Item, action: Action) -> Result<String> {
     let web = account.web.clone().ok_or_else(|| {
         Error::Plain("the address of the web app is unknown: sign in again with that address".to_owned())
     })?;
-    let found = confirmed(&Api::new(account), item).await?;
+    let found = confirmed(&Api::new(account.clone()), item).await?;
     let mut query = form_urlencoded::Serializer::new(String::new());
     match found.node {
         Some(node) => query.append_pair("id", &node.to_string()),
@@ -210,7 +213,7 @@ pub async fn web_address(item: &Item, action: Action) -> Result<String> {
     };
     let dialogs = [(Action::Share, "share"), (Action::Versions, "versions")];
     query.extend_pairs(dialogs.iter().filter(|(own, _)| *own == action).map(|(_, name)| ("action", name)));
-    Ok(format!("{web}/files?{}", query.finish()))
+    Ok(format!("{web}/files?{}", query.append_pair("account", &account.user).finish()))
 }
 
 /// The nearest folder around a file. The file itself is never opened, because another user may have made it a program.

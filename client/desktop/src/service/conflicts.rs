@@ -1,6 +1,6 @@
 //! Shows the two versions of a conflict, and keeps one or both.
 
-use super::{Item, Kind, mounted, states::State};
+use super::{Item, Kind, mounted, states::State, view};
 use holdfast_client_api::Api;
 use holdfast_client_daemon::{Order, control, database::Root, folders, home::Home};
 use holdfast_client_engine::{
@@ -14,6 +14,7 @@ use holdfast_client_engine::{
     system::{Class, Names},
 };
 use holdfast_client_sync::{is_copy_of, is_marked};
+use holdfast_core::ids::ChunkId;
 use holdfast_proto::sync::{VersionOf, failure::Code};
 use serde::{Deserialize, Serialize};
 use std::{fs, time::UNIX_EPOCH};
@@ -48,6 +49,8 @@ pub struct Version {
     bytes: u64,
     modified_ms: u64,
     author: Option<String>,
+    /// It was written on this computer.
+    is_own: bool,
     text: Option<String>,
 }
 
@@ -56,6 +59,8 @@ pub struct Versions {
     versions: Vec<Version>,
     /// Otherwise both must be kept.
     can_choose: bool,
+    /// Changes when a version does.
+    pub tag: String,
 }
 
 fn name_of(names: &[Vec<u8>]) -> String {
@@ -86,6 +91,7 @@ async fn server_version(item: &Item) -> Result<Option<Version>> {
         bytes: theirs.bytes,
         modified_ms: theirs.modified_ms,
         author,
+        is_own: false,
         text,
     }))
 }
@@ -98,7 +104,9 @@ fn local_version(item: &Item, keep: Kept) -> Option<Version> {
     let author = name.split_once(MARK).and_then(|(_, label)| Some(label.rsplit_once(", ")?.0.to_owned()));
     let modified_ms =
         found.modified().ok()?.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis() as u64;
-    Some(Version { keep, name, bytes: found.len(), modified_ms, author, text })
+    let is_own =
+        keep == Kept::Mine || item.place.home.account().is_ok_and(|own| is_copy_by(&name, &own.device));
+    Some(Version { keep, name, bytes: found.len(), modified_ms, author, is_own, text })
 }
 
 /// The versions of a conflicted copy and its original, or of a file that waits for a decision.
@@ -117,7 +125,8 @@ pub async fn versions(item: &Item) -> Result<Versions> {
         versions.extend(local(item.names.clone(), Kept::Mine));
         versions.extend(server_version(item).await?);
     }
-    Ok(Versions { can_choose: versions.len() == 2 && keeps_dropped_version(item).await?, versions })
+    let tag = hex::encode(ChunkId::of(format!("{versions:?}").as_bytes()).0);
+    Ok(Versions { can_choose: versions.len() == 2 && keeps_dropped_version(item).await?, versions, tag })
 }
 
 /// A synced folder has a trash of its own. In a mount, only a space with versions keeps what is replaced or deleted.
@@ -157,6 +166,13 @@ pub async fn resolve(item: &Item, kept: Kept) -> Result<String> {
         if kept != Kept::Both && !keeps_dropped_version(item).await? {
             return plain(
                 "this space keeps no versions, so the other one would be lost: keep both, and delete the one that you do not need",
+            );
+        }
+        let is_viewer = |root| view(root).and_then(|view| view.is_read_only()).unwrap_or(false);
+        if matches!(kept, Kept::Copy | Kept::Mine) && root.is_some_and(is_viewer) {
+            return plain(
+                "you may only view this folder, so the copy cannot replace the file. Move the copy to another folder, or keep \
+                 the original",
             );
         }
         let is_own_copy = matches!(kept, Kept::Mine | Kept::Theirs) && pair.is_own_copy(item).await?;

@@ -72,15 +72,24 @@ fn newer_version(names: &[String], system: &str, own: &str) -> Option<String> {
         let version = text.split(['-', '_', '~']).next()?;
         version.split('.').map(|part| part.parse().ok()).collect::<Option<Vec<_>>>()?.try_into().ok()
     };
-    let offered = names.iter().filter_map(|name| match name.strip_prefix("holdfast-hf_") {
-        Some(rest) => numbers(rest).filter(|_| system == "linux"),
-        None => numbers(name.strip_prefix("hf-").filter(|rest| rest.contains(&format!("-{system}-")))?),
-    });
+    let foreign = if cfg!(target_arch = "aarch64") {
+        ["amd64", "x64", "x86_64"].as_slice()
+    } else {
+        &["arm64", "aarch64"]
+    };
+    let offered = names
+        .iter()
+        .filter(|name| !foreign.iter().any(|processor| name.contains(processor)))
+        .filter_map(|name| match name.strip_prefix("holdfast-hf_") {
+            Some(rest) => numbers(rest).filter(|_| system == "linux"),
+            None => numbers(name.strip_prefix("hf-").filter(|rest| rest.contains(&format!("-{system}-")))?),
+        });
     let [major, minor, patch] = offered.max().filter(|newest| Some(*newest) > numbers(own))?;
     Some(format!("{major}.{minor}.{patch}"))
 }
 
 #[cfg(test)]
+#[cfg(target_arch = "x86_64")]
 mod tests {
     use super::*;
 
@@ -92,6 +101,7 @@ mod tests {
             ("hf-1.0.0-windows-x64-setup.exe", None, Some("1.0.0")),
             ("hf-0.4.0-linux-amd64.tar.gz", None, None),
             ("holdfast-9.0.0-linux-amd64.tar.gz", None, None),
+            ("holdfast-hf_9.0.0_arm64.deb", None, None),
             ("hf-latest-linux-amd64.tar.gz", None, None),
         ] {
             let found = ["linux", "windows"].map(|system| newer_version(&[name.to_owned()], system, "0.4.0"));

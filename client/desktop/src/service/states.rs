@@ -67,14 +67,14 @@ impl<'a> Marks<'a> {
     }
 
     fn synced_state(&self, name: &str, is_folder: bool, status: Status) -> State {
-        // Only the daemon notices a change deep inside a folder.
-        let is_watched = self.is_working() || self.folder.shown.state == "offline";
         // After any other stop, the server may have lost the space.
-        let is_resting = self.folder.shown.state == "paused" || self.folder.fix == Some(Fix::Start);
+        let is_resting = ["paused", "offline"].contains(&self.folder.shown.state.as_str())
+            || self.folder.fix == Some(Fix::Start);
         match status {
             _ if self.problems.contains(name) => State::Problem,
             Status::Ignored => State::Ignored,
-            Status::Synced if is_watched || is_resting && !is_folder => State::Synced,
+            // Only a working daemon records a change deep inside a folder.
+            Status::Synced if self.is_working() || is_resting && !is_folder => State::Synced,
             Status::Unsynced if self.is_working() => State::Syncing,
             Status::Synced | Status::Unsynced => State::Waiting,
         }

@@ -44,7 +44,7 @@ pub async fn start_sign_in(window: &Window, address: &str, proxy: &str) -> Resul
     let web = login::find_web_app(address, &network).await?;
     login::discover(&web, &network).await?;
     let state = secret();
-    let url = connect_url(&web, window.port, &state, &window.options.device);
+    let url = connect_url(&web, window.port, &state, &window.options.device) + "&returns=1";
     *lock(&window.sign_in) = Some((web, state));
     Ok(url)
 }
@@ -57,12 +57,21 @@ pub fn take_grant(window: &Window, query: &str) -> Option<Grant> {
     grant
 }
 
+/// Whether the user has cancelled the pending sign-in in the web app.
+pub fn take_cancellation(window: &Window, query: &str) -> bool {
+    let given = query.strip_prefix("cancelled=").unwrap_or_default();
+    lock(&window.sign_in).take_if(|(_, state)| super::is_same_secret(given, state)).is_some()
+}
+
 /// Returns the account's name.
 pub async fn finish_sign_in(window: &Window, Grant { mut endpoint, user, code }: Grant) -> Result<String> {
     endpoint.network = network(window, endpoint.web.as_deref().unwrap_or(&endpoint.address));
     let device = (window.options.device.as_str(), true);
     let logged_in = login::log_in(&window.home, &endpoint, &user, Secret::Code(code), device).await?;
     window.notify(logged_in.notices);
+    window.notify(logged_in.earlier.map(|_| {
+        format!("{user} is signed in again. To add another user, choose \"Use another account\" before you connect.")
+    }));
     window.notify(logged_in.is_paused.then(|| {
         "Syncing is paused because the server or the user has changed. Resuming merges each synced folder with this \
          account's space of the same name."

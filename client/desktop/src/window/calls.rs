@@ -55,7 +55,7 @@ pub enum Call {
     Fix { directory: String },
     Answer { directory: String, undo: bool },
     Conflict { directory: String, path: String },
-    Resolve { directory: String, path: String, keep: Kept },
+    Resolve { directory: String, path: String, keep: Kept, tag: String },
     Show { directory: String, path: String },
     Link { directory: String, path: String },
     WebAddress { directory: String, path: String, action: Action },
@@ -182,8 +182,12 @@ pub async fn run(window: &Window, call: Call) -> Result<Value> {
             let (home, root) = synced(window, &directory)?;
             control::demand(&home, &Order::Confirm { directory: Some(root.directory), undo }).await?;
         }
-        Call::Resolve { directory, path, keep } => {
-            drop(conflicts::resolve(&item(window, &directory, &path)?, keep).await?)
+        Call::Resolve { directory, path, keep, tag } => {
+            let item = item(window, &directory, &path)?;
+            if conflicts::versions(&item).await?.tag != tag {
+                return plain("a version has changed since it was shown: compare them again");
+            }
+            conflicts::resolve(&item, keep).await?;
         }
         Call::Show { directory, path } => {
             let folder = actions::folder_around(&item(window, &directory, &path)?.place.directory, &path);

@@ -162,6 +162,14 @@ impl View {
         self.0.named_as_copies()?.into_iter().map(|id| self.0.shown_path(id)).collect()
     }
 
+    /// Whether the user may only view the space.
+    ///
+    /// # Errors
+    /// If the database cannot be read.
+    pub fn is_read_only(&self) -> Result<bool> {
+        Ok(self.0.read_only_state()?.is_some_and(|(is_read_only, _)| is_read_only))
+    }
+
     /// # Errors
     /// If the database cannot be read.
     pub fn unselected(&self) -> Result<Vec<String>> {

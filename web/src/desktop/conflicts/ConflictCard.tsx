@@ -17,7 +17,11 @@ type Keep = Version['keep'] | 'both';
 
 export function ConflictCard(place: Place) {
   const query = useCall('conflict', place);
-  const resolve = useMutation({ mutationFn: (keep: Keep) => call('resolve', { ...place, keep }) });
+  const resolve = useMutation({
+    mutationFn: (keep: Keep) => call('resolve', { ...place, keep, tag: query.data?.tag ?? '' }),
+    // hf refuses if a version has changed since it was shown.
+    onError: () => query.refetch(),
+  });
   // The card stays until hf has synced the decision.
   const isDecided = resolve.isPending || resolve.isSuccess;
   const choice = (keep: Keep, label: string) => (
@@ -63,9 +67,9 @@ export function ConflictCard(place: Place) {
   );
 }
 
-function Side({ version: { keep, name, bytes, modified_ms, author, text } }: { version: Version }) {
+function Side({ version: { keep, name, bytes, modified_ms, author, is_own, text } }: { version: Version }) {
   const facts = [
-    author,
+    is_own ? t('Your version') : author,
     modified_ms !== null && formatDateTime(modified_ms),
     bytes !== null && formatBytes(bytes),
   ];

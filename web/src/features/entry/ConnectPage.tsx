@@ -1,9 +1,10 @@
 import { useMutation, useQuery } from '@tanstack/react-query';
 import { Laptop } from 'lucide-react';
 import { accountQuery, api, unwrap, useUser } from '../../api';
+import { SwitchAccount } from '../../app/sign-out';
 import { t } from '../../lib/i18n';
 import { routes, useLocation } from '../../lib/router';
-import { ErrorState, LinkButton, Name, Notice, Skeleton } from '../../ui';
+import { Button, ErrorState, LinkButton, Name, Notice, Skeleton } from '../../ui';
 import { reachable } from '../account/addresses';
 import { AppApproval } from './AppApproval';
 import { EntryForm } from './EntryForm';
@@ -69,10 +70,13 @@ interface ConfirmationProps {
 }
 
 function Confirmation({ device, port, grant }: ConfirmationProps) {
+  const reply = (fields: Record<string, string>) =>
+    location.replace(`http://127.0.0.1:${port}/?${new URLSearchParams(fields).toString()}`);
+  // Only the desktop window has a page to return to.
+  const canReturn = useLocation().searchParams.has('returns');
   const connect = useMutation({
     mutationFn: () => unwrap(api.POST('/api/v1/account/pairing-code')),
-    onSuccess: ({ code }) =>
-      location.replace(`http://127.0.0.1:${port}/?${new URLSearchParams({ ...grant, code }).toString()}`),
+    onSuccess: ({ code }) => reply({ ...grant, code }),
   });
   return (
     <EntryFrame
@@ -92,9 +96,16 @@ function Confirmation({ device, port, grant }: ConfirmationProps) {
         {t('Connect only if you have just started to set up Holdfast on this computer.')}
       </Notice>
       <EntryForm submitLabel={t('Connect')} request={connect} onSubmit={connect.mutate} />
-      <LinkButton variant="ghost" href={routes.home}>
-        {t('Cancel')}
-      </LinkButton>
+      <SwitchAccount />
+      {canReturn ? (
+        <Button variant="ghost" onPress={() => reply({ cancelled: grant.state })}>
+          {t('Cancel')}
+        </Button>
+      ) : (
+        <LinkButton variant="ghost" href={routes.home}>
+          {t('Cancel')}
+        </LinkButton>
+      )}
     </EntryFrame>
   );
 }
