@@ -7,7 +7,7 @@
 use std::{collections::HashSet, hash::Hash};
 
 /// The calls of a data type, and what one copy of it would answer.
-pub trait Model: Copy {
+pub trait Model: Copy + PartialEq {
     /// The default is the state before the first call.
     type State: Copy + Default + Eq + Hash;
 
@@ -112,22 +112,24 @@ impl<C: Model> Search<'_, C> {
                 return true;
             }
             match self.candidate(&taken, state, next) {
-                Some((at, after)) => {
+                Some((rank, after)) => {
+                    let at = rank % self.operations.len();
                     taken[at / 64] |= 1 << (at % 64);
                     if self.seen.insert((taken.clone(), after)) {
-                        path.push((at, state));
+                        path.push((rank, state));
                         state = after;
                         next = 0;
                     } else {
                         taken[at / 64] &= !(1 << (at % 64));
-                        next = at + 1;
+                        next = rank + 1;
                     }
                 }
                 None => {
-                    let Some((at, before)) = path.pop() else { return false };
+                    let Some((rank, before)) = path.pop() else { return false };
+                    let at = rank % self.operations.len();
                     taken[at / 64] &= !(1 << (at % 64));
                     state = before;
-                    next = at + 1;
+                    next = rank + 1;
                 }
             }
         }
@@ -142,24 +144,32 @@ impl<C: Model> Search<'_, C> {
         left.clone().all(|(_, operation)| operation.outcome == Outcome::Unknown)
     }
 
-    /// The first operation from `from` on that may take effect next: it was called before any other that is left returned.
+    /// The operation of the lowest rank from `from` on that may take effect next: it was called before any other that is left
+    /// returned. The rank is its index, plus the number of operations if its outcome is unknown.
+    ///
+    /// Operations with unknown outcomes pile up during an outage, and trying their subsets would never end. So they come last,
+    /// none is taken where it changes nothing, and of equal ones only the first is.
     fn candidate(&self, taken: &[u64], state: C::State, from: usize) -> Option<(usize, C::State)> {
-        let mut earliest = u64::MAX;
+        let (mut earliest, mut unknown, mut last_resort) = (u64::MAX, Vec::new(), None);
         for (at, operation) in self.operations.iter().enumerate() {
             if Self::is_taken(taken, at) {
                 continue;
             }
             if operation.called > earliest {
-                return None;
+                break;
             }
             earliest = earliest.min(operation.returned);
-            if at >= from
-                && let Some(after) = operation.call.step(operation.outcome, state)
-            {
-                return Some((at, after));
+            let Some(after) = operation.call.step(operation.outcome, state) else { continue };
+            if operation.outcome != Outcome::Unknown {
+                if at >= from {
+                    return Some((at, after));
+                }
+            } else if last_resort.is_none() && after != state && !unknown.contains(&operation.call) {
+                unknown.push(operation.call);
+                last_resort = Some((self.operations.len() + at, after)).filter(|(rank, _)| *rank >= from);
             }
         }
-        None
+        last_resort
     }
 }
 

@@ -212,6 +212,17 @@ mod tests {
     }
 
     #[test]
+    fn the_unknown_calls_of_a_long_outage_do_not_stall_the_search() {
+        let mut calls = vec![append(0, 1, Outcome::Done)];
+        for number in 0..40 {
+            calls.push(append(7, 100 + number as u64, Outcome::Unknown));
+            calls.push((Call::Rename { from: number % 2, replaces: false }, Outcome::Unknown));
+        }
+        assert!(is_possible(&[&calls[..], &[read(1, &[1])]].concat()));
+        assert!(!is_possible(&[&calls[..], &[read(1, &[2])]].concat()));
+    }
+
+    #[test]
     fn half_a_rename_is_found() {
         let one = append(0, 1, Outcome::Done);
         let rename = (Call::Rename { from: 0, replaces: false }, Outcome::Unknown);
