@@ -90,7 +90,6 @@ impl Committer {
         drop(commits);
         if is_recorded {
             self.steps_max.insert(space.id, (steps_max * 2).min(BATCH_MAX));
-            steps.iter().for_each(|step| report_conflict(tree, step));
             finish(tree, space.id, &steps, &outcomes, prepared).await?;
         }
         Ok(planned > steps.len()
@@ -142,18 +141,6 @@ impl Committer {
             }
         }
         refuse_step(tree, step, &error, prepared, label)
-    }
-}
-
-/// Tells the user of a conflicted copy that a step has made.
-fn report_conflict(tree: &Tree, step: &Step) {
-    let Some(Change::Put(put)) = &step.change.change else { return };
-    if put.on.is_none()
-        && put.path.rsplit(|byte| *byte == b'/').next().is_some_and(holdfast_client_sync::is_marked)
-    {
-        let path = String::from_utf8_lossy(&put.path);
-        tree.uploads
-            .report(format!("your changes conflicted with another version, and were saved as {path}"));
     }
 }
 

@@ -99,6 +99,7 @@ fn conflicts_in_a_mount_are_listed_and_resolved_without_losing_a_version() {
     mount.wait_until_uploaded();
     assert_eq!(names.map(|name| s3.get(&format!("/docs/{name}"))), [&b"theirs"[..], b"mine", b"theirs"]);
     assert_eq!((s3.list("docs", "").len(), laptop.json(&["conflicts"])), (4, serde_json::json!([])));
+    assert!(mount.status()["problem"].is_null());
     let earlier = laptop.json(&["versions", "docs/copy"])[1]["version"].to_string();
     assert_eq!(laptop.run(&["cat", "docs/copy", "--version", &earlier]), "theirs");
     assert!(laptop.run(&["trash", "docs"]).contains("original (conflicted copy"));
