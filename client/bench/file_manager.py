@@ -56,6 +56,8 @@ def measure_opening(desktop: Desktop, folder: Path, extension: dict[str, str], r
     plain, extended, icons = [], [], []
     # In turns, because the machine's speed varies. The first round fills the caches.
     for _ in range(rounds + 1):
+        # The last round's window may still be on the screen.
+        desktop.expect_emblems()
         with desktop.running("nautilus", folder) as nautilus:
             complete, found = watch_opening(desktop, nautilus.pid)
             expect(not found > 0, "no emblems without the extension. Remove the installed package holdfast-hf")

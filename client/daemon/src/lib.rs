@@ -39,7 +39,7 @@ pub use orders::{Order, Shown, order};
 pub use ownership::hold;
 use work::{PAUSE_MAX, work};
 
-/// How often the daemon checks whether a synced folder was moved, or its program was upgraded.
+/// How often the daemon checks whether a synced folder was moved.
 const MOVE_CHECK: Duration = Duration::from_secs(5);
 
 /// How long a worker may take to end.
@@ -93,6 +93,11 @@ pub async fn run(home: &Home) -> Result<()> {
     loop {
         tokio::select! {
             _ = ticks.tick() => {
+                // The first daemon restarts those of the other accounts.
+                successor = (!home.is_alone()).then(upgrade::successor).flatten();
+                if successor.is_some() {
+                    break;
+                }
                 accounts::start_daemons(home).await;
                 // Whoever panicked is begun anew.
                 if daemon.workers.values().any(|worker| worker.task.is_finished())
@@ -102,11 +107,6 @@ pub async fn run(home: &Home) -> Result<()> {
                 }
             }
             _ = move_checks.tick() => {
-                // The first daemon restarts those of the other accounts.
-                successor = (!home.is_alone()).then(upgrade::successor).flatten();
-                if successor.is_some() {
-                    break;
-                }
                 if let Err(error) = daemon.follow_moved_folders(&mut finder).await {
                     tracing::warn!(%error, "cannot follow a moved folder");
                 }

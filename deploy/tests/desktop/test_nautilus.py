@@ -185,7 +185,8 @@ def test_an_upgrade_restarts_the_daemon(desktop: Desktop, laptop: Device, collea
         desktop.expect_emblems("synced")
         # The link to the replaced file now ends in " (deleted)".
         run("dpkg", "--install", installed)
-        eventually(runs_the_installed_program, 30)
+        # The daemon looks every 30 seconds.
+        eventually(runs_the_installed_program, 60)
         assert upload(colleague, "upgrade/new.txt", mount).read_text() == "upgrade/new.txt"
         desktop.wait_for("new.txt")
         desktop.expect_emblems("synced")
