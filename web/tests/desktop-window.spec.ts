@@ -232,13 +232,20 @@ test('each problem comes with the action that solves it @desktop', async ({
   const names = Array.from({ length: 10 }, (_, index) => `photo-${index}.jpg`);
   await Promise.all(names.map((name) => user.api.put(user.space, name, name)));
   const packages = join(server.directory, 'data/client-packages');
-  await mkdir(packages);
-  await writeFile(join(packages, 'hf-99.0.0-linux-x86_64.tar.gz'), '');
+  const installer = join(packages, 'hf-99.0.0-linux-x86_64.tar.gz');
+  // Other tests share the server, and have their own files there.
+  await mkdir(packages, { recursive: true });
+  await writeFile(installer, '');
   await openSynced(page, computer, user);
   await expect(page.getByText('Holdfast 99.0.0 is available')).toBeVisible();
-  await rm(packages, { recursive: true });
+  await rm(installer);
 
-  const deleteAll = () => Promise.all(names.map((name) => rm(computer.path('Work', name))));
+  async function deleteAll() {
+    // Otherwise the daemon could send the first deletions before it sees the others.
+    computer.hf('sync', 'pause');
+    await Promise.all(names.map((name) => rm(computer.path('Work', name))));
+    computer.hf('sync', 'resume');
+  }
   await deleteAll();
   await page.getByRole('link', { name: 'Review' }).click();
   await expect(group(page, 'Delete many files?')).toContainText('photo-0.jpg');
