@@ -20,7 +20,7 @@ use holdfast_core::text::in_one_line;
 #[cfg(target_os = "linux")]
 use linux as os;
 use serde_json::{Value, json};
-use std::{fs, path::Path, time::Duration};
+use std::{path::Path, time::Duration};
 use tokio::time::{Instant, sleep};
 #[cfg(not(target_os = "linux"))]
 use unsupported as os;
@@ -126,10 +126,7 @@ fn report(removal: &Removal) {
 
 /// The folder with files that could not be uploaded, while it is not empty.
 pub fn unsent(home: &Home) -> Option<String> {
-    let mut directories = home.covered().into_iter().map(|home| mounts::unsent_directory(&home));
-    let found = directories
-        .find(|directory| fs::read_dir(directory).is_ok_and(|mut entries| entries.next().is_some()));
-    found.map(|directory| directory.display().to_string())
+    mounts::unsent_files(home).map(|directory| directory.display().to_string())
 }
 
 pub fn show_unsent(home: &Home) {

@@ -116,6 +116,12 @@ pub fn unsent_directory(home: &Home) -> PathBuf {
     home.path().join(UNSENT)
 }
 
+/// The first [`unsent_directory`] of the covered accounts that is not empty.
+pub fn unsent_files(home: &Home) -> Option<PathBuf> {
+    let mut directories = home.covered().into_iter().map(|home| unsent_directory(&home));
+    directories.find(|directory| fs::read_dir(directory).is_ok_and(|mut entries| entries.next().is_some()))
+}
+
 /// The file that exists while all mounts are paused.
 pub fn pause_marker(home: &Home) -> PathBuf {
     home.path().join(PAUSED)

@@ -392,8 +392,8 @@ impl Store {
         Ok(())
     }
 
-    /// Local nodes that are called as conflicted copies are.
-    pub fn named_as_copies(&self) -> Result<Vec<Id>> {
+    /// The paths of the conflicted copies, as far as lists go. This reads the name of every file.
+    pub fn copies(&self) -> Result<Vec<String>> {
         let mut copies = Vec::new();
         self.database.query("SELECT id, name FROM local", &[], &mut |row| {
             if is_marked(&row.get::<Vec<u8>>(1)?) {
@@ -401,7 +401,7 @@ impl Store {
             }
             Ok(until(copies.len() == LISTED_MAX as usize))
         })?;
-        Ok(copies)
+        copies.into_iter().map(|id| self.shown_path(id)).collect()
     }
 
     /// Takes a local node away from its place, until it is put to another.

@@ -47,10 +47,7 @@ async fn build(window: &Window) -> Result<Value> {
     let limits = Database::open(logins.first().map_or(&window.home, |login| &login.home))?.limits()?;
     let [up, down] = [limits.up, limits.down].map(|Rate(bytes)| bytes);
     let mut notices = lock(&window.notices).clone();
-    let mut unsent = window.home.covered().into_iter().map(|home| mounts::unsent_directory(&home));
-    if let Some(folder) =
-        unsent.find(|folder| folder.read_dir().is_ok_and(|mut files| files.next().is_some()))
-    {
+    if let Some(folder) = mounts::unsent_files(&window.home) {
         let folder = folder.display();
         notices.push(format!(
             "Files that could not be uploaded are in {folder}. Copy what you need, and delete the rest."

@@ -159,7 +159,7 @@ impl View {
     /// # Errors
     /// If the database cannot be read.
     pub fn copies(&self) -> Result<Vec<String>> {
-        self.0.named_as_copies()?.into_iter().map(|id| self.0.shown_path(id)).collect()
+        self.0.copies()
     }
 
     /// Whether the user may only view the space.

@@ -44,7 +44,7 @@ impl Engine {
     /// # Errors
     /// Where the database cannot be read.
     pub fn copies(&self) -> Result<Vec<String>> {
-        self.store.named_as_copies()?.into_iter().map(|id| self.called(id)).collect()
+        self.store.copies()
     }
 
     /// Decides about a file that both sides changed.
