@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { button, checkScreen, confirm, expect, field } from './fixtures.ts';
@@ -118,4 +119,10 @@ test('the set-up page of hf mounts, and the window unmounts @desktop', async ({ 
   await field(page, 'Empty or new folder on this computer').fill('~/Cloud');
   await confirm(page, 'Add');
   expect(await computer.read(`Cloud/${space}/plan.txt`)).toBe('changed');
+
+  // A file manager's Eject does this.
+  execFileSync('fusermount3', ['-uz', cloud]);
+  await page.getByRole('link', { name: 'Activity' }).click();
+  await button(page, 'Start files on demand').click();
+  await expect.poll(() => computer.read(`Cloud/${space}/plan.txt`)).toBe('changed');
 });

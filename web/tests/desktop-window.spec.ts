@@ -223,6 +223,28 @@ test('the settings change what is synced, where and how fast @desktop', async ({
   expect(await user.api.read(user.space, 'films/old/long.txt')).toBe('text');
 });
 
+test('a conflict that waits for a decision shows both versions @desktop', async ({
+  page,
+  user,
+  computer,
+}) => {
+  await user.api.put(user.space, 'plan.txt', 'first');
+  computer.logIn(user.name);
+  computer.hf('sync', 'add', user.space, computer.path('Work'), '--conflicts', 'manual');
+  computer.hf('daemon', 'start');
+  computer.hf('sync', 'wait');
+  computer.hf('sync', 'pause');
+  await writeFile(computer.path('Work/plan.txt'), 'from the laptop');
+  await user.api.put(user.space, 'plan.txt', 'from the web');
+  computer.hf('sync', 'resume');
+  await page.goto((await computer.open('window', '--page', 'conflicts')).url);
+  await expect(field(page, 'On this computer')).toHaveValue('from the laptop');
+  await expect(field(page, 'On the server')).toHaveValue('from the web');
+  await button(page, 'Keep my version').click();
+  await expect.poll(() => user.api.read(user.space, 'plan.txt')).toBe('from the laptop');
+  await expect(page.getByText('Nothing needs your decision')).toBeVisible();
+});
+
 test('each problem comes with the action that solves it @desktop', async ({
   page,
   user,

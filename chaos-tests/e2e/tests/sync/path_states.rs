@@ -213,6 +213,25 @@ fn no_link_is_made_to_content_that_differs_from_this_computers() {
 }
 
 #[test]
+fn a_viewer_is_told_why_a_conflicted_copy_cannot_replace_the_file() {
+    let world = World::new();
+    let [laptop] = world.devices(["laptop"]);
+    let copy = "plan (conflicted copy, bob on desk, 2027-01-01)";
+    ["plan", copy].iter().for_each(|file| laptop.write(file, file));
+    laptop.wait();
+    world.operate(&["user", "create", "bob", "--password-stdin"]);
+    laptop.run(&["share", "docs", "bob", "--role", "viewer"]);
+    let mut desk = world.device_of("bob", "desk");
+    desk.run(&["sync", "add", "docs", &desk.path("")]);
+    desk.start();
+    desk.wait();
+    assert!(
+        desk.refused(&["conflicts", "resolve", &desk.path("plan"), "--keep", "copy"]).contains("only view")
+    );
+    assert_eq!([desk.read("plan"), desk.read(copy)], ["plan", copy]);
+}
+
+#[test]
 fn a_bug_report_has_the_state_and_the_logs_and_no_secret() {
     let world = World::new();
     let [laptop] = world.devices(["laptop"]);
