@@ -92,7 +92,7 @@ pub(super) fn file_stamp(path: &Path) -> Option<(SystemTime, u64)> {
     path.metadata().ok().and_then(|found| Some((found.modified().ok()?, found.len())))
 }
 
-/// What was read from a folder's database.
+/// The lists that were last read from a folder's database.
 struct Reading {
     stamp: Stamp,
     not_before: Instant,

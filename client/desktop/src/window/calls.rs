@@ -220,7 +220,9 @@ fn read_ignored(root: &Root) -> Result<String> {
 /// Replaces the file in one step, so that the daemon never sees it without its patterns.
 fn write_ignored(root: &Root, text: &str, earlier: &str) -> Result<()> {
     if read_ignored(root)? != earlier {
-        return plain("somebody has changed the ignored names meanwhile: open them again");
+        return plain(
+            "the ignored names have changed since this dialog was opened: close it, and open it again",
+        );
     }
     // Names with this ending are not synced.
     let (path, part) = (ignore_file(root), root.directory.join(format!(".{}.part", super::secret())));
