@@ -12,7 +12,7 @@ const SHELL_PREFIX = `holdfast-shell${BASE}-`;
 const SHELL = SHELL_PREFIX + BUILD.id;
 const SERVER_PREFIXES = ['/api/', '/dav/', '/-/', '/index.php/', '/remote.php/', '/ocs/', '/manual/'];
 /** How long a page load waits for the server before it uses the cached shell. */
-const NAVIGATION_TIMEOUT_MS = 4000;
+const NAVIGATION_TIMEOUT_MS = 2000;
 
 interface InstallEvent extends ExtendableEvent {
   addRoutes?: (rules: { condition: { urlPattern: string }; source: 'network' }[]) => Promise<void>;

@@ -3,10 +3,12 @@ import { createRoot } from 'react-dom/client';
 import { App } from './app/App';
 import { followFragmentLink } from './app/fragment-links';
 import { resumeAfterSso } from './features/entry/sso';
+import { prepareOfflineStart } from './features/offline/offline-start';
 import { applyTheme } from './lib/theme';
 
 applyTheme();
 resumeAfterSso();
+prepareOfflineStart();
 document.addEventListener('click', followFragmentLink);
 
 const root = document.getElementById('root');
@@ -19,7 +21,7 @@ if (root) {
 }
 
 function registerServiceWorker(): void {
-  import('./features/offline')
+  import('./features/offline/lifecycle')
     .then((offline) => offline.registerServiceWorker())
     .catch((error: unknown) => console.warn('Offline use is not available', error));
 }

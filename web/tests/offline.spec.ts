@@ -24,9 +24,9 @@ test('an offline file opens without a network, until the user signs out @phone',
 
   await page.context().setOffline(true);
   await page.reload();
-  await expect(page.getByRole('heading', { name: 'No connection' })).toBeVisible();
+  await expect(page.getByText('You are offline')).toBeVisible();
   await checkScreen(page, 'offline-start');
-  await page.getByRole('link', { name: 'Offline files' }).click();
+  await page.goto('/offline');
   await expect(page.getByText('1 file on this device')).toBeVisible();
   await checkScreen(page, 'offline-files');
   await page.getByRole('button', { name: /^ticket\.txt/ }).click();

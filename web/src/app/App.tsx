@@ -20,6 +20,9 @@ import {
 import { Shell } from './Shell';
 import './shell.css';
 
+const RETRY_MS = 10_000;
+
+/** For copies from a release that did not remember its user. */
 function OfflineWithoutSession() {
   return (
     <div className="shell-main">
@@ -56,7 +59,10 @@ function NoSession({ session }: { session: UseQueryResult }) {
 
 function Entry() {
   const { pathname } = useLocation();
-  const session = useQuery(sessionQuery);
+  const session = useQuery({
+    ...sessionQuery,
+    refetchInterval: ({ state }) => (state.data ? false : RETRY_MS),
+  });
   const user = session.data?.user;
 
   // When a session ends and somebody else signs in, nothing of the first user may stay in memory.

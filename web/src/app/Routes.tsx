@@ -6,6 +6,7 @@ import { spacesQuery, useUser, type Space } from '../api';
 import { isUnknownId, useAddress } from '../features/files/address';
 import { FilesPage } from '../features/files/FilesPage';
 import { useSpaceEvents } from '../features/files/live';
+import { useStartedOffline } from '../features/offline/offline-start';
 import { NewSpaceDialog } from '../features/spaces/SpaceDialogs';
 import { usePageTitle } from '../lib/hooks';
 import { t } from '../lib/i18n';
@@ -161,8 +162,11 @@ function SpacePage({ space, page: Page, live }: SpacePageProps) {
 
 /** The pages of a signed-in user, outside the console. */
 export function Routes({ space }: { space?: Space }) {
+  const startedOffline = useStartedOffline();
   return (
     <Switch>
+      <Route path={routes.shareTarget} component={ShareTargetPage} />
+      {startedOffline && <Route component={OfflinePage} />}
       <Route path={routes.home} component={StartPage} />
       <Route path={routes.setup} component={AfterSetup} />
       <Route path={routes.forgotPassword} component={StartPage} />
@@ -191,7 +195,6 @@ export function Routes({ space }: { space?: Space }) {
       </Route>
       <Route path={routes.account} component={AccountPage} />
       <Route path={routes.offline} component={OfflinePage} />
-      <Route path={routes.shareTarget} component={ShareTargetPage} />
       <Route path={routes.people}>
         <Redirect to={routes.users} replace />
       </Route>

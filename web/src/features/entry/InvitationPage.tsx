@@ -5,6 +5,7 @@ import { t } from '../../lib/i18n';
 import { routes } from '../../lib/router';
 import { Button, displayName, Skeleton, TextField } from '../../ui';
 import { NewPasswordFields } from '../account/NewPasswordFields';
+import { rememberSession } from '../offline/remembered';
 import { EntryForm } from './EntryForm';
 import { EntryFrame } from './EntryFrame';
 import { useLinkToken } from './useLinkToken';
@@ -43,7 +44,10 @@ function ChoosePassword({ token, user }: { token: string; user: string }) {
       const session = await unwrap(
         api.POST('/api/v1/session', { body: { user: accepted.user, password } }),
       ).catch(() => undefined);
-      if (session?.user) location.replace(routes.home);
+      if (session?.user) {
+        rememberSession(session);
+        location.replace(routes.home);
+      }
       return { user: accepted.user, isSignedIn: session?.user !== undefined };
     },
   });

@@ -2,7 +2,7 @@ import { useQuery } from '@tanstack/react-query';
 import { CloudOff, RotateCw, Trash2 } from 'lucide-react';
 import { useEffect, useState } from 'react';
 import { Button as AriaButton } from 'react-aria-components';
-import { useUser } from '../../api';
+import { canWrite, spacesQuery, useUser } from '../../api';
 import { formatBytes } from '../../lib/format';
 import { t } from '../../lib/i18n';
 import { joinPath, parentPath } from '../../lib/paths';
@@ -23,6 +23,9 @@ import { PreviewFrame, type FrameProps } from '../preview/PreviewFrame';
 import { localSource, type Source } from '../preview/source';
 import { Loading } from '../preview/states';
 import { Viewer } from '../preview/Viewer';
+import { useLocation } from '../../lib/router';
+import { UploadMenu } from '../uploads';
+import { useStartedOffline } from './offline-start';
 import { offlineFilesChanged, offlineFilesQuery, refreshQuery } from './queries';
 import { keyOf, offlineSupported, readOfflineFile, removeOfflineFile, type OfflineFile } from './store';
 import './offline.css';
@@ -32,10 +35,21 @@ export function OfflinePage() {
   const { data: files, error, refetch } = useQuery(offlineFilesQuery);
   const refresh = useQuery({ ...refreshQuery, enabled: signedIn && offlineSupported });
   const [openKey, setOpenKey] = useState<string>();
+  const { searchParams } = useLocation();
+  const spaces = useQuery({ ...spacesQuery, enabled: signedIn }).data;
+  const named = spaces?.find(({ id }) => id === searchParams.get('space'));
+  const space = named ?? spaces?.find(({ shared }) => !shared);
+  const upload = space && canWrite(space) && (
+    <UploadMenu space={space} path={(named && searchParams.get('path')) ?? ''} />
+  );
+  const notice = useStartedOffline() && (
+    <Notice>{t('You are offline. The app reconnects by itself, and then sends your uploads.')}</Notice>
+  );
 
   if (!files?.length) {
     return (
-      <Page title={t('Offline files')}>
+      <Page title={t('Offline files')} actions={upload}>
+        {notice}
         {error && <ErrorState error={error} onRetry={refetch} />}
         {!error && !files && <Skeleton />}
         {files && (
@@ -67,13 +81,17 @@ export function OfflinePage() {
       )}
       actions={
         signedIn && (
-          <Button icon={RotateCw} isPending={refresh.isFetching} onPress={() => void refresh.refetch()}>
-            {t('Update')}
-          </Button>
+          <>
+            {upload}
+            <Button icon={RotateCw} isPending={refresh.isFetching} onPress={() => void refresh.refetch()}>
+              {t('Update')}
+            </Button>
+          </>
         )
       }
     >
-      {signedIn && refresh.error && (
+      {notice}
+      {!notice && signedIn && refresh.error && (
         <Notice>{t('The server cannot be reached. These copies may be out of date.')}</Notice>
       )}
       <ul className="list">

@@ -5,6 +5,7 @@ import { withBase } from '../../lib/base';
 import { forgetAllUploads } from '../uploads/resume';
 import { discardSharedFiles } from '../uploads/shared-files';
 import { offlineFilesChanged, refreshQuery } from './queries';
+import { forgetUser } from './remembered';
 import { claimOfflineFiles, deleteOfflineFiles, lockOfflineFiles, offlineSupported } from './store';
 
 const REFRESH_MS = 5 * 60_000;
@@ -41,6 +42,7 @@ export function registerServiceWorker(): void {
 
 /** Removes every file that this browser holds for the user. */
 export async function clearOfflineData(): Promise<void> {
+  forgetUser();
   forgetAllUploads();
   await Promise.all([deleteOfflineFiles(), discardSharedFiles()]);
 }
