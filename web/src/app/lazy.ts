@@ -62,6 +62,9 @@ export const QuickResults = lazy(async () => ({
 export const EntryMenu = lazy(async () => ({
   default: (await import('../features/files/EntryMenu')).EntryMenu,
 }));
+export const ViewerMenu = lazy(async () => ({
+  default: (await import('../features/files/ViewerMenu')).ViewerMenu,
+}));
 export const TransferDialog = lazy(async () => ({
   default: (await import('../features/files/TransferDialog')).TransferDialog,
 }));

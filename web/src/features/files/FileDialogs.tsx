@@ -27,15 +27,18 @@ export type OpenDialog =
 export function FileDialogs({
   dialog,
   place,
-  entries,
+  entries = [],
   onNewFile,
+  onGone,
   onClose,
 }: {
   dialog: OpenDialog;
   place: Place;
   /** All of the folder's entries. */
-  entries: Entry[];
-  onNewFile: (name: string) => void;
+  entries?: Entry[];
+  onNewFile?: (name: string) => void;
+  /** Called when the dialog's entries have been moved or deleted. */
+  onGone?: () => void;
   onClose: () => void;
 }) {
   const { space } = place;
@@ -58,7 +61,7 @@ export function FileDialogs({
           submitLabel={t('Create')}
           suggestion={`${t('Untitled')}.${isText ? 'txt' : 'md'}`}
           isTaken={(name) => entries.some((entry) => entry.name === name)}
-          onSubmit={onNewFile}
+          onSubmit={(name) => onNewFile?.(name)}
           onClose={onClose}
         />
       );
@@ -76,15 +79,18 @@ export function FileDialogs({
       );
     }
     case 'move':
+      return (
+        <TransferDialog verb="move" from={place} entries={dialog.entries} onDone={onGone} onClose={onClose} />
+      );
     case 'copy':
-      return <TransferDialog verb={dialog.type} from={place} entries={dialog.entries} onClose={onClose} />;
+      return <TransferDialog verb="copy" from={place} entries={dialog.entries} onClose={onClose} />;
     case 'delete':
       return (
         <ConfirmDialog
           title={t('Delete permanently?')}
           confirmLabel={t('Delete permanently')}
           danger
-          onConfirm={() => removePermanently(place, dialog.entries)}
+          onConfirm={() => removePermanently(place, dialog.entries).then(onGone)}
           onClose={onClose}
         >
           {t('This space has no trash, so you cannot get {items} back.', { items: describe(dialog.entries) })}{' '}
@@ -97,7 +103,7 @@ export function FileDialogs({
           title={t('Delete {items}?', { items: describe(dialog.entries) })}
           confirmLabel={t('Delete')}
           danger
-          onConfirm={() => remove(place, dialog.entries)}
+          onConfirm={() => remove(place, dialog.entries).then(onGone)}
           onClose={onClose}
         >
           {t(

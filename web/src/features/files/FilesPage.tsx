@@ -44,7 +44,7 @@ import { ENTRIES_MAX, hasPagesToLoad, useListing } from './listing';
 import { isSystemLitter } from './litter';
 import { useLiveListing } from './live';
 import { useMarks } from './marks';
-import { describeSharing, download, placeName, remove, undo } from './operations';
+import { download, placeName, removeOrAsk, undo } from './operations';
 import { sortDirection, sortEntries, sortKey, systemFiles, view } from './order';
 import { forgetAction, requestedDialog } from './requested-dialog';
 import { withAccess } from './restricted';
@@ -114,19 +114,6 @@ export function FilesPage({ space: whole, path }: { space: Space; path: string }
     else openPreview(place, entry);
   }
 
-  async function askOrDelete(targets: Entry[]) {
-    const sharing = await describeSharing(place, targets);
-    const ask = (type: 'delete' | 'delete-shared') => setDialog({ type, entries: targets, sharing });
-    if (listing?.keeps_versions === false) ask('delete');
-    else if (sharing) ask('delete-shared');
-    else {
-      await remove(place, targets).catch((error: unknown) => {
-        if (!isApiError(error, 'no_trash')) throw error;
-        ask('delete');
-      });
-    }
-  }
-
   function run(id: CommandId, targets: Entry[]) {
     const [entry] = targets;
     if (!entry || !commandsFor(space, targets, marks, mayShare).some((command) => command.id === id)) return;
@@ -141,7 +128,7 @@ export function FilesPage({ space: whole, path }: { space: Space; path: string }
       details.open(id === 'comments' ? id : undefined);
     } else if (id === 'delete') {
       selection.clear();
-      askOrDelete(targets).catch(toastError);
+      removeOrAsk(place, targets).then((question) => question && setDialog(question), toastError);
     } else if (id === 'address') void copyAddress(entry);
     else if (id === 'rewind') navigate(routes.rewind(space, joinPath(path, entry.name)));
     else if (id === 'move' || id === 'copy') setDialog({ type: id, entries: targets });
@@ -317,8 +304,14 @@ export function FilesPage({ space: whole, path }: { space: Space; path: string }
         </Suspense>
       </div>
       <Suspense>
-        {preview !== null && listing && !isResolving && !requested && (
-          <FolderPreview place={place} entries={entries} name={preview} onCommand={run} />
+        {preview !== null && listing && !requested && (
+          <FolderPreview
+            place={place}
+            entries={entries}
+            name={preview}
+            isResolving={isResolving}
+            onCommand={run}
+          />
         )}
       </Suspense>
       <Suspense>

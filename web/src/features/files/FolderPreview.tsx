@@ -1,8 +1,8 @@
 import { useQuery } from '@tanstack/react-query';
-import { History, Link2, MessageSquare, Share2 } from 'lucide-react';
+import { Link2, MessageSquare, Share2 } from 'lucide-react';
 import { Suspense, useEffect, useMemo, useState } from 'react';
 import { canWrite, type Entry } from '../../api';
-import { DetailsPanel, PreviewDialog } from '../../app/lazy';
+import { DetailsPanel, PreviewDialog, ViewerMenu } from '../../app/lazy';
 import { t } from '../../lib/i18n';
 import { joinPath } from '../../lib/paths';
 import { navigate, routes, useLocation } from '../../lib/router';
@@ -24,16 +24,26 @@ interface FolderPreviewProps {
   place: Place;
   entries: Entry[];
   name: string;
+  /** The address has a name and an id that disagree, and is being corrected. */
+  isResolving: boolean;
   onCommand: (id: CommandId, entries: Entry[]) => void;
 }
 
 /** The preview that the URL names, with the folder's other files before and after it. */
-export function FolderPreview({ place: { space, path }, entries, name, onCommand }: FolderPreviewProps) {
+export function FolderPreview({
+  place: { space, path },
+  entries,
+  name,
+  isResolving,
+  onCommand,
+}: FolderPreviewProps) {
   const files = useMemo(() => entries.filter(({ kind }) => kind === 'file'), [entries]);
-  const index = files.findIndex((file) => file.name === name);
-  const filePath = joinPath(path, name);
+  const id = useLocation().searchParams.get('id');
+  // The id keeps a renamed file in the viewer.
+  const index = files.findIndex((file) => (isResolving ? file.id === id : file.name === name));
+  const filePath = joinPath(path, files[index]?.name ?? name);
   // The file may be on a page of the listing that has not arrived yet.
-  const lookup = useQuery({ ...entryQuery(space.id, filePath), enabled: index < 0 });
+  const lookup = useQuery({ ...entryQuery(space.id, filePath), enabled: index < 0 && !isResolving });
   const close = () => {
     if (history.state === PUSHED) history.back();
     else navigate(routes.files(space, path), { replace: true });
@@ -43,6 +53,7 @@ export function FolderPreview({ place: { space, path }, entries, name, onCommand
       ? () => navigate(routes.files(space, path, file.name, file.id), { replace: true, state: history.state })
       : undefined;
 
+  if (index < 0 && isResolving) return null;
   const entry = files[index] ?? lookup.data;
   if (entry?.kind !== 'file') {
     return lookup.error ? (
@@ -76,7 +87,7 @@ interface FilePreviewProps {
   onCommand: FolderPreviewProps['onCommand'];
 }
 
-/** The viewer with a file's comments and actions. */
+/** The viewer with a file's comments and actions. It renames, moves and deletes the file without `onCommand`. */
 export function FilePreview({ space, path: filePath, entry, onCommand, ...frame }: FilePreviewProps) {
   const commentId = useLocation().searchParams.get('comment') ?? undefined;
   const [showsComments, setShowsComments] = useState(commentId !== undefined);
@@ -120,11 +131,15 @@ export function FilePreview({ space, path: filePath, entry, onCommand, ...frame 
             className="desktop-only"
             onPress={() => onCommand('address', [entry])}
           />
-          <IconButton
-            label={t('Version history')}
-            icon={History}
-            onPress={() => onCommand('versions', [entry])}
-          />
+          <Suspense>
+            <ViewerMenu
+              space={space}
+              path={filePath}
+              entry={entry}
+              onCommand={(id) => onCommand(id, [entry])}
+              onGone={frame.onNext ?? frame.onPrevious ?? frame.onClose}
+            />
+          </Suspense>
         </>
       }
     />

@@ -88,10 +88,12 @@ interface TransferDialogProps {
   verb: 'move' | 'copy';
   from: Place;
   entries: Entry[];
+  /** Called after the dialog has closed, once all entries have arrived. */
+  onDone?: () => void;
   onClose: () => void;
 }
 
-export function TransferDialog({ verb, from, entries, onClose }: TransferDialogProps) {
+export function TransferDialog({ verb, from, entries, onDone, onClose }: TransferDialogProps) {
   // A viewer of a space can be an editor in one of its restricted folders.
   const spaces = (useQuery(spacesQuery).data ?? []).filter(
     (space) =>
@@ -139,7 +141,7 @@ export function TransferDialog({ verb, from, entries, onClose }: TransferDialogP
         isDisabled={!mayWrite || transferProblem(verb, from, entries, to) !== undefined}
         onPress={() => {
           onClose();
-          void transfer(verb, from, entries, to);
+          void transfer(verb, from, entries, to).then((isDone) => isDone && onDone?.());
         }}
       >
         {verb === 'move' ? t('Move here') : t('Copy here')}

@@ -31,7 +31,7 @@ function indexMarks(reply: Schemas['FolderMarks']): Marks {
   };
 }
 
-const NO_MARKS = indexMarks({
+export const NO_MARKS = indexMarks({
   shared: [],
   linked: [],
   all_shared: false,

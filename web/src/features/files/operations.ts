@@ -16,6 +16,7 @@ import { t } from '../../lib/i18n';
 import { baseName, isWithin, joinPath } from '../../lib/paths';
 import { displayName, toast, toastError } from '../../ui';
 import { confirmAccessChange, isAnybody, mergeAffected, NOBODY } from './access-change';
+import { fetchPage } from './listing';
 
 const DELETE_BATCH = 500;
 /** Common proxies refuse a request line above 8 kB. */
@@ -143,6 +144,23 @@ export async function remove({ space, path }: Place, entries: Entry[]): Promise<
   }
 }
 
+/** Moves entries to the trash, unless the user must confirm first. It then returns the dialog to show. */
+export async function removeOrAsk(place: Place, entries: Entry[]) {
+  const sharing = await describeSharing(place, entries);
+  const question = (type: 'delete' | 'delete-shared') => ({ type, entries, sharing });
+  if (sharing) {
+    const { keeps_versions } = await fetchPage(place.space.id, place.path, 1);
+    return question(keeps_versions ? 'delete-shared' : 'delete');
+  }
+  try {
+    await remove(place, entries);
+    return undefined;
+  } catch (error) {
+    if (isApiError(error, 'no_trash')) return question('delete');
+    throw error;
+  }
+}
+
 /** Deletes entries in a space that has no trash. */
 export async function removePermanently({ space, path }: Place, entries: Entry[]): Promise<void> {
   try {
@@ -180,7 +198,10 @@ function transferFailure(verb: 'move' | 'copy', entries: Entry[], error: unknown
     : t('Could not copy {item}. {reason}', failure);
 }
 
-/** Moves or copies entries, and reports the result in toasts. It asks first if anybody gains or loses access. */
+/**
+ * Moves or copies entries, reports the result in toasts, and returns whether all of them arrived. It asks first if
+ * anybody gains or loses access.
+ */
 export async function transfer(verb: 'move' | 'copy', from: Place, entries: Entry[], to: Place) {
   let [gains, loses] = [NOBODY, NOBODY];
   try {
@@ -192,11 +213,11 @@ export async function transfer(verb: 'move' | 'copy', from: Place, entries: Entr
     }
   } catch (error) {
     toast(transferFailure(verb, entries, error), { isError: true });
-    return;
+    return false;
   }
   const change = { verb, items: describe(entries), folder: placeName(to), gains, loses };
-  if ((isAnybody(gains) || isAnybody(loses)) && !(await confirmAccessChange(change))) return;
-  await runTransfer(verb, from, entries, to, verb === 'copy');
+  if ((isAnybody(gains) || isAnybody(loses)) && !(await confirmAccessChange(change))) return false;
+  return runTransfer(verb, from, entries, to, verb === 'copy');
 }
 
 /** It never replaces anything. */
@@ -269,6 +290,7 @@ async function runTransfer(
       },
     );
   }
+  return done.length === entries.length;
 }
 
 /** Downloads one file as it is, and anything else as a ZIP. `isAll` says that the entries are the whole folder. */

@@ -1,6 +1,7 @@
+import { useQuery } from '@tanstack/react-query';
 import { Suspense, useMemo, useState } from 'react';
 import { Redirect } from 'wouter';
-import type { Space } from '../../api';
+import { api, unwrap, type Space } from '../../api';
 import { routes } from '../../lib/router';
 import { FilePreview } from '../files/FolderPreview';
 import { compilePattern } from '../preview/find';
@@ -27,10 +28,17 @@ function close() {
 export function ResultPreview({ id, query, files, spaces, isSearching, onCommand }: ResultPreviewProps) {
   const index = files.findIndex(({ entry }) => entry.id === id);
   const found = files[index];
-  // An edited file can leave the results. It stays in the viewer.
+  // An edited or renamed file can leave the results. It stays in the viewer.
   const [latest, setLatest] = useState(found);
   if (found && found !== latest) setLatest(found);
-  const result = found ?? (latest?.entry.id === id ? latest : undefined);
+  const left = !found && latest?.entry.id === id ? latest : undefined;
+  const current = useQuery({
+    queryKey: ['search', 'left', id],
+    queryFn: () => unwrap(api.GET('/api/v1/files/by-id', { params: { query: { id } } })),
+    enabled: left !== undefined,
+    gcTime: 0,
+  }).data;
+  const result = found ?? (left && { ...left, ...current });
   const space = result && spaceOf(result, spaces);
   const source = highlightSource(result?.passage ?? [], query);
   const highlight = useMemo(() => compilePattern(source), [source]);

@@ -1,6 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
 import { Suspense, useState } from 'react';
-import { isApiError, type Entry, type Space } from '../../api';
+import { type Entry, type Space } from '../../api';
 import { DetailsPanel, EditorDialog, EntryMenu } from '../../app/lazy';
 import { parentPath } from '../../lib/paths';
 import { navigate, routes } from '../../lib/router';
@@ -8,9 +8,8 @@ import { toastError } from '../../ui';
 import type { CommandId } from '../files/commands';
 import type { MenuRequest } from '../files/EntryGrid';
 import { FileDialogs, type OpenDialog } from '../files/FileDialogs';
-import { fetchPage } from '../files/listing';
 import type { Marks } from '../files/marks';
-import { describeSharing, download, remove, type Place } from '../files/operations';
+import { download, removeOrAsk, type Place } from '../files/operations';
 import { folderAccessQuery, withAccess } from '../files/restricted';
 import { favouritesQuery, setFavourite } from '../home/queries';
 import { copyAddress } from '../sharing/copy';
@@ -52,21 +51,6 @@ export function useActions() {
     comments: new Map(),
   };
 
-  async function askOrDelete(place: Place, entries: Entry[]) {
-    const sharing = await describeSharing(place, entries);
-    const ask = (type: 'delete' | 'delete-shared') =>
-      setDialog({ place, dialog: { type, entries, sharing } });
-    if (sharing) {
-      const { keeps_versions } = await fetchPage(place.space.id, place.path, 1);
-      ask(keeps_versions ? 'delete-shared' : 'delete');
-      return;
-    }
-    await remove(place, entries).catch((error: unknown) => {
-      if (!isApiError(error, 'no_trash')) throw error;
-      ask('delete');
-    });
-  }
-
   function run(id: CommandId, target: Target) {
     const { path, entry } = target;
     const place = placeOf(target);
@@ -84,7 +68,8 @@ export function useActions() {
     else {
       // The panel would keep a path that is about to change.
       setDetails(undefined);
-      if (id === 'delete') askOrDelete(place, [entry]).catch(toastError);
+      if (id === 'delete')
+        removeOrAsk(place, [entry]).then((question) => question && ask(question), toastError);
       else if (id === 'move') ask({ type: id, entries: [entry] });
       else ask({ type: id, entry });
     }
@@ -109,16 +94,7 @@ export function useActions() {
           />
         )}
       </Suspense>
-      <Suspense>
-        {dialog && (
-          <FileDialogs
-            {...dialog}
-            entries={[]}
-            onNewFile={() => undefined}
-            onClose={() => setDialog(undefined)}
-          />
-        )}
-      </Suspense>
+      <Suspense>{dialog && <FileDialogs {...dialog} onClose={() => setDialog(undefined)} />}</Suspense>
       <Suspense>{editing && <EditorDialog {...editing} onClose={() => setEditing(undefined)} />}</Suspense>
     </>
   );
