@@ -60,6 +60,11 @@ fn wanted(Session { request, .. }: &Session) -> Result<Option<Range<usize>>> {
 }
 
 impl Window {
+    /// The Mac's files on demand send a JSON cursor of their own, which contains the token.
+    fn has_token(&self, sent: &str) -> bool {
+        sent.contains(&self.token)
+    }
+
     fn page(&self, wanted: &Range<usize>) -> Option<Response<s3s::Body>> {
         let [start, end] = [wanted.start, wanted.end].map(|at| at.min(self.total).checked_sub(self.start));
         let mut response = multistatus(Vec::from(self.responses.get(start?..end?)?).into_iter());
@@ -75,7 +80,7 @@ pub(crate) fn kept_page(session: &Session) -> Option<Response<s3s::Body>> {
     let (token, wanted) = (session.request.header(TOKEN)?, wanted(session).ok()??);
     let (request, windows) =
         (request_hash(session), session.pages.0.lock().unwrap_or_else(PoisonError::into_inner));
-    let is_same = |window: &&Window| window.request == request && window.token == token;
+    let is_same = |window: &&Window| window.request == request && window.has_token(token);
     windows.iter().rfind(is_same).filter(|window| window.read_at.elapsed() < KEPT_FOR)?.page(&wanted)
 }
 
@@ -108,7 +113,7 @@ pub(crate) async fn respond(
         read_at: Instant::now(),
     };
     let is_same =
-        wanted.start == 0 || session.request.header(TOKEN).is_none_or(|token| token == window.token);
+        wanted.start == 0 || session.request.header(TOKEN).is_none_or(|token| window.has_token(token));
     let Some(page) = window.page(&wanted).filter(|_| is_same) else {
         return fail(
             StatusCode::SERVICE_UNAVAILABLE,

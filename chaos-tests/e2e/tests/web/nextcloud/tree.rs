@@ -628,6 +628,8 @@ fn the_pages_of_a_listing_are_complete_or_fail() {
     let token = first.headers["x-nc-paginate-token"].clone();
     assert_eq!(first.headers["x-nc-paginate-total"], "5");
     assert_eq!([first, page("2", &token, b" "), page("9", &token, b"")].map(names), ["alice a", "b c", ""]);
+    let cursor_of_a_mac = json!({ "token": token, "index": 1, "total": 5 }).to_string();
+    assert_eq!(names(page("2", &cursor_of_a_mac, b"   ")), "b c");
     expect(204, app.file("DELETE", "a", &[], b""));
     assert_eq!(names(page("4", &token, b"")), "d");
     expect(503, page("4", &token, b"  "));
