@@ -338,3 +338,19 @@ sys.stdout.buffer.write(b'\x89PNG\r\n\x1a\n' + b''.join(map(chunk, chunks)))";
     assert!(refused(alice.get("/thumbnail", &at("top/zero")), 400).contains("damaged"));
     refused(alice.get("/thumbnail", &[("space", "docs"), ("path", "clear.png"), ("size", "9")]), 400);
 }
+
+#[test]
+fn a_digest_is_made_from_the_hashes_of_blocks() {
+    use sha2::{Digest, Sha256};
+    const BLOCK: usize = 4 << 20;
+    let world = World::new();
+    let alice = Web::alice(&world);
+    for length in [0, 5, BLOCK, BLOCK + 1] {
+        let (path, content) = (length.to_string(), holdfast_e2e::noise(1, length));
+        let version = alice.put("docs", &path, &content)["entry"]["version"].take();
+        let digest =
+            hex::encode(Sha256::digest(Vec::from_iter(content.chunks(BLOCK).flat_map(Sha256::digest))));
+        let answer = ok(alice.get("/content/digest", &[("space", "docs"), ("path", &path)]));
+        assert_eq!(answer, json!({ "digest": digest, "version": version }), "{length} bytes");
+    }
+}

@@ -6,6 +6,7 @@ mod finding;
 mod following;
 mod long;
 mod permissions;
+mod photos;
 mod rebuilding;
 mod settings;
 
@@ -129,6 +130,11 @@ fn words_phrases_and_filters_find_documents_in_the_api_and_in_hf() {
 #[test]
 fn a_guest_finds_what_is_shared_and_nothing_once_access_ends() {
     permissions::run(&Engine::Tantivy);
+}
+
+#[test]
+fn photos_are_listed_by_date_for_those_who_may_read_them() {
+    photos::run(&Engine::Tantivy);
 }
 
 #[test]

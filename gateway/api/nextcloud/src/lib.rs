@@ -5,6 +5,7 @@
 
 mod capabilities;
 mod change;
+mod dates_taken;
 mod dav;
 mod download;
 mod error;

@@ -5,6 +5,7 @@
 
 use crate::{
     Session,
+    dates_taken::DatesTaken,
     error::{Answer, Result},
     item::{FOLDER_TYPE, Item, hash, unique_id, web_app_path},
     listing::list_whole_folder,
@@ -21,6 +22,7 @@ use holdfast_gateway_bucket::admission::Work;
 use holdfast_gateway_files::check_path;
 use holdfast_gateway_identity::{groups, shown};
 use holdfast_gateway_preview::Previews;
+use holdfast_gateway_search::is_photo;
 use holdfast_gateway_teamwork::favourite_ids;
 use hyper::StatusCode;
 use std::{
@@ -49,6 +51,8 @@ pub(crate) const QUOTA_UNLIMITED: i64 = -3;
 /// Without a checksum, the desktop app takes a local and a remote file of equal size and time for the same. It accepts this
 /// spelling as a checksum but cannot compute it, so it downloads the file and compares the bytes.
 const UNKNOWN_CHECKSUM: &str = "<oc:checksum>adler32:unknown</oc:checksum>";
+
+const DATE_TAKEN: &str = "nc:metadata-photos-original_date_time";
 
 const FOLDERS_AT_ONCE: usize = 16;
 
@@ -190,6 +194,7 @@ struct Description {
     is_sync_engine: bool,
     previews: Previews,
     favourites: BTreeSet<NodeId>,
+    dates: DatesTaken,
     fingerprint: Option<String>,
     /// By the branch's top id.
     branches: HashMap<u64, BranchFacts>,
@@ -211,6 +216,14 @@ impl Description {
             favourites
                 .extend(favourite_ids(&session.files, &session.caller).await?.iter().map(|(id, _)| *id));
         }
+        let mut dates = DatesTaken::default();
+        if wanted.has(DATE_TAKEN) {
+            for some in items.chunk_by(|one, next| Arc::ptr_eq(&one.place.branch, &next.place.branch)) {
+                dates
+                    .add(session, some[0].place.space(), some.iter().map(|item| &item.entry).collect())
+                    .await?;
+            }
+        }
         let with_shares = wanted.has("oc:share-types") || wanted.has("nc:sharees");
         let mut branches = HashMap::new();
         let mut previous: Option<&Arc<Branch>> = None;
@@ -230,6 +243,7 @@ impl Description {
             is_sync_engine: session.request.is_sync_engine(),
             previews: session.previews.clone(),
             favourites,
+            dates,
             fingerprint: None,
             branches,
         })
@@ -312,6 +326,7 @@ impl Description {
             "nc:has-preview" => {
                 file.is_some_and(|file| self.previews.has_thumbnail(item.name(), file.bytes)).to_string()
             }
+            DATE_TAKEN if file.is_some() && is_photo(item.name()) => self.dates.seconds(item).to_string(),
             "nc:upload_time" => seconds(file?.modified_ms.cast_signed()).to_string(),
             "nc:mount-type" => match branch.kind() {
                 MountKind::Own => String::new(),

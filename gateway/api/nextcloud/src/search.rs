@@ -1,7 +1,8 @@
 //! WebDAV's SEARCH, the report of favourites, and the search of the OCS API.
 //!
 //! The Android app deletes its copy of any photo that a SEARCH should have found. So an answer is complete and in order up
-//! to its limit, or the request fails. The search index lags, so only [`unified`] uses it.
+//! to its limit, or the request fails. The search index lags, so only [`unified`] finds
+//! files in it.
 
 mod like;
 mod query;
@@ -58,6 +59,7 @@ pub(crate) async fn basic(session: &Session) -> Answer {
     match lookup {
         Some(lookup) => {
             for item in look_up(session, &mut tree, &scope, lookup).await? {
+                results.prepare(session, item.place.space(), vec![&item.entry]).await?;
                 results.offer(item);
             }
         }

@@ -4,7 +4,7 @@ use crate::{NumberField, TextField, WINDOW_MAX};
 use crc_fast::CrcAlgorithm;
 
 /// The version of the fields and files. An index of another version is rebuilt.
-pub const FORMAT: u32 = 1;
+pub const FORMAT: u32 = 2;
 
 /// The field that orders documents which are otherwise equal.
 pub const TIEBREAK: &str = "tiebreak";
@@ -31,6 +31,7 @@ pub fn number_field_name(field: NumberField) -> &'static str {
         NumberField::Bytes => "bytes",
         NumberField::Modified => "modified",
         NumberField::Saved => "saved",
+        NumberField::Taken => "taken",
     }
 }
 

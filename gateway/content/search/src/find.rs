@@ -5,6 +5,7 @@ mod cursor;
 mod engine_query;
 mod indexed;
 mod near_hits;
+pub(crate) mod photos;
 mod scan;
 mod scope;
 
@@ -17,7 +18,7 @@ use holdfast_gateway_bucket::{
     BucketView, ErrorKind, GatewayError, Result,
     admission::{Party, Work},
 };
-use holdfast_gateway_files::Caller;
+use holdfast_gateway_files::{Caller, SearchRoot};
 use holdfast_meta_raft_machine::{ask::JournalHeads, cluster_version::SEARCH_INDEX};
 use scope::Scope;
 use std::{
@@ -66,9 +67,7 @@ impl Search {
     #[boxed]
     pub async fn find(&self, caller: &Caller, request: SearchRequest) -> Result<SearchPage> {
         let files = self.files();
-        let party = Party::User(caller.user.clone());
-        let turn = files.gateway().reserve(&party, Work::Search).await;
-        let _turn = turn.map_err(|throttled| GatewayError::new(ErrorKind::Busy, throttled.to_string()))?;
+        let _turn = self.reserve_turn(caller).await?;
         let cursor = Cursor::parse(request.after.as_deref().unwrap_or_default())
             .ok_or_else(|| invalid("the page token is not valid: start the search again"))?;
         let mut scope = Scope::new(files, caller, &request).await?;
@@ -85,7 +84,8 @@ impl Search {
             results: Vec::new(),
             next: None,
         };
-        let mut indexed = finder.indexed_buckets().await?;
+        let (mut indexed, is_behind) = self.indexed_buckets(&finder.scope.roots).await?;
+        finder.incomplete |= is_behind;
         let is_exact = cursor.exact_results.is_none();
         if is_exact && cursor.scan.is_none() && !finder.search_index(&indexed).await? {
             indexed.clear();
@@ -101,27 +101,30 @@ impl Search {
         Ok(SearchPage { results: finder.results, next, incomplete: finder.incomplete })
     }
 
+    async fn reserve_turn(&self, caller: &Caller) -> Result<impl Send + use<>> {
+        let turn = self.files().gateway().reserve(&Party::User(caller.user.clone()), Work::Search).await;
+        turn.map_err(|throttled| GatewayError::new(ErrorKind::Busy, throttled.to_string()))
+    }
+
     /// The engine's answer, or `None` if it fails or takes too long.
     async fn answer<T>(&self, call: impl Future<Output = holdfast_gateway_index::Result<T>>) -> Option<T> {
         timeout(ENGINE_TIMEOUT, call).await.ok()?.inspect_err(|error| self.report(error)).ok()
     }
-}
 
-impl Finder {
-    /// The buckets in scope that the index serves. Notes whether it lacks any that it should have.
-    async fn indexed_buckets(&mut self) -> Result<BTreeSet<BucketId>> {
-        let views: BTreeMap<BucketId, Arc<BucketView>> = (self.scope.roots.iter())
+    /// The buckets of `roots` that the index serves, and whether it lacks anything that it should have.
+    async fn indexed_buckets(&self, roots: &[SearchRoot]) -> Result<(BTreeSet<BucketId>, bool)> {
+        let views: BTreeMap<BucketId, Arc<BucketView>> = (roots.iter())
             .filter(|root| mode::of(&root.bucket) != Mode::Unindexed)
             .map(|root| (root.bucket.bucket.id, root.bucket.clone()))
             .collect();
-        let (gateway, mut indexed) = (self.search.files().gateway(), BTreeSet::new());
-        if views.is_empty() || matches!(self.search.0.settings, EngineSettings::Off) {
-            return Ok(indexed);
+        let (gateway, mut indexed, mut is_behind) = (self.files().gateway(), BTreeSet::new(), false);
+        if views.is_empty() || matches!(self.0.settings, EngineSettings::Off) {
+            return Ok((indexed, is_behind));
         }
         let buckets: Vec<BucketId> = views.keys().copied().collect();
         let states = match gateway.is_before(SEARCH_INDEX).await? {
             true => None,
-            false => self.search.answer(self.search.bucket_states(&buckets)).await,
+            false => self.answer(self.bucket_states(&buckets)).await,
         };
         let heads = gateway.meta().ask(JournalHeads { buckets }).await?;
         let mut states = states.unwrap_or_default().into_iter();
@@ -130,16 +133,16 @@ impl Finder {
             match state.filter(|state| state.is_complete && state.created_ms == view.bucket.created_ms) {
                 Some(state) => {
                     indexed.insert(state.bucket);
-                    self.incomplete |= state.mode != mode::of(view)
+                    is_behind |= state.mode != mode::of(view)
                         || !state.walks.is_empty()
                         || !state.moved.is_empty()
-                        || (self.search.is_failing() && head != Some(state.cursor))
+                        || (self.is_failing() && head != Some(state.cursor))
                         || head.unwrap_or(0).saturating_sub(state.cursor) > BEHIND_MAX;
                 }
                 // A bucket that never had a file lacks nothing.
-                None => self.incomplete |= head.is_some_and(|head| head > 0),
+                None => is_behind |= head.is_some_and(|head| head > 0),
             }
         }
-        Ok(indexed)
+        Ok((indexed, is_behind))
     }
 }

@@ -3,6 +3,7 @@
 //! The indexer follows the buckets' journals and keeps one document for each file and folder. The index only proposes
 //! results: [`Search::find`] authorizes each of them on the current metadata.
 
+mod date_taken;
 mod find;
 mod indexer;
 mod kind;
@@ -16,6 +17,7 @@ pub mod status;
 mod syntax;
 mod terms;
 
+pub use find::photos::{Photo, PhotoIndex, PhotoPage, PhotoRequest, is_photo};
 pub use holdfast_gateway_index::{OpenSearchSettings, remove_local_index};
 pub use kind::Kind;
 pub use node_states::node_states;

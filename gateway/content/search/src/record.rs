@@ -1,6 +1,11 @@
 //! The documents of the index: one for each file and folder, and one for each indexed bucket.
 
-use crate::{kind::Kind, mode::Mode, terms};
+use crate::{
+    find::photos::{self, is_photo},
+    kind::Kind,
+    mode::Mode,
+    terms,
+};
 use holdfast_core::ids::{BucketId, NodeId, VersionId};
 use holdfast_gateway_bucket::{author::Author, properties::Properties};
 use holdfast_gateway_convert::{Format, Refusal};
@@ -22,6 +27,7 @@ pub(crate) mod keyword {
 
     pub const BUCKET_STATE: &str = "bucket-state";
     pub const FILE: &str = "file";
+    pub const PHOTO: &str = "photo";
     pub const HAS_TEXT: &str = "text:stored";
     /// The text is not extracted yet, but will be soon. Scans are not included: they may wait for tesseract.
     pub const PENDING: &str = "text:pending";
@@ -129,6 +135,9 @@ pub(crate) struct Text {
     /// Attempts that ran out of wall time.
     #[serde(default)]
     pub timeouts: u8,
+    /// When a picture or a video was taken, in seconds since 1970, if its content says so.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub taken: Option<i64>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -138,6 +147,8 @@ pub(crate) enum Stage {
     Conversion,
     /// Needs OCR.
     Scan,
+    /// Reads when a picture or a video was taken. A picture is scanned afterwards.
+    Date,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -157,8 +168,8 @@ impl Stage {
                 Some(Self::Quick)
             }
             Format::LegacyOffice | Format::Slides => Some(Self::Conversion),
-            Format::Image | Format::Heif => Some(Self::Scan),
-            Format::Svg | Format::Video => None,
+            Format::Image | Format::Heif | Format::Video => Some(Self::Date),
+            Format::Svg => None,
         }
     }
 }
@@ -183,7 +194,7 @@ impl Text {
         let is_refused = matches!(self.state, TextState::Refused(_));
         let flags = [
             (keyword::HAS_TEXT, self.bytes > 0),
-            (keyword::PENDING, is_waiting && !is_scan),
+            (keyword::PENDING, is_waiting && matches!(self.stage, Stage::Quick | Stage::Conversion)),
             (keyword::SETTLED, self.is_settled()),
             (keyword::UNREADABLE, is_refused && self.bytes == 0 && (!is_scan || self.is_settled())),
         ];
@@ -236,7 +247,8 @@ impl Record {
         let stage =
             Format::of(&name).and_then(Stage::first).filter(|_| has_content && mode.covers(&state.extra));
         let text = stage.and_then(|stage| {
-            Some(Text { key: content_key(state)?, stage, state: TextState::Waiting, bytes: 0, timeouts: 0 })
+            let key = content_key(state)?;
+            Some(Text { key, stage, state: TextState::Waiting, bytes: 0, timeouts: 0, taken: None })
         });
         Self {
             bucket: state.bucket,
@@ -266,6 +278,12 @@ impl Record {
         self.text.as_ref().map_or(0, |text| text.bytes)
     }
 
+    /// When a photo was taken, or else when the file was modified, in seconds since 1970.
+    pub fn taken(&self) -> i64 {
+        let modified = self.file.as_ref().map_or(0, |file| file.modified_ms.div_euclid(1000));
+        self.text.as_ref().and_then(|text| text.taken).unwrap_or(modified)
+    }
+
     pub fn keywords(&self) -> Vec<String> {
         let mut keywords = vec![
             keyword::bucket(self.bucket),
@@ -279,6 +297,7 @@ impl Record {
         }
         if let Some(file) = &self.file {
             keywords.push(keyword::FILE.to_owned());
+            keywords.extend(is_photo(&self.name).then(|| keyword::PHOTO.to_owned()));
             keywords.extend(terms::extension(&self.name).as_deref().map(keyword::extension));
             keywords.extend(file.author.as_deref().map(keyword::person));
         }
@@ -286,7 +305,7 @@ impl Record {
         keywords
     }
 
-    /// Splits the name and the text into terms, which is heavy work. A folder's three numbers are 0.
+    /// Splits the name and the text into terms, which is heavy work. A folder's numbers are 0.
     pub fn document(&self, text: String) -> Document {
         let file = self.file.as_ref();
         Document {
@@ -300,6 +319,7 @@ impl Record {
             bytes: file.map_or(0, |file| file.bytes as i64),
             modified: file.map_or(0, |file| file.modified_ms),
             saved: file.map_or(0, |file| file.saved_ms as i64),
+            taken: file.map_or(0, |_| photos::position(self.taken(), self.node)),
         }
     }
 }
@@ -400,8 +420,8 @@ pub(crate) mod tests {
         for (name, is_encrypted, mode, stage) in [
             ("a.docx", false, Mode::Contents, Some(Stage::Quick)),
             ("a.doc", false, Mode::Contents, Some(Stage::Conversion)),
-            ("a.png", false, Mode::Contents, Some(Stage::Scan)),
-            ("a.mp4", false, Mode::Contents, None),
+            ("a.png", false, Mode::Contents, Some(Stage::Date)),
+            ("a.svg", false, Mode::Contents, None),
             ("a.docx", false, Mode::Names, None),
             ("a.docx", true, Mode::Contents, None),
             ("a.docx", true, Mode::AllContents, Some(Stage::Quick)),
@@ -424,7 +444,7 @@ pub(crate) mod tests {
             (Stage::Quick, missing(Program::Poppler), false, true),
             (Stage::Scan, missing(Program::Tesseract), false, false),
         ] {
-            let text = Text { key: "key".to_owned(), stage, state, bytes: 0, timeouts: 0 };
+            let text = Text { key: "key".to_owned(), stage, state, bytes: 0, timeouts: 0, taken: None };
             let has = |flag: &str| text.keywords().iter().any(|keyword| keyword == flag);
             assert_eq!(
                 (has(keyword::SETTLED), has(keyword::UNREADABLE)),

@@ -88,6 +88,14 @@ impl Space {
         Some((path, self.is_allowed(Operation::Write, Some(key))))
     }
 
+    /// The outermost folders below `folder` that are restricted to others.
+    pub fn closed_folders_below(&self, folder: NodeId) -> Vec<NodeId> {
+        self.auth
+            .clearance()
+            .map(|clearance| clearance.view().closed_below(folder).to_vec())
+            .unwrap_or_default()
+    }
+
     /// Whether the caller may read the file or folder with this key. False if that cannot be told.
     #[boxed]
     pub async fn may_read_key(&self, key: &[u8]) -> bool {

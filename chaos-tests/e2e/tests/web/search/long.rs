@@ -4,7 +4,8 @@
 mod opensearch_node;
 
 use super::{
-    Engine, documents, finding, following, passage, permissions, rebuilding, results, settings, until_found,
+    Engine, documents, finding, following, passage, permissions, photos, rebuilding, results, settings,
+    until_found,
 };
 use crate::client::{Web, ok};
 use holdfast_e2e::{
@@ -22,7 +23,7 @@ use std::{fs, process::Command};
 fn opensearch_passes_the_same_tests() {
     let node = OpenSearchNode::start();
     let engine = Engine::OpenSearch(node.url.trim_start_matches("http://").to_owned());
-    for run in [finding::run, permissions::run, settings::run, following::run, rebuilding::run] {
+    for run in [finding::run, permissions::run, photos::run, settings::run, following::run, rebuilding::run] {
         run(&engine);
     }
 }

@@ -27,6 +27,8 @@ pub(super) enum Field {
     MediaType,
     /// In milliseconds since 1970.
     Modified,
+    /// When a photo was taken, or else when the item was modified, in milliseconds since 1970.
+    Taken,
     Size,
     FileId,
     /// 0 or 1.
@@ -141,14 +143,15 @@ impl Field {
             "displayname" => Self::Name,
             "getcontenttype" => Self::MediaType,
             // Holdfast keeps one time for a file.
-            "getlastmodified" | "creationdate" | "metadata-photos-original_date_time" => Self::Modified,
+            "getlastmodified" | "creationdate" => Self::Modified,
+            "metadata-photos-original_date_time" => Self::Taken,
             "size" | "getcontentlength" => Self::Size,
             "fileid" | "id" => Self::FileId,
             "favorite" => Self::Favourite,
             _ => {
                 return Err(
                     "a search can use only the properties displayname, getcontenttype, getlastmodified, \
-                            creationdate, size, favorite and fileid"
+                            creationdate, metadata-photos-original_date_time, size, favorite and fileid"
                         .to_owned(),
                 );
             }
@@ -160,7 +163,7 @@ impl Field {
         let (number, problem) = match self {
             Self::Name | Self::MediaType => return Ok(Value::text(text)),
             Self::Favourite | Self::IsFolder => return Ok(Value::Number(is_yes(text).into())),
-            Self::Modified => {
+            Self::Modified | Self::Taken => {
                 (parse_time_ms(trimmed), "a time must be in seconds, or like 2025-01-31T12:00:00Z")
             }
             Self::Size => (trimmed.parse().ok(), "a size must be a whole number of bytes"),
@@ -209,17 +212,17 @@ impl Condition {
             "or" => return Self::parse_all(operator, operators).map(Self::Any),
             "not" => return Ok(Self::Not(Box::new(Self::All(Self::parse_all(operator, operators)?)))),
             "is-collection" => return Ok(Self::Compare(Field::IsFolder, &[Equal], Value::Number(1))),
+            // Every item has every property that a search can use.
+            "is-defined" => return Field::within(operator).map(|_| Self::All(Vec::new())),
             "eq" | "like" => &[Equal],
             "lt" => &[Less],
             "lte" => &[Less, Equal],
             "gt" => &[Greater],
             "gte" => &[Greater, Equal],
             _ => {
-                return Err(
-                    "a search can use only the operators and, or, not, eq, like, gt, gte, lt, lte and \
-                            is-collection"
-                        .to_owned(),
-                );
+                return Err("a search can use only the operators and, or, not, eq, like, gt, gte, lt, lte, \
+                            is-defined and is-collection"
+                    .to_owned());
             }
         };
         let field = Field::within(operator)?;

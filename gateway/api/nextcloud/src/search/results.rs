@@ -2,11 +2,14 @@
 
 use super::query::{Field, Order, Query, Value};
 use crate::{
+    Session,
+    dates_taken::DatesTaken,
     error::{Result, fail},
     item::Item,
     multistatus::seconds,
 };
 use holdfast_core::ids::NodeId;
+use holdfast_gateway_files::{Entry, Space};
 use hyper::StatusCode;
 use std::{
     cmp::Reverse,
@@ -26,13 +29,22 @@ enum Rank {
 pub(super) struct Results {
     query: Query,
     favourites: BTreeSet<NodeId>,
+    dates: DatesTaken,
     /// By the rank in the first order, if there is one.
     best: Best<Option<Rank>, Item>,
 }
 
 impl Results {
     pub fn new(query: Query, favourites: BTreeSet<NodeId>) -> Self {
-        Self { best: Best::new(query.limit, RESULTS_MAX), query, favourites }
+        Self { best: Best::new(query.limit, RESULTS_MAX), query, favourites, dates: DatesTaken::default() }
+    }
+
+    /// Reads what the query needs to know of these entries. It comes before they are offered.
+    pub async fn prepare(&mut self, session: &Session, space: &Space, entries: Vec<&Entry>) -> Result<()> {
+        if self.query.uses(Field::Taken) {
+            self.dates.add(session, space, entries).await?;
+        }
+        Ok(())
     }
 
     /// Whether the item matches, and is not behind the results that were dropped.
@@ -75,7 +87,7 @@ impl Results {
         items.sort_by_cached_key(|item| {
             orders.iter().map(|order| self.rank(item, *order)).collect::<Vec<_>>()
         });
-        if orders.first().is_none_or(|order| order.field != Field::Modified) {
+        if orders.first().is_none_or(|order| !matches!(order.field, Field::Modified | Field::Taken)) {
             items.truncate(self.query.limit);
         }
         Ok(items)
@@ -96,6 +108,7 @@ impl Results {
             Field::MediaType => Value::text(item.media_type()),
             // The apps know only whole seconds.
             Field::Modified => Value::Number(seconds(item.modified_ms()) * 1000),
+            Field::Taken => Value::Number(self.dates.seconds(item) * 1000),
             Field::Size => Value::Number(i64::try_from(item.bytes()).unwrap_or(i64::MAX)),
             Field::FileId => Value::Number(item.file_id().cast_signed()),
             Field::Favourite => Value::Number(self.favourites.contains(&item.entry.node).into()),

@@ -56,6 +56,7 @@ pub(super) async fn search(
     for item in &folders {
         let is_mount = scope.start.is_none() && item.place.branch.mount.is_some();
         if scope.contains(item) && (is_mount || !item.is_folder() || scope.depth == Depth::Zero) {
+            results.prepare(session, item.place.space(), vec![&item.entry]).await?;
             results.offer(item.clone());
         }
     }
@@ -162,6 +163,7 @@ impl Walk<'_> {
     #[boxed]
     async fn read_children(&mut self, folder: &Item) -> Result<()> {
         let (prefix, entries) = (prefix_of(folder), list_whole_folder(self.session, &folder.place).await?);
+        self.results.prepare(self.session, folder.place.space(), entries.iter().collect()).await?;
         for entry in entries {
             self.count(1).await?;
             self.offer(folder, &[prefix.as_slice(), &entry.name].concat(), entry);
@@ -184,6 +186,7 @@ impl Walk<'_> {
             }
             has_changed |= page.cursor != cursor;
             space.add_totals_to_results(page.entries.iter_mut().collect()).await?;
+            self.results.prepare(self.session, space, page.entries.iter().collect()).await?;
             after = page.after;
             for entry in page.entries {
                 // Otherwise the walk has left the folder, or a change has interrupted it, which `catch_up` detects.
@@ -230,6 +233,7 @@ impl Walk<'_> {
                     | EntryChange::MovedAgain(_)
                     | EntryChange::Left(_) => return changing(),
                 };
+                self.results.prepare(self.session, folder.place.space(), vec![&entry]).await?;
                 // A change has no path, and no condition needs one.
                 let (node, name) = (entry.node, entry.name.clone());
                 let unplaced = self.item_at(folder, &name, entry);

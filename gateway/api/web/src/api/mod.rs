@@ -8,6 +8,7 @@ mod comments;
 mod console;
 pub(crate) mod content;
 mod details;
+mod digest;
 pub(crate) mod error;
 mod events;
 mod extract;
@@ -24,6 +25,7 @@ mod model;
 mod notifications;
 mod openapi;
 mod people;
+mod photos;
 mod restrictions;
 mod rewind;
 mod scim;
@@ -63,6 +65,7 @@ fn protected_routes() -> OpenApiRouter<App> {
         .merge(comments::routes())
         .merge(content::routes())
         .merge(details::routes())
+        .merge(digest::routes())
         .merge(home::routes())
         .merge(events::routes())
         .merge(files::routes())
@@ -73,6 +76,7 @@ fn protected_routes() -> OpenApiRouter<App> {
         .merge(members::routes())
         .merge(notifications::routes())
         .merge(people::routes())
+        .merge(photos::routes())
         .merge(restrictions::routes())
         .merge(rewind::routes())
         .merge(holds::routes())

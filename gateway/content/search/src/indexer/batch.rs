@@ -84,6 +84,7 @@ fn successor(mut record: Record, old: Option<&Entry>, settled: &HashMap<String, 
 fn with_outcome((mut record, mut source): Entry, outcome: &Outcome, mode: Mode) -> Option<Entry> {
     let text = record.text.as_mut().filter(|text| text.key == outcome.key && !text.is_settled())?;
     (text.stage, text.state, text.timeouts) = (outcome.stage, outcome.state.clone(), outcome.timeouts);
+    text.taken = outcome.taken.or(text.taken);
     if let Some(new) = &outcome.text {
         (text.bytes, source) = (new.len(), Source::New(new.clone()));
     }
@@ -262,6 +263,7 @@ mod tests {
             text: Some("hello".into()),
             error: None,
             timeouts: 0,
+            taken: None,
         }
     }
 

@@ -1,21 +1,22 @@
-//! Extracts the text of a group of files.
+//! Extracts the texts and the dates taken of a group of files.
 
 use super::{Result, batch, meta};
 use crate::{
     Search,
+    date_taken::{self, Blocks},
     record::{Record, Stage, TextState},
 };
 use futures::{StreamExt, TryStreamExt, stream};
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_bucket::encryption::Encryption;
-use holdfast_gateway_common::priority::spawn_background;
+use holdfast_gateway_common::{clock::unix_ms, priority::spawn_background, seal::Seal};
 use holdfast_gateway_convert::{Converter, Format, Input, Job, Priority, Refusal, decode_text};
 use holdfast_gateway_index::Engine;
-use holdfast_meta_raft_machine::ask::VersionsOf;
+use holdfast_meta_raft_machine::{ask::VersionsOf, records::Version};
 use std::{collections::BTreeSet, fmt::Display, sync::Arc, time::Duration};
 use tokio::time::{Instant, error::Elapsed, timeout};
 
-/// Plain text files of one group that are read at once.
+/// Files of one group that need no child process and are read at once.
 const PLAIN_AT_ONCE: usize = 8;
 
 /// A read that takes longer is retried later, so that it does not hold up other files.
@@ -47,6 +48,8 @@ pub(super) struct Outcome {
     pub error: Option<String>,
     /// Attempts that ran out of wall time, including earlier ones.
     pub timeouts: u8,
+    /// `None` keeps the stored date.
+    pub taken: Option<i64>,
 }
 
 impl Outcome {
@@ -88,6 +91,33 @@ pub(super) fn is_plain(record: &Record) -> bool {
     Format::of(&record.name) == Some(Format::Text)
 }
 
+/// The indexed version of a file, with its decryption key.
+async fn open(search: &Search, record: &Record) -> std::result::Result<(Version, Option<Seal>), Problem> {
+    let file = record.file.as_ref().ok_or(Problem::Outdated)?;
+    let question = VersionsOf { bucket: record.bucket, wanted: vec![(record.node, file.version)] };
+    let found = meta(search).ask(question).await.map_err(passing)?.pop().flatten();
+    let (version, extra) =
+        found.filter(|(version, _)| version.bytes == file.bytes).ok_or(Problem::Outdated)?;
+    let opened = Encryption::opened(search.files().gateway(), None, None, &extra).await.map_err(passing)?;
+    Ok((version, opened.map(|opened| opened.seal)))
+}
+
+/// Reads only the blocks of a picture or a video that lead to its date.
+async fn read_date(search: &Search, work: &Work) -> std::result::Result<Option<i64>, Problem> {
+    if !work.is_covered {
+        return Err(Problem::Outdated);
+    }
+    let (version, seal) = open(search, &work.record).await?;
+    let (engine, mut blocks) = (&search.files().gateway().engine, Blocks::new(version.bytes));
+    loop {
+        let taken = date_taken::read(&mut blocks, (unix_ms() / 1000).cast_signed());
+        let Some(range) = blocks.missing() else { return Ok(taken) };
+        let content = engine.content(work.record.bucket, &version, range, seal.clone()).await;
+        let pieces: Vec<_> = content.map_err(passing)?.boxed().try_collect().await.map_err(passing)?;
+        blocks.add_missing(pieces.concat());
+    }
+}
+
 /// Reads the parts of a file that its format needs into `input`. Without one, they are returned.
 async fn read(
     search: &Search,
@@ -96,13 +126,7 @@ async fn read(
     mut input: Option<&mut Input>,
 ) -> std::result::Result<Vec<u8>, Problem> {
     let (gateway, bucket) = (search.files().gateway(), record.bucket);
-    let file = record.file.as_ref().ok_or(Problem::Outdated)?;
-    let question = VersionsOf { bucket, wanted: vec![(record.node, file.version)] };
-    let found = meta(search).ask(question).await.map_err(passing)?.pop().flatten();
-    let (version, extra) =
-        found.filter(|(version, _)| version.bytes == file.bytes).ok_or(Problem::Outdated)?;
-    let seal =
-        Encryption::opened(gateway, None, None, &extra).await.map_err(passing)?.map(|opened| opened.seal);
+    let (version, seal) = open(search, record).await?;
     let mut bytes = Vec::new();
     for range in Converter::ranges(format, version.bytes) {
         let mut offset = range.start;
@@ -172,17 +196,27 @@ fn is_passing(refusal: &Refusal, converter: &Converter) -> bool {
         | Refusal::TooLarge
         | Refusal::TooSlow
         | Refusal::OutdatedProgram(_)
+        | Refusal::NoAttachment
         | Refusal::Protected
         | Refusal::Damaged => false,
     }
 }
 
 async fn outcome_of(search: &Search, work: Work, round: u64) -> Outcome {
-    let result = extract(search, &work).await;
+    let mut taken = None;
+    let result = if work.stage == Stage::Date {
+        let date = timeout(READ_TIMEOUT, read_date(search, &work)).await.map_err(too_slow).flatten();
+        date.map(|date| {
+            taken = date;
+            (String::new(), Format::of(&work.record.name) != Some(Format::Video))
+        })
+    } else {
+        extract(search, &work).await
+    };
     let Work { key, nodes, stage, record, .. } = work;
     let timeouts = record.text.map_or(0, |text| text.timeouts);
-    let mut outcome =
-        Outcome { key, nodes, stage, state: TextState::Postponed(round), text: None, error: None, timeouts };
+    let state = TextState::Postponed(round);
+    let mut outcome = Outcome { key, nodes, stage, state, text: None, error: None, timeouts, taken };
     match result {
         Ok((text, has_scans)) => {
             outcome.text = (!text.trim().is_empty()).then(|| text.into());
@@ -223,6 +257,7 @@ async fn reuse(engine: &dyn Engine, work: &Work, other: NodeId) -> Result<Option
         text: (!stored.is_empty()).then(|| stored.into()),
         error: None,
         timeouts: text.timeouts,
+        taken: text.taken,
     }))
 }
 
@@ -243,7 +278,9 @@ pub(super) async fn group(
         };
         match reused {
             Some(outcome) => outcomes.push(outcome),
-            None if is_plain(&work.record) => plain.push(outcome_of(search, work, round)),
+            None if work.stage == Stage::Date || is_plain(&work.record) => {
+                plain.push(outcome_of(search, work, round))
+            }
             None => outcomes.push(outcome_of(search, work, round).await),
         }
     }

@@ -31,6 +31,9 @@ const GROUP_COST_MAX: u64 = 4 << 20;
 /// Starting a child process costs about as much as this many bytes.
 const CHILD_COST: u64 = 1 << 20;
 
+/// Reading a date costs about as much as the terms of this many bytes.
+const DATE_COST: u64 = 16 << 10;
+
 /// Buckets that take turns before the one with the newest file is served again.
 const TURNS_MAX: usize = 64;
 
@@ -79,6 +82,7 @@ fn cost(record: &Record, stage: Stage) -> u64 {
     match stage {
         Stage::Quick if extract::is_plain(record) => bytes.min(TEXT_BYTES_MAX as u64),
         Stage::Quick => CHILD_COST.saturating_add(bytes),
+        Stage::Date => DATE_COST,
         Stage::Conversion | Stage::Scan => GROUP_COST_MAX,
     }
 }
@@ -163,7 +167,7 @@ impl Queue {
     /// The newest waiting files of buckets that have not had their turn.
     async fn pick(&mut self, is_slow: bool, is_fresh: bool, limit: usize) -> Result<Vec<Record>> {
         let stages: &[Stage] = match is_slow {
-            false => &[Stage::Quick],
+            false => &[Stage::Quick, Stage::Date],
             // Scans do not take the extra task, so that they never delay a conversion of a saved file.
             true if is_fresh || !self.can_scan => &[Stage::Conversion],
             true => &[Stage::Conversion, Stage::Scan],
@@ -294,7 +298,7 @@ mod tests {
     fn a_group_has_many_plain_files_or_few_others_and_reads_equal_contents_once() {
         assert_eq!(sizes("a.txt", &[1, 2, 1, 3, 4, 5]), [2, 1, 1, 1, 1]);
         assert_eq!(sizes("a.docx", &[1, 2, 3, 4, 5]), [1, 1, 1]);
-        assert_eq!(sizes("a.png", &[1, 2]), [1]);
+        assert_eq!(sizes("a.doc", &[1, 2]), [1]);
     }
 
     #[test]

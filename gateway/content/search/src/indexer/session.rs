@@ -31,7 +31,7 @@ use std::{
 use tokio::{task::JoinSet, time::Instant};
 
 /// Raise this when records, keywords or terms change: an index of another format is rebuilt.
-const FORMAT: u32 = 1;
+const FORMAT: u32 = 2;
 
 const HEADER_ID: &str = "header";
 
