@@ -47,6 +47,8 @@ pub enum NumberField {
     Modified,
     /// When the server stored the file.
     Saved,
+    /// A photo's position in the order of the dates taken.
+    Taken,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -65,6 +67,7 @@ pub struct Document {
     pub bytes: i64,
     pub modified: i64,
     pub saved: i64,
+    pub taken: i64,
 }
 
 #[derive(Debug, Clone, PartialEq)]
@@ -84,6 +87,8 @@ pub enum Query {
     Range(NumberField, RangeInclusive<i64>),
     /// At least one matches. The scores are added. An empty list matches nothing.
     Any(Vec<Query>),
+    /// At least this many match, which is from one to all of them. The scores are added.
+    AtLeast(usize, Vec<Query>),
     /// All of `must` and `filter` match, and none of `not`. Only `must` and `should` add to the score. Without `must` and
     /// `filter`, every document matches that `not` leaves.
     All {
@@ -104,6 +109,7 @@ pub enum Order {
     Relevance,
     /// The highest value first.
     Descending(NumberField),
+    Ascending(NumberField),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -124,7 +130,7 @@ pub enum Change {
     },
 }
 
-/// One index. Only one task at a time may call the methods that change it.
+/// One index. Only one task at a time may call the methods that change it. Dropping the future of a search ends its work.
 #[async_trait]
 pub trait Engine: Send + Sync {
     /// Applies the changes in order. When it returns, they are durable and all reads see them. After a failure or a

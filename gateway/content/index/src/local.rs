@@ -1,6 +1,7 @@
 //! The engine inside the server: tantivy in a directory.
 
 mod blocks;
+mod cancel;
 mod directory;
 mod merge_policy;
 mod open_index;
@@ -83,10 +84,12 @@ impl LocalEngine {
         &self,
         work: impl FnOnce(&OpenIndex) -> tantivy::Result<T> + Send + 'static,
     ) -> Result<T> {
-        let shared = self.shared.clone();
+        // Dropping this future drops `waiting`, which ends the work.
+        let (shared, waiting) = (self.shared.clone(), Arc::new(()));
+        let caller = Arc::downgrade(&waiting);
         let task = tokio::task::spawn_blocking(move || {
             let index = shared.index()?;
-            index.run(|| work(&index))
+            index.run(|| cancel::run(caller, || work(&index)).transpose())?.ok_or_else(interrupted)
         });
         task.await.map_err(|_| interrupted())?
     }

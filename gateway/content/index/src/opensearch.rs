@@ -259,6 +259,7 @@ impl Engine for OpenSearchEngine {
         self.post("_count", None, READ_TIMEOUT).await.map(drop)
     }
 
+    /// Dropping the future closes the connection, and OpenSearch then cancels the search.
     async fn search(&self, query: &Query, order: Order, skip: usize, limit: usize) -> Result<Vec<Hit>> {
         let (skip, limit) = shared::window(skip, limit);
         let body = json!({

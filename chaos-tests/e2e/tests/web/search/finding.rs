@@ -99,6 +99,15 @@ fn near_matches_follow_exact_ones(world: &World, alice: &Web) {
         ("harbour offer", &["near: "]),
         ("\"laptop\"", &[]),
         ("laptop -twelve", &[]),
+        ("rechnung for eleven laptops", &["near: Eine [Rechnung] [for] twelve [laptops]"]),
+        ("eine rechnung twelve koehler", &["near: [Eine] [Rechnung] for [twelve]"]),
+        ("receipt rechnung eleven", &["near: Eine [Rechnung]"]),
+        ("offer rechnung koehler laptops", &["near: [Handelsrechnung]"]),
+        ("rechnung for eleven tablets", &[]),
+        ("rechnung eleven", &[]),
+        ("rechnung for \"eleven\" laptops", &[]),
+        ("rechnung for eleven laptops -twelve", &[]),
+        ("rechnung for eleven laptops ext:pdf", &[]),
     ] {
         let show = |result: &serde_json::Value| {
             format!("{}: {}", if result["is_near"] == true { "near" } else { "exact" }, passage(result))

@@ -52,7 +52,7 @@ pub fn run(engine: &Engine) {
             assert_eq!(json!([answer["results"], answer["next"]]), json!([[], null]), "{query}");
         }
     };
-    is_unseen(&["albatross", "hidden", "private", "albatros", "batross", "hiden"]);
+    is_unseen(&["albatross", "hidden", "private", "albatros", "batross", "hiden", "merger albatross hidden"]);
     // The folder above a shared file is not shared.
     is_unseen(&["private bittern"]);
     let earlier = page(&guest, &[("q", "merger"), ("limit", "1")]);
@@ -77,9 +77,9 @@ pub fn run(engine: &Engine) {
     let deny = json!({ "Effect": "Deny", "Principal": "*", "Action": "s3:GetObject", "Resource": resource });
     let policy = json!({ "Version": "2012-10-17", "Statement": [deny] }).to_string();
     assert!(world.client().request("PUT", "/docs", &[("policy", "")], policy.as_bytes()).status < 300);
-    is_unseen(&["egret", "denied", "egrets"]);
+    is_unseen(&["egret", "denied", "egrets", "denied egret nowhere"]);
     alice.put("docs", "plans/replaced.txt", b"heron");
-    is_unseen(&["fulmar"]);
+    is_unseen(&["fulmar", "merger fulmar nowhere"]);
     ok(guest.admin("POST", "/user-groups/design/remove-member", json!({ "user": "admin" })));
     is_unseen(&["team"]);
 

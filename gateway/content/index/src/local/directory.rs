@@ -1,7 +1,7 @@
 //! tantivy's access to the disk. It reads with `pread`, because a truncated or unreadable mapped file raises SIGBUS.
 
 use super::blocks::{BLOCK_BYTES, BlockReader, BlockWriter};
-use super::lock;
+use super::{cancel, lock};
 use crate::IndexError;
 use rustix::io::Errno;
 use std::collections::HashMap;
@@ -388,6 +388,7 @@ impl FileHandle for ReadFile {
             Source::Memory(content) => return Ok(content.slice(range)),
             Source::Disk { reader, latest } => (reader, latest),
         };
+        cancel::checkpoint();
         let (first, end) = (range.start / BLOCK_BYTES, range.end.div_ceil(BLOCK_BYTES));
         let within = range.start - first * BLOCK_BYTES..range.end - first * BLOCK_BYTES;
         let is_single = end == first + 1;

@@ -1,5 +1,6 @@
 //! An open tantivy index, and the reads on it.
 
+use super::cancel;
 use super::directory::IndexDirectory;
 use super::schema::{Fields, STORE_BLOCK_BYTES, constant};
 use crate::shared::{self, TIEBREAK, number_field_name};
@@ -113,17 +114,20 @@ impl OpenIndex {
         }
         let (query, field) = match order {
             Order::Relevance => (self.fields.query(query), NumberField::Modified),
-            Order::Descending(field) => (constant(self.fields.query(query), 0.0), field),
+            Order::Descending(field) | Order::Ascending(field) => {
+                (constant(self.fields.query(query), 0.0), field)
+            }
         };
+        // The collector keeps the highest values, and a complement reverses their order.
+        let complement = if matches!(order, Order::Ascending(_)) { !0 } else { 0 };
         let collector =
             TopDocs::with_limit(limit).and_offset(skip).tweak_score(move |segment: &SegmentReader| {
                 let columns =
                     [number_field_name(field), TIEBREAK].map(|name| segment.fast_fields().i64(name).ok());
                 move |doc: DocId, score: Score| {
-                    (
-                        score,
-                        columns.each_ref().map(|column| column.as_ref().and_then(|column| column.first(doc))),
-                    )
+                    cancel::checkpoint();
+                    let [value, tiebreak] = columns.each_ref().map(|column| column.as_ref()?.first(doc));
+                    (score, [value.map(|value| value ^ complement), tiebreak])
                 }
             });
         let searcher = self.reader.searcher();

@@ -3,6 +3,7 @@
 //! A segment's dictionary is cut into blocks. Each has a Bloom filter of the trigrams in its terms, which is built in
 //! memory at the first search and takes about two bytes for each term.
 
+use super::cancel;
 use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, Mutex};
 use tantivy::query::{EnableScoring, Query, TermSetQuery, Weight};
@@ -52,6 +53,8 @@ impl Summaries {
         known.retain(|(id, _), _| segments.iter().any(|segment| segment.segment_id() == *id));
         let mut all = Vec::new();
         for segment in segments {
+            // Not inside a segment: its blocks would never be finished if each search gave up before their end.
+            cancel::checkpoint();
             let key = (segment.segment_id(), field);
             let blocks = match known.get(&key) {
                 Some(blocks) => blocks.clone(),
@@ -81,6 +84,7 @@ impl PartQuery {
         {
             let index = segment.inverted_index(self.field)?;
             for block in blocks.iter().filter(may_have) {
+                cancel::checkpoint();
                 let mut terms = index.terms().range().ge(&block.first_term).into_stream()?;
                 for _ in 0..BLOCK_TERMS {
                     let Some((term, _)) = terms.next() else { break };

@@ -4,6 +4,7 @@
 //! document therefore stores only the head of its text, which fills the block. The rest is in a second document, the
 //! tail, which begins a new block. A tail has its document's keywords, so that both are deleted together.
 
+use super::cancel::Checked;
 use super::part_query::{PartQuery, Summaries};
 use crate::shared::{self, TIEBREAK, number_field_name, text_field_name};
 use crate::{Change, Document, NumberField, Query, TextField};
@@ -36,6 +37,7 @@ pub struct Fields {
     bytes: Field,
     modified: Field,
     saved: Field,
+    taken: Field,
     tiebreak: Field,
     summaries: Summaries,
 }
@@ -63,6 +65,7 @@ impl Fields {
             bytes: builder.add_i64_field(number_field_name(NumberField::Bytes), FAST),
             modified: builder.add_i64_field(number_field_name(NumberField::Modified), FAST),
             saved: builder.add_i64_field(number_field_name(NumberField::Saved), FAST),
+            taken: builder.add_i64_field(number_field_name(NumberField::Taken), FAST),
             tiebreak: builder.add_i64_field(TIEBREAK, FAST),
             summaries: Summaries::default(),
             schema: builder.build(),
@@ -100,6 +103,7 @@ impl Fields {
         main.add_i64(self.bytes, document.bytes);
         main.add_i64(self.modified, document.modified);
         main.add_i64(self.saved, document.saved);
+        main.add_i64(self.taken, document.taken);
         main.add_i64(self.tiebreak, shared::tiebreak(&document.id));
         let tail = (!rest.is_empty()).then(|| main.clone());
 
@@ -161,7 +165,7 @@ impl Fields {
             }
             Query::Pattern(field, pattern) => {
                 match RegexQuery::from_pattern(pattern, self.term(*field, "").field()) {
-                    Ok(query) => constant(Box::new(query), 1.0),
+                    Ok(query) => constant(Box::new(Checked(query)), 1.0),
                     Err(_) => Box::new(EmptyQuery),
                 }
             }
@@ -170,7 +174,7 @@ impl Fields {
                 constant(Box::new(PartQuery { field, text: text.clone(), summaries }), 1.0)
             }
             Query::Typo(field, term) => {
-                constant(Box::new(FuzzyTermQuery::new(self.term(*field, term), 1, true)), 1.0)
+                constant(Box::new(Checked(FuzzyTermQuery::new(self.term(*field, term), 1, true))), 1.0)
             }
             Query::Keywords(keywords) => match keywords.as_slice() {
                 [] => Box::new(EmptyQuery),
@@ -186,12 +190,17 @@ impl Fields {
                     NumberField::Bytes => self.bytes,
                     NumberField::Modified => self.modified,
                     NumberField::Saved => self.saved,
+                    NumberField::Taken => self.taken,
                 };
                 let bound = |value: &i64| Bound::Included(Term::from_field_i64(field, *value));
                 constant(Box::new(RangeQuery::new(bound(range.start()), bound(range.end()))), 1.0)
             }
             Query::Any(queries) => {
                 Box::new(BooleanQuery::union(queries.iter().map(|query| self.translate(query)).collect()))
+            }
+            Query::AtLeast(count, queries) => {
+                let clauses = queries.iter().map(|query| (Occur::Should, self.translate(query)));
+                Box::new(BooleanQuery::with_minimum_required_clauses(clauses.collect(), *count))
             }
             Query::All { must, should, filter, not } => {
                 let mut clauses = Vec::new();

@@ -30,7 +30,7 @@ pub fn index_definition(alias: &str) -> Value {
                 "record": stored, "text": stored,
                 "keywords": { "type": "keyword", "doc_values": false },
                 "name": terms, "name_grams": terms, "content": terms,
-                "bytes": number, "modified": number, "saved": number, TIEBREAK: number,
+                "bytes": number, "modified": number, "saved": number, "taken": number, TIEBREAK: number,
             },
         },
     })
@@ -47,6 +47,7 @@ pub fn document(document: Document) -> Value {
         "bytes": document.bytes,
         "modified": document.modified,
         "saved": document.saved,
+        "taken": document.taken,
         TIEBREAK: shared::tiebreak(&document.id),
     })
 }
@@ -58,6 +59,7 @@ pub fn sort(order: Order) -> Value {
             ["_score", number_field_name(NumberField::Modified), TIEBREAK].map(descending).into()
         }
         Order::Descending(field) => [number_field_name(field), TIEBREAK].map(descending).into(),
+        Order::Ascending(field) => json!([{ number_field_name(field): "asc" }, descending(TIEBREAK)]),
     }
 }
 
@@ -86,6 +88,9 @@ pub fn query(wanted: &Query) -> Value {
         }
         Query::Any(queries) if queries.is_empty() => nothing(),
         Query::Any(queries) => json!({ "bool": { "should": each(queries), "minimum_should_match": 1 } }),
+        Query::AtLeast(count, queries) => {
+            json!({ "bool": { "should": each(queries), "minimum_should_match": count } })
+        }
         Query::All { must, should, filter, not } => {
             let mut filter = each(filter);
             if must.is_empty() && filter.is_empty() {

@@ -153,6 +153,8 @@ async fn queries_match(engine: &dyn Engine) {
         (Query::Any(Vec::new()), ""),
         (Query::Any(vec![three.clone(), keywords("blue")]), "a c"),
         (Query::Any(vec![three.clone(), everything()]), "a b c d"),
+        (Query::AtLeast(2, vec![one.clone(), three.clone(), keywords("blue")]), "a"),
+        (Query::AtLeast(2, vec![one.clone(), keywords(""), keywords("red blue")]), "a b"),
         (everything(), "a b c d"),
         (all(&[], &[], &[], &[keywords("red")]), "c d"),
         (all(&[], &[], &[], &[keywords("")]), "a b c d"),
@@ -192,6 +194,7 @@ async fn hits_are_ordered(engine: &dyn Engine) {
         (fox(), Order::Descending(Modified), "c b a"),
         (fox(), Order::Descending(Bytes), "a c b"),
         (fox(), Order::Descending(Saved), "b a c"),
+        (fox(), Order::Ascending(Bytes), "b c a"),
     ] {
         assert_eq!(ranked(engine, &query, order).await, strings(expected), "{query:?} {order:?}");
     }

@@ -1,11 +1,12 @@
 //! Answers that a healthy OpenSearch does not give, from a mock server.
 
-use crate::conformance::{document, put};
+use crate::conformance::{document, everything, put};
 use crate::opensearch::{client, settings};
-use holdfast_gateway_index::{Engine, IndexError, OpenSearchEngine, OpenSearchSettings};
+use holdfast_gateway_index::{Engine, IndexError, OpenSearchEngine, OpenSearchSettings, Order};
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpListener;
 use std::thread::JoinHandle;
+use std::time::Duration;
 
 /// Answers one request, and then refuses connections.
 fn answer_once(answer: String) -> (String, JoinHandle<()>) {
@@ -53,4 +54,24 @@ async fn a_failed_request_ends_the_commit_with_its_cause_and_no_secret() {
         assert!(cause.contains(expected) && !cause.contains("hunter2"), "{body}: {cause}");
         server.join().unwrap();
     }
+}
+
+/// OpenSearch cancels a search when its connection closes.
+#[tokio::test]
+async fn an_abandoned_search_closes_its_connection() {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("http://{}", listener.local_addr().unwrap());
+    let (engine, query) = (OpenSearchEngine::new(settings(&url, "files"), client()), everything());
+    let accept = tokio::task::spawn_blocking(move || {
+        let mut stream = listener.accept().unwrap().0;
+        stream.set_read_timeout(Some(Duration::from_secs(60))).unwrap();
+        stream.read_exact(&mut [0]).unwrap();
+        stream
+    });
+    let mut stream = tokio::select! {
+        result = engine.search(&query, Order::Relevance, 0, 1) => panic!("nobody answered: {result:?}"),
+        stream = accept => stream.unwrap(),
+    };
+    let rest = tokio::task::spawn_blocking(move || stream.read_to_end(&mut Vec::new()));
+    rest.await.unwrap().expect("the connection is closed");
 }

@@ -163,9 +163,29 @@ fn extensions(extensions: &[String]) -> Query {
     Query::Keywords(extensions.iter().map(|extension| keyword::extension(extension)).collect())
 }
 
+/// All required words, and all optional ones but one.
+fn all_but_one(words: &[Word], query_of: impl Fn(&Word) -> Query) -> Query {
+    let (optional, required): (Vec<&Word>, Vec<&Word>) = words.iter().partition(|word| word.is_optional);
+    let enough = Query::AtLeast(optional.len() - 1, optional.into_iter().map(&query_of).collect());
+    all(required.into_iter().map(&query_of).chain([enough]).collect(), Vec::new())
+}
+
+/// The files that lack at most one optional word. Here too, the content plays no part if the name suffices.
+fn sentence(words: &[Word]) -> Query {
+    let by_name = all_but_one(words, in_name);
+    let by_both = all_but_one(words, |word| Query::Any(vec![in_name(word), in_content(word)]));
+    Query::Any(vec![by_name.clone(), all(vec![by_both], vec![by_name])])
+}
+
 /// Excluded words are applied to names only. Their contents are checked after authorization.
 pub fn of(criteria: &Criteria, filter: Vec<Query>) -> Query {
     let parsed = &criteria.parsed;
+    let mut not: Vec<Query> =
+        parsed.excluded.iter().filter(|word| word.form != Form::Glob).map(in_name).collect();
+    not.extend((!parsed.excluded_extensions.is_empty()).then(|| extensions(&parsed.excluded_extensions)));
+    if parsed.words.iter().any(|word| word.is_optional) {
+        return Query::All { must: vec![sentence(&parsed.words)], should: Vec::new(), filter, not };
+    }
     let anywhere = |word: &Word| match word.reaches_content() {
         true => Query::Any(vec![in_name(word), all(vec![in_content(word)], vec![in_name(word)])]),
         false => in_name(word),
@@ -183,8 +203,5 @@ pub fn of(criteria: &Criteria, filter: Vec<Query>) -> Query {
             vec![name_has_all],
         ));
     }
-    let mut not: Vec<Query> =
-        parsed.excluded.iter().filter(|word| word.form != Form::Glob).map(in_name).collect();
-    not.extend((!parsed.excluded_extensions.is_empty()).then(|| extensions(&parsed.excluded_extensions)));
     Query::All { must: parsed.words.iter().map(anywhere).collect(), should, filter, not }
 }

@@ -179,7 +179,13 @@ impl Finder {
             word.matches_path(&ancestors, &name)
                 || may_use_text && !word.matches_path(&record.ancestors, &indexed_name)
         };
-        let is_match = criteria.parsed.words.iter().all(is_met);
+        // A name that lacks only one optional word needs no text. The engine relied on the indexed name.
+        let is_named = |word: &&Word| {
+            word.matches_path(&ancestors, &name) && word.matches_path(&record.ancestors, &indexed_name)
+        };
+        let words = &criteria.parsed.words;
+        let is_match = words.iter().all(is_met)
+            || matches!(Vec::from_iter(words.iter().filter(|word| !is_named(word)))[..], [word] if word.is_optional);
         Ok(is_match.then(|| Visible { result, text: text.filter(|_| may_use_text) }))
     }
 

@@ -1,7 +1,7 @@
 //! The near matches, which follow all exact ones: those of the index, and those of the scan.
 
 use super::{Criteria, Cursor, Finder, RESULTS_MAX, indexed::Visible};
-use crate::syntax::{Form, Word, near};
+use crate::syntax::{Form, Parsed, Word, near};
 use holdfast_core::ids::{BucketId, NodeId};
 use holdfast_gateway_bucket::Result;
 use holdfast_gateway_index::{Engine, Query};
@@ -36,27 +36,43 @@ impl Finder {
             return Ok(());
         }
         let (scope, exact) = (self.indexed_scope(buckets), self.criteria.clone());
-        let wide = self.widened(&*engine, &scope).await?;
-        if wide.parsed == exact.parsed {
+        let (shown, end) = (self.shown, self.shown + self.limit);
+        let before = exact_results.unwrap_or(shown);
+        let Some(wide) = self.widened(&*engine, &scope).await? else {
+            self.incomplete = true;
+            return Ok(());
+        };
+        // Files that have all words in some form come before those that lack one.
+        let mut steps = Vec::from_iter((wide.parsed != exact.parsed).then(|| wide.clone()));
+        if let Some(words) = near::relax(&exact.parsed.words, &wide.parsed.words) {
+            steps.push(Criteria { parsed: Parsed { words, ..wide.parsed.clone() }, ..wide.clone() });
+        }
+        if steps.is_empty() {
             return Ok(());
         }
         // Not excluded in the engine: a file's absence would tell that a content matches which the caller may not read.
-        let seen = match exact_results.unwrap_or(self.shown) {
-            0 => Some(BTreeSet::new()),
-            _ => self
-                .visible_hits(&*engine, &exact, &scope, RESULTS_MAX, BTreeSet::new())
-                .await?
-                .as_deref()
-                .map(nodes),
+        let seen = match before {
+            0 => Some(Vec::new()),
+            _ => self.visible_hits(&*engine, &exact, &scope, RESULTS_MAX, BTreeSet::new()).await?,
         };
-        let (shown, end) = (self.shown, self.shown + self.limit);
-        let before = exact_results.unwrap_or(shown);
-        let found = match seen {
-            Some(seen) => self.visible_hits(&*engine, &wide, &scope, end - before + 1, seen).await?,
-            None => None,
+        let Some(mut seen) = seen.as_deref().map(nodes) else {
+            self.incomplete = true;
+            return Ok(());
         };
-        self.incomplete |= found.is_none();
-        let found = found.unwrap_or_default();
+        let (mut found, wanted) = (Vec::new(), end - before + 1);
+        for criteria in &steps {
+            let missing = wanted - found.len();
+            let Some(more) = self.visible_hits(&*engine, criteria, &scope, missing, seen.clone()).await?
+            else {
+                self.incomplete = true;
+                break;
+            };
+            seen.extend(nodes(&more));
+            found.extend(more);
+            if found.len() >= wanted {
+                break;
+            }
+        }
         self.next = (found.len() > end - before).then_some(Cursor {
             shown: end,
             scan: None,
@@ -71,7 +87,8 @@ impl Finder {
     }
 
     /// The criteria with each word's near forms, and with the folders that the caller can see and that have it in their name.
-    async fn widened(&mut self, engine: &dyn Engine, scope: &Query) -> Result<Criteria> {
+    /// `None` if the engine fails, so that a slow one is not asked again for each word.
+    async fn widened(&mut self, engine: &dyn Engine, scope: &Query) -> Result<Option<Criteria>> {
         let mut wide = self.criteria.clone();
         let words = std::mem::take(&mut wide.parsed.words);
         wide.parsed.words = near::widen(&words);
@@ -82,11 +99,10 @@ impl Finder {
                 let folders = self
                     .visible_hits(engine, &Criteria::of_folders(word), scope, FOLDERS_MAX, BTreeSet::new())
                     .await?;
-                self.incomplete |= folders.is_none();
-                wide.folders =
-                    folders.iter().flatten().take(FOLDERS_MAX).map(|hit| hit.result.entry.node).collect();
+                let Some(folders) = folders else { return Ok(None) };
+                wide.folders = folders.iter().take(FOLDERS_MAX).map(|hit| hit.result.entry.node).collect();
             }
         }
-        Ok(wide)
+        Ok(Some(wide))
     }
 }

@@ -15,6 +15,9 @@ pub const NUMBER_LETTERS_MAX: usize = 4;
 /// A search with more words is a pasted text. Each word adds passes over the engine's dictionary.
 const WORDS_MAX: usize = 8;
 
+/// Words without digits that make a search a sentence. With fewer, too many files lack only one.
+const SENTENCE_WORDS_MIN: usize = 3;
+
 /// A longer word is too much for the engines' automata.
 const WORD_LETTERS_MAX: usize = 30;
 
@@ -250,6 +253,17 @@ pub fn widen(words: &[Word]) -> Vec<Word> {
         }
     }
     wide
+}
+
+/// The `wide` words, of which a result may lack one, or `None` if the `typed` ones are no sentence. Quoted words, patterns,
+/// words after `name:` and those joined by `OR` stay required.
+pub fn relax(typed: &[Word], wide: &[Word]) -> Option<Vec<Word>> {
+    let is_bare = |word: &Word| word.form == Form::Plain && word.in_content && word.others.is_empty();
+    let is_sentence =
+        typed.iter().filter(|word| is_bare(word) && !has_digit(word)).count() >= SENTENCE_WORDS_MIN;
+    let relaxed =
+        typed.iter().zip(wide).map(|(typed, wide)| Word { is_optional: is_bare(typed), ..wide.clone() });
+    is_sentence.then(|| relaxed.collect())
 }
 
 #[cfg(test)]

@@ -43,6 +43,8 @@ pub struct Word {
     pub others: Vec<Word>,
     /// Folders whose name has the word. All below them match in its place.
     pub folders: Vec<NodeId>,
+    /// A result may lack one of the words that have this mark.
+    pub is_optional: bool,
 }
 
 /// A file's name, prepared for matching.
