@@ -93,7 +93,8 @@ def workbook() -> bytes:
     """A sheet with each kind of value, and a hidden one with cells beyond the limits."""
     sheets = [
         '<row r="2"><c r="B2" t="inlineStr"><is><t>Größe</t></is></c><c r="C2"><v>0.30000000000000004</v></c>'
-        '<c r="D2" s="1"><v>45366</v></c><c r="E2"><f>SUM(C2)</f></c><c r="F2" t="b"><v>1</v></c></row>',
+        '<c r="D2" s="1"><v>45366</v></c><c r="E2"><f>SUM(C2)</f></c><c r="F2" t="b"><v>1</v></c>'
+        '<c r="G2" s="2"><v>1067</v></c></row>',
         '<row r="1"><c r="A1"><v>1</v></c></row><row r="1048576"><c r="XFD1048576"><v>2</v></c></row>',
     ]
     kind = "http://schemas.openxmlformats.org/officeDocument/2006/relationships"
@@ -104,7 +105,8 @@ def workbook() -> bytes:
         "xl/workbook.xml": f'<workbook xmlns:r="{kind}"><sheets><sheet name="Orders" r:id="r0"/>'
         '<sheet name="Old" state="hidden" r:id="r1"/></sheets></workbook>',
         "xl/_rels/workbook.xml.rels": f"<Relationships>{links}</Relationships>",
-        "xl/styles.xml": '<styleSheet><cellXfs><xf numFmtId="0"/><xf numFmtId="14"/></cellXfs></styleSheet>',
+        "xl/styles.xml": '<styleSheet><numFmts><numFmt numFmtId="164" formatCode="00000"/></numFmts>'
+        '<cellXfs><xf numFmtId="0"/><xf numFmtId="14"/><xf numFmtId="164"/></cellXfs></styleSheet>',
     }
     for number, rows in enumerate(sheets):
         parts[f"xl/worksheets/{number}.xml"] = f"<worksheet><sheetData>{rows}</sheetData></worksheet>"

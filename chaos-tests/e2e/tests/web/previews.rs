@@ -124,7 +124,7 @@ fn a_preview_shows_all_pages_and_cells_or_says_what_it_leaves_out() {
 
     let sheets = json!({ "kind": "sheets", "sheets": [
         { "name": "Orders", "is_hidden": false, "is_cut": false,
-          "rows": [[], ["", "Größe", "0.3", "2024-03-15", "=SUM(C2)", "TRUE"]] },
+          "rows": [[], ["", "Größe", "0.3", "2024-03-15", "=SUM(C2)", "TRUE", "01067"]] },
         { "name": "Old", "is_hidden": true, "is_cut": true, "rows": [["1"]] },
     ] });
     assert_eq!(ok(alice.get("/preview/data", &at("orders.xlsx"))), sheets);
@@ -153,6 +153,43 @@ fn a_preview_shows_all_pages_and_cells_or_says_what_it_leaves_out() {
     };
     assert_eq!((ok(through(None)), through(Some(1)).status), (sheets, 403));
     assert_eq!(Web::new_user(&world, "bob").get("/preview/data", &at("orders.xlsx")).status, 404);
+}
+
+#[test]
+fn an_attachment_is_only_bytes_and_only_for_readers_of_its_mail() {
+    let world = World::new();
+    let (alice, stranger) = (Web::alice(&world), Web::stranger(world.web()));
+    let part = |name: &str, text: &str| {
+        format!("--b\nContent-Type: text/html\nContent-Disposition: attachment; filename={name}\n\n{text}\n")
+    };
+    let parts = [part("empty.html", ""), part("page.html", "<script></script>")].concat();
+    alice.put(
+        "docs",
+        "a.eml",
+        format!("Content-Type: multipart/mixed; boundary=b\n\n{parts}--b--\n").as_bytes(),
+    );
+    let get = |web: &Web, position| {
+        web.get("/preview/attachment", &[("space", "docs"), ("path", "a.eml"), ("attachment", position)])
+    };
+    let through = |downloads: Option<u32>, position: &str| {
+        let new = json!({ "space": "docs", "path": "a.eml", "kind": "download", "downloads": downloads });
+        let link = ok(alice.json("POST", "/links", new));
+        stranger.raw(
+            "GET",
+            &format!("{}?attachment={position}", link["url_path"].as_str().expect("a path")),
+            b"",
+        )
+    };
+    for (position, expected) in [("0", ""), ("1", "<script></script>")] {
+        for response in [get(&alice, position), through(None, position)] {
+            assert!(response.headers["content-disposition"].starts_with("attachment"));
+            assert!(response.headers["content-security-policy"].starts_with("sandbox"));
+            assert_eq!(body(response, "application/octet-stream"), expected.as_bytes());
+        }
+    }
+    assert!(refused(get(&alice, "2"), 400).contains("no such attachment"));
+    assert_eq!([through(Some(1), "1").status, through(None, "x").status], [403, 400]);
+    assert_eq!(get(&Web::new_user(&world, "bob"), "1").status, 404);
 }
 
 /// libheif reads a picture that belongs to two items only since 1.18. Photos of iOS 18 have one.

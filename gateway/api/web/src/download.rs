@@ -39,10 +39,12 @@ pub(crate) fn media_type(name: &str) -> &'static str {
     }
 }
 
-/// [`attachment_headers`] with the length of a preview. Its format's extension is added to `name`.
+/// [`attachment_headers`] with the length of a preview. Its format's extension is added to `name`, if it has a format.
 pub(crate) fn preview_headers(name: &str, preview: &holdfast_gateway_preview::Preview) -> HeaderMap {
     let extension = preview.media_type.rsplit('/').next().unwrap_or_default();
-    let mut headers = attachment_headers(format!("{name}.{extension}").as_bytes(), preview.media_type);
+    let name =
+        if preview.media_type == OCTET_STREAM { name.to_owned() } else { format!("{name}.{extension}") };
+    let mut headers = attachment_headers(name.as_bytes(), preview.media_type);
     headers.insert(header::CONTENT_LENGTH, HeaderValue::from(preview.bytes));
     headers
 }

@@ -112,6 +112,8 @@ enum Target {
     Thumbnail(Vec<u8>),
     Pdf,
     Data,
+    /// Of a mail file.
+    Attachment,
 }
 
 /// A request for a valid link.
@@ -150,6 +152,8 @@ impl Visit {
             Target::Pdf
         } else if self.parameter("data").is_some() {
             Target::Data
+        } else if self.parameter("attachment").is_some() {
+            Target::Attachment
         } else if rest.is_empty() || self.parameter("view").is_some() || self.wants_json() {
             Target::FilePage
         } else {
@@ -232,7 +236,7 @@ impl Links {
             Target::FolderPage | Target::FilePage => Work::Listing,
             Target::Archive | Target::Content => Work::Download(u64::MAX),
             // These reserve their work when they are rendered.
-            Target::Thumbnail(_) | Target::Pdf | Target::Data => return Ok(()),
+            Target::Thumbnail(_) | Target::Pdf | Target::Data | Target::Attachment => return Ok(()),
         };
         gateway.admit(&Party::anonymous(visit.peer), work).await
     }
@@ -263,8 +267,8 @@ impl Links {
             self.send_thumbnail(visit, &file, size).await
         } else if target == Target::Pdf {
             self.send_pdf(visit, &file).await
-        } else if target == Target::Data {
-            self.send_data(visit, &file).await
+        } else if matches!(target, Target::Data | Target::Attachment) {
+            self.send_parsed(visit, &file, &target).await
         } else if target == Target::FilePage {
             browse::file(visit, &file).await
         } else {

@@ -37,6 +37,7 @@ fn refusals() -> impl Iterator<Item = (i32, Refusal)> {
         Refusal::Protected,
         Refusal::Damaged,
         Refusal::OutdatedProgram(Program::Libheif),
+        Refusal::NoAttachment,
     ];
     let failures = [CANNOT_START, NO_LANGUAGE, NO_SPACE].map(Refusal::failed);
     (FIRST_REFUSAL_CODE..)

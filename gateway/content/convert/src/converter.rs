@@ -176,7 +176,7 @@ impl Converter {
                 Ok(match job {
                     Job::Data => encoding_of(&head, None)
                         .map(|encoding| PreviewData::Text { encoding: encoding.name() }.into_json()),
-                    Job::Text | Job::Ocr | Job::Thumbnail { .. } | Job::Pdf => {
+                    Job::Text | Job::Ocr | Job::Thumbnail { .. } | Job::Pdf | Job::Attachment { .. } => {
                         decode_text(&head).map(text_bytes).map(Ok)
                     }
                 })

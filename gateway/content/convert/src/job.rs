@@ -19,7 +19,7 @@ const PICTURE_OR_MAIL_BYTES_MAX: u64 = 128 << 20;
 const MARKUP_BYTES_MAX: u64 = 64 << 20;
 
 /// The server holds a result in memory.
-const OUTPUT_BYTES_MAX: usize = 64 << 20;
+pub(crate) const OUTPUT_BYTES_MAX: usize = 64 << 20;
 
 /// The largest thumbnail still fits into [`OUTPUT_BYTES_MAX`] when it does not compress.
 const THUMBNAIL_SIDE_MAX: u32 = 4000;
@@ -40,6 +40,8 @@ pub enum Job {
     Pdf,
     /// [`PreviewData`](crate::PreviewData) as JSON.
     Data,
+    /// The content of a mail's attachment, by the positions in the result of [`Job::Data`].
+    Attachment { message: u16, attachment: u16 },
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -73,6 +75,7 @@ impl Job {
             }
             (Self::Text, Text | Html | Mail | Outlook | Office | Slides)
             | (Self::Data, Text | Mail | Outlook | Office | LegacyOffice)
+            | (Self::Attachment { .. }, Mail | Outlook)
             | (Self::Thumbnail { .. } | Self::Pdf, Image) => &[],
             (Self::Text, LegacyOffice) | (Self::Pdf, Office | LegacyOffice | Slides) => {
                 &[Program::LibreOffice]
@@ -94,7 +97,7 @@ impl Job {
     pub(crate) fn output_bytes_max(self) -> usize {
         match self {
             Self::Text | Self::Ocr => TEXT_BYTES_MAX,
-            Self::Thumbnail { .. } | Self::Pdf | Self::Data => OUTPUT_BYTES_MAX,
+            Self::Thumbnail { .. } | Self::Pdf | Self::Data | Self::Attachment { .. } => OUTPUT_BYTES_MAX,
         }
     }
 

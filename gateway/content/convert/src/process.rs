@@ -118,6 +118,7 @@ pub(crate) fn output(job: Job, bytes: Vec<u8>, has_scans: bool) -> Result<Output
         Job::Thumbnail { .. } if bytes.starts_with(b"\xff\xd8\xff") => "image/jpeg",
         Job::Pdf if bytes.starts_with(b"%PDF-") => "application/pdf",
         Job::Data if bytes.starts_with(b"{") => "application/json",
+        Job::Attachment { .. } => "application/octet-stream",
         Job::Text | Job::Ocr | Job::Thumbnail { .. } | Job::Pdf | Job::Data => return Err(Refusal::Damaged),
     };
     Ok(Output { bytes, media_type, has_scans: has_scans && job == Job::Text })

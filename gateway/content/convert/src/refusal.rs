@@ -26,6 +26,8 @@ pub enum Refusal {
     /// The search index never stores this, because released gateways could not read it.
     #[error("This file needs a newer or more complete {} than the server has.", .0.name())]
     OutdatedProgram(Program),
+    #[error("The mail has no such attachment. Open the mail again.")]
+    NoAttachment,
 }
 
 impl Refusal {
@@ -41,6 +43,7 @@ impl Refusal {
             Self::Damaged => "damaged",
             Self::Failed(_) => "failed",
             Self::OutdatedProgram(_) => "outdated_program",
+            Self::NoAttachment => "no_attachment",
         }
     }
 

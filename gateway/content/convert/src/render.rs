@@ -61,6 +61,10 @@ pub(crate) fn run(request: &Request) -> Result<(Vec<u8>, bool), Refusal> {
             confine(Access::OpenFiles)?;
             PreviewData::read(format, &input)?.into_json()?
         }
+        Job::Attachment { message, attachment } => {
+            confine(Access::OpenFiles)?;
+            PreviewData::attachment(format, &input, message, attachment)?
+        }
         Job::Pdf if format == Format::Image => {
             confine(Access::OpenFiles)?;
             tiff::to_pdf(read(input, usize::MAX)?)?

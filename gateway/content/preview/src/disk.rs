@@ -34,7 +34,8 @@ const ENTRIES_MAX: usize = 250_000;
 const BLOCK_BYTES: u64 = 4096;
 
 /// Entries store a position in this list.
-const MEDIA_TYPES: [&str; 4] = ["image/jpeg", "image/png", "application/pdf", "application/json"];
+const MEDIA_TYPES: [&str; 5] =
+    ["image/jpeg", "image/png", "application/pdf", "application/json", "application/octet-stream"];
 
 const HEADER_BYTES: usize = blake3::OUT_LEN + 1;
 

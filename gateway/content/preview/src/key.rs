@@ -38,6 +38,7 @@ impl Key {
             Job::Thumbnail { side } => side.to_string(),
             Job::Pdf => "pdf".to_owned(),
             Job::Data => "data".to_owned(),
+            Job::Attachment { message, attachment } => format!("attachment {message} {attachment}"),
             Job::Text => "text".to_owned(),
             Job::Ocr => "ocr".to_owned(),
         };

@@ -38,7 +38,7 @@ use tokio::task::spawn_blocking;
 pub const SIDES: [u32; 2] = [256, 1600];
 
 /// Part of cache keys and ETags. Raise it when previews should be made again.
-pub const REVISION: u32 = 2;
+pub const REVISION: u32 = 3;
 
 /// How often the cache's directory is scanned for expired entries.
 const SWEEP_EVERY: Duration = Duration::from_secs(3600);
@@ -174,10 +174,30 @@ impl Previews {
     /// If the file cannot be parsed or read, or the queue is too long.
     #[boxed]
     pub async fn data(&self, party: &Party, file: &OpenFile, name: &str) -> Result<Preview, Failure> {
+        self.parsed(party, file, name, Job::Data).await
+    }
+
+    /// An attachment of the mail file `name`, by the positions in its [`PreviewData`]. It is logged as a read of the mail.
+    ///
+    /// # Errors
+    /// If the file has no such attachment or cannot be read, or the queue is too long.
+    #[boxed]
+    pub async fn attachment(
+        &self,
+        party: &Party,
+        file: &OpenFile,
+        name: &str,
+        message: u16,
+        attachment: u16,
+    ) -> Result<Preview, Failure> {
+        self.parsed(party, file, name, Job::Attachment { message, attachment }).await
+    }
+
+    async fn parsed(&self, party: &Party, file: &OpenFile, name: &str, job: Job) -> Result<Preview, Failure> {
         let format = formats::of_data(name);
-        self.check(format, Job::Data, file.version.bytes)?;
+        self.check(format, job, file.version.bytes)?;
         let request = self.request(party, file, format).await?;
-        request.deliver(request.obtain(Job::Data, false).await?).await
+        request.deliver(request.obtain(job, false).await?).await
     }
 
     async fn request<'a>(

@@ -47,9 +47,14 @@ impl MemoryCache {
     /// Ignores refusals that depend on the server and not on the file, and results that would flush the cache.
     pub(crate) fn put(&self, key: Key, outcome: Outcome, now: Instant) {
         let lifetime = match &outcome {
-            Ok(_) | Err(Refusal::Unsupported | Refusal::TooLarge | Refusal::Protected | Refusal::Damaged) => {
-                LIFETIME
-            }
+            Ok(_)
+            | Err(
+                Refusal::Unsupported
+                | Refusal::TooLarge
+                | Refusal::Protected
+                | Refusal::Damaged
+                | Refusal::NoAttachment,
+            ) => LIFETIME,
             Err(Refusal::TooSlow | Refusal::OutdatedProgram(_)) => TIMEOUT_LIFETIME,
             Err(Refusal::MissingProgram(_) | Refusal::NoSandbox | Refusal::Failed(_)) => return,
         };

@@ -23,6 +23,7 @@ pub(super) fn routes() -> OpenApiRouter<App> {
         .routes(routes!(get_thumbnail))
         .routes(routes!(get_preview))
         .routes(routes!(get_preview_data))
+        .routes(routes!(get_attachment))
 }
 
 /// The extensions that have previews on this gateway, in lower case and without the dot.
@@ -128,6 +129,37 @@ async fn get_preview_data(
     let (party, name) = (Party::User(user.caller.user.clone()), last_name(&query.path));
     let data = app.previews.data(&party, &file, name).await.map_err(refused)?;
     Ok(send(headers, name, data))
+}
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct AttachmentQuery {
+    space: String,
+    path: String,
+    version: Option<String>,
+    /// The message's position in the answer of /preview/data. The default is the first, 0.
+    #[serde(default)]
+    message: u16,
+    /// The position among that message's attachments. The default is the first, 0.
+    #[serde(default)]
+    attachment: u16,
+}
+
+/// Get an attachment of a mail file
+///
+/// It can have up to 64 MiB. Its name is in the answer of /preview/data. Errors are those of /preview, and 400 with the code
+/// no_attachment.
+#[utoipa::path(get, path = "/preview/attachment", params(AttachmentQuery),
+    responses((status = 200, body = inline(Binary), content_type = "application/octet-stream")))]
+async fn get_attachment(
+    State(app): State<App>,
+    user: User,
+    Query(query): Query<AttachmentQuery>,
+) -> ApiResult<Response> {
+    let file = open(&user, &query.space, &query.path, query.version.as_deref()).await?;
+    let (party, name) = (Party::User(user.caller.user.clone()), last_name(&query.path));
+    let content = app.previews.attachment(&party, &file, name, query.message, query.attachment).await;
+    Ok(send(cache_headers(query.version.is_some()), "attachment", content.map_err(refused)?))
 }
 
 fn cache_headers(has_version: bool) -> HeaderMap {

@@ -3,7 +3,7 @@
 //! A thumbnail counts neither as a view nor as a download. A PDF is the whole content, so it counts against a download limit.
 
 use super::{
-    Links, Reply, Visit,
+    Links, Reply, Target, Visit,
     files::{PDF_POLICY, body_of, count},
     html::{self, Icon},
 };
@@ -59,7 +59,13 @@ impl Links {
         }
     }
 
-    pub(super) async fn send_data(&self, visit: &Visit, file: &OpenFile) -> Result<Reply, GatewayError> {
+    /// The data of a preview, or a mail's attachment. Neither is counted, so a link with a download limit has neither.
+    pub(super) async fn send_parsed(
+        &self,
+        visit: &Visit,
+        file: &OpenFile,
+        target: &Target,
+    ) -> Result<Reply, GatewayError> {
         let (site, texts) = (&visit.site, visit.site.texts);
         if !visit.allows_previews() {
             return Ok(html::message(site, StatusCode::FORBIDDEN, Icon::Alert, texts.no_pdf, texts.limited));
@@ -67,8 +73,17 @@ impl Links {
         let mut response = Response::new(s3s::Body::empty());
         html::protect(response.headers_mut());
         let (party, name) = (Party::anonymous(visit.peer), visit.name_at(&visit.address.rest));
-        match self.previews.data(&party, file, &name).await {
-            Ok(data) => Ok(with_content(response, visit, &name, data)),
+        let position =
+            |name| visit.parameter(name).map_or(Some(0), |text| str::from_utf8(&text).ok()?.parse().ok());
+        let (name, parsed) = match (target, position("message").zip(position("attachment"))) {
+            (Target::Data, _) => (name.as_str(), self.previews.data(&party, file, &name).await),
+            (_, Some((message, attachment))) => {
+                ("attachment", self.previews.attachment(&party, file, &name, message, attachment).await)
+            }
+            (_, None) => return failed(visit, texts.no_pdf, Refusal::NoAttachment.into()),
+        };
+        match parsed {
+            Ok(parsed) => Ok(with_content(response, visit, name, parsed)),
             Err(failure) => failed(visit, texts.no_pdf, failure),
         }
     }
@@ -132,6 +147,7 @@ fn failed(visit: &Visit, title: &str, failure: Failure) -> Result<Reply, Gateway
         Refusal::Unsupported
         | Refusal::MissingProgram(_)
         | Refusal::OutdatedProgram(_)
+        | Refusal::NoAttachment
         | Refusal::NoSandbox => (StatusCode::BAD_REQUEST, texts.preview_unsupported),
         Refusal::TooLarge | Refusal::TooSlow => (StatusCode::BAD_REQUEST, texts.preview_too_large),
         Refusal::Protected => (StatusCode::BAD_REQUEST, texts.preview_protected),

@@ -1,12 +1,18 @@
 //! Reads the cells of a spreadsheet with calamine.
 
-use super::Sheet;
-use crate::{Refusal, text::workbook::round_to_15_digits};
+use super::{Sheet, ods_texts::OdsTexts};
+use crate::{
+    Refusal,
+    text::{
+        number_format::{NumberFormat, plain_number},
+        read_start,
+    },
+};
 use calamine::{
     Data, ExcelDateTime, Ods, OdsError, Reader, SheetType, SheetVisible, Sheets, Xls, XlsError, Xlsx,
     XlsxError, open_workbook_auto_from_rs,
 };
-use std::io::Cursor;
+use std::{collections::HashMap, fs::File, io::Cursor};
 
 /// Limits of one sheet.
 const ROWS_MAX: usize = 10_000;
@@ -48,39 +54,61 @@ impl Grid {
     }
 
     /// `None` if the sheet cannot be read to its end.
-    fn fill(&mut self, workbook: &mut Workbook<'_>, name: &str) -> Option<()> {
-        // A range has all cells between the first and the last in memory, so the usual format is streamed.
+    fn fill(&mut self, workbook: &mut Workbook<'_>, name: &str, texts: &OdsTexts) -> Option<()> {
         if let Sheets::Xlsx(workbook) = workbook {
-            let mut cells = workbook.worksheet_cells_reader(name).ok()?;
-            while let Some(cell) = cells.next_cell_with_formula().ok()? {
-                let text = match (Data::from(cell.value), cell.formula) {
-                    // Libraries write formulas without their results.
-                    (Data::Empty, Some(formula)) => format!("={formula}"),
-                    (value, _) => shown(&value),
-                };
-                if !self.put(cell.pos.0 as usize, cell.pos.1 as usize, text) {
-                    break;
-                }
+            return self.fill_from_xlsx(workbook, name);
+        }
+        let range = workbook.worksheet_range(name).ok()?;
+        let (top, left) = range.start().unwrap_or_default();
+        for (row, column, value) in range.used_cells() {
+            let (row, column) = (top as usize + row, left as usize + column);
+            let text = texts.get(name, row, column).map_or_else(|| shown(value), str::to_owned);
+            if !self.put(row, column, text) {
+                break;
             }
-        } else {
-            let range = workbook.worksheet_range(name).ok()?;
-            let (top, left) = range.start().unwrap_or_default();
-            for (row, column, value) in range.used_cells() {
-                if !self.put(top as usize + row, left as usize + column, shown(value)) {
-                    break;
-                }
+        }
+        Some(())
+    }
+
+    /// A range has all cells between the first and the last in memory, so the usual format is streamed.
+    fn fill_from_xlsx(&mut self, workbook: &mut Xlsx<Cursor<&[u8]>>, name: &str) -> Option<()> {
+        // calamine gives a cell with its style or with its formula, so the styles take a pass of their own.
+        let (counts_from_1904, mut styles) = (workbook.has_1904_epoch(), HashMap::new());
+        let mut cells = workbook.worksheet_cells_reader(name).ok()?;
+        while let Ok(Some((row, column, style))) = cells.next_style_id()
+            && (row as usize) < ROWS_MAX
+        {
+            styles.extend(((column as usize) < COLUMNS_MAX).then_some(((row, column), style)));
+        }
+        drop(cells);
+        let (mut cells, mut formats) = (workbook.worksheet_cells_reader(name).ok()?, HashMap::new());
+        while let Some(cell) = cells.next_cell_with_formula().ok()? {
+            let style = styles.get(&cell.pos).copied().unwrap_or_default();
+            let format = formats.entry(style).or_insert_with(|| {
+                let format = cells.styles().get(style).and_then(|style| style.number_format.as_ref());
+                let id = format.and_then(|format| format.format_id).unwrap_or_default();
+                NumberFormat::new(id, format.map(|format| format.format_code.as_str()), counts_from_1904)
+            });
+            let text = match (Data::from(cell.value), cell.formula) {
+                // Libraries write formulas without their results.
+                (Data::Empty, Some(formula)) => format!("={formula}"),
+                (Data::Float(number), _) => format.shown(number),
+                (Data::Int(number), _) => format.shown(number as f64),
+                (Data::DateTime(time), _) => format.shown(time.as_f64()),
+                (value, _) => shown(&value),
+            };
+            if !self.put(cell.pos.0 as usize, cell.pos.1 as usize, text) {
+                break;
             }
         }
         Some(())
     }
 }
 
+/// A value whose number format is not known.
 fn shown(value: &Data) -> String {
     match value {
-        Data::Float(number) if *number != 0.0 && !(1e-9..1e21).contains(&number.abs()) => {
-            format!("{number:e}")
-        }
-        Data::Float(number) => round_to_15_digits(*number).to_string(),
+        Data::Float(number) => plain_number(*number),
         Data::Bool(value) => value.to_string().to_uppercase(),
         Data::DateTime(time) => shown_time(time),
         Data::DateTimeIso(time) => time.replace('T', " "),
@@ -134,14 +162,16 @@ fn is_protected(bytes: &[u8]) -> bool {
 }
 
 /// The format follows from the content, because extensions are often wrong.
-pub(super) fn read(bytes: &[u8]) -> Result<Vec<Sheet>, Refusal> {
+pub(super) fn read(input: &File) -> Result<Vec<Sheet>, Refusal> {
+    let bytes = &read_start(input, u64::MAX)?[..];
     let mut workbook = open_workbook_auto_from_rs(Cursor::new(bytes))
         .map_err(|_| if is_protected(bytes) { Refusal::Protected } else { Refusal::Damaged })?;
+    let texts = if matches!(workbook, Sheets::Ods(_)) { OdsTexts::read(input) } else { OdsTexts::default() };
     let mut grid = Grid { sheet: Sheet::default(), cells_left: CELLS_MAX, bytes_left: TEXT_BYTES_MAX };
     let (mut sheets, mut is_readable) = (Vec::new(), false);
     for listed in workbook.sheets_metadata().to_vec() {
         if listed.typ == SheetType::WorkSheet {
-            let is_whole = grid.fill(&mut workbook, &listed.name).is_some();
+            let is_whole = grid.fill(&mut workbook, &listed.name, &texts).is_some();
             let Sheet { rows, is_cut, .. } = std::mem::take(&mut grid.sheet);
             is_readable |= is_whole || !rows.is_empty();
             let is_hidden = listed.visible != SheetVisible::Visible;

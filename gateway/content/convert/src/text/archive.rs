@@ -29,7 +29,7 @@ const TOKEN_BYTES_MAX: u64 = 16 << 20;
 const DEPTH_MAX: usize = 1000;
 
 /// A step through an XML part. Empty elements are opened and closed.
-pub(super) enum Node<'a> {
+pub(crate) enum Node<'a> {
     Open(&'a BytesStart<'a>),
     /// Has the name without its prefix.
     Close(&'a str),
@@ -37,7 +37,7 @@ pub(super) enum Node<'a> {
 }
 
 /// A part that cannot be read ends early, and the other parts stay readable.
-pub(super) struct Archive<'a> {
+pub(crate) struct Archive<'a> {
     zip: ZipArchive<Positioned<'a>>,
     /// By normalized name.
     parts: HashMap<String, Part>,
@@ -195,7 +195,7 @@ pub(super) fn stop_if(condition: bool) -> ControlFlow<()> {
 }
 
 /// The value of an attribute, by its name without a prefix. A prefixed one wins: `r:id` over `id`.
-pub(super) fn attribute(element: &BytesStart<'_>, name: &str) -> Option<String> {
+pub(crate) fn attribute(element: &BytesStart<'_>, name: &str) -> Option<String> {
     let mut attributes = element.attributes();
     let all = attributes.with_checks(false).map_while(Result::ok);
     let found = all

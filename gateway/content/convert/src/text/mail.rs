@@ -25,6 +25,9 @@ pub struct Mail {
     pub text: String,
     /// Their names.
     pub attachments: Vec<String>,
+    /// Their sizes. It is null for one that is no file, such as a link, or a message inside an Outlook message.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub attachment_bytes: Vec<Option<u64>>,
     /// The message is attached to an earlier one.
     pub is_attached: bool,
     #[serde(skip)]
@@ -35,19 +38,22 @@ pub struct Mail {
 }
 
 /// Takes each message, and after it those that are attached to it.
-pub(crate) type Visit<'a> = &'a mut dyn FnMut(Mail) -> ControlFlow<()>;
+pub(crate) type Visit<'a> = &'a mut dyn FnMut(Mail, ContentOf<'_>) -> ControlFlow<()>;
+
+/// Reads the attachment at a position in the message's list.
+pub(crate) type ContentOf<'a> = &'a mut dyn FnMut(usize) -> Option<Vec<u8>>;
 
 pub(super) fn read(bytes: &[u8], visit: Visit<'_>) -> Result<(), Refusal> {
     let bytes = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(bytes).trim_ascii_start();
     let (parser, mut is_empty) = (MessageParser::new(), true);
     let mut read_one = |bytes: &[u8]| {
         let Some(message) = parser.parse(bytes) else { return ControlFlow::Continue(()) };
-        read_message(message.root(), 0, &mut |mail| {
+        read_message(message.root(), 0, &mut |mail, content_of| {
             if mail == Mail::default() {
                 return ControlFlow::Continue(());
             }
             is_empty = false;
-            visit(mail)
+            visit(mail, content_of)
         })
     };
     let _is_stopped =
@@ -56,7 +62,7 @@ pub(super) fn read(bytes: &[u8], visit: Visit<'_>) -> Result<(), Refusal> {
         // A message that was saved without headers, or in UTF-16.
         let mut mail = Mail::default();
         mail.add_text(&encoding::decode(bytes, None).ok_or(Refusal::Damaged)?);
-        let _is_stopped = visit(mail);
+        let _is_stopped = visit(mail, &mut |_| None);
     }
     Ok(())
 }
@@ -126,13 +132,18 @@ fn read_message(message: MessageRef<'_>, depth: usize, visit: Visit<'_>) -> Cont
     if mail.words.trim().is_empty() {
         message.text_body().filter(|part| !is_html(*part)).for_each(|part| add_body(part, &mut mail));
     }
+    let mut attached = Vec::new();
     for part in message.parts() {
         // An attachment without a name, such as an invitation, is listed by its type.
         let kind = part.content_type().filter(|_| !part.is_message() && part.is_attachment());
         let kind = kind.map(|kind| format!("{}/{}", kind.ctype(), kind.subtype().unwrap_or_default()));
-        mail.attachments.extend(part.attachment_name().map(str::to_owned).or(kind));
+        if let Some(name) = part.attachment_name().map(str::to_owned).or(kind) {
+            mail.attachments.push(name);
+            mail.attachment_bytes.push((!part.is_multipart()).then(|| part.decoded_len() as u64));
+            attached.push(part);
+        }
     }
-    visit(mail)?;
+    visit(mail, &mut |position| Some(attached.get(position)?.decoded().into_owned()))?;
     message
         .parts()
         .filter_map(|part| part.nested())

@@ -1,18 +1,19 @@
 //! Extracts the text of the formats that need no external program.
 
-mod archive;
+pub(crate) mod archive;
 pub(crate) mod encoding;
 mod epub;
 mod html;
 pub(crate) mod mail;
 mod markup;
+pub(crate) mod number_format;
 mod office;
 mod ooxml;
 mod open_document;
 mod outlook;
 mod sink;
 mod slides;
-pub(crate) mod workbook;
+mod workbook;
 
 use std::{
     fs::File,
@@ -45,7 +46,7 @@ pub fn extract(format: Format, input: &File) -> Result<String, Refusal> {
             return decode_text(&read_start(input, 2 * TEXT_BYTES_MAX as u64)?).ok_or(Refusal::Damaged);
         }
         Format::Html => html::extract(&read_start(input, MARKUP_BYTES_MAX)?, &mut sink)?,
-        Format::Mail | Format::Outlook => read_mail(format, input, &mut |mail| mail.push_to(&mut sink))?,
+        Format::Mail | Format::Outlook => read_mail(format, input, &mut |mail, _| mail.push_to(&mut sink))?,
         Format::Office => office::extract(input, &mut sink)?,
         Format::LegacyOffice | Format::Slides => slides::extract(input, &mut sink)?,
         Format::Pdf | Format::Image | Format::Heif | Format::Svg | Format::Video => {

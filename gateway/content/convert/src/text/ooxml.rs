@@ -81,13 +81,16 @@ impl Package<'_> {
         let related = self.relationships(main);
         let workbook =
             Workbook::read(self.archive, main, target(&related, "sharedStrings"), target(&related, "styles"));
+        let mut plain = Sink::default();
         for (name, sheet) in self.listed_parts(main, "sheet") {
             sink.push_lines(&name);
             if !sink.is_full() && self.visited.insert(sheet.clone()) {
-                workbook.push_sheet(self.archive, &sheet, sink);
+                workbook.push_sheet(self.archive, &sheet, sink, &mut plain);
                 self.push_related(&sheet, 0, sink);
             }
         }
+        // They come last, so that passages and phrases read as the sheet does.
+        sink.push_lines(&plain.finish());
     }
 
     fn push_with_related(&mut self, part: &str, depth: usize, sink: &mut Sink) {
@@ -100,7 +103,7 @@ impl Package<'_> {
                 html::extract(&self.archive.read(part), sink).unwrap_or_default()
             }
             Some("mht" | "mhtml") => {
-                mail::read(&self.archive.read(part), &mut |mail| mail.push_to(sink)).unwrap_or_default()
+                mail::read(&self.archive.read(part), &mut |mail, _| mail.push_to(sink)).unwrap_or_default()
             }
             _ => push_part(self.archive, part, sink, role),
         }

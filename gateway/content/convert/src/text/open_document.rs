@@ -5,6 +5,7 @@ use quick_xml::events::BytesStart;
 use super::{
     archive::{Archive, attribute},
     markup::{Role, push_part},
+    number_format::plain_number,
     sink::Sink,
 };
 
@@ -21,18 +22,26 @@ pub(super) fn is_encrypted(archive: &Archive<'_>) -> bool {
 }
 
 pub(super) fn extract(archive: &Archive<'_>, sink: &mut Sink) {
-    let (mut is_text, mut is_spreadsheet) = (false, false);
+    let (mut is_text, mut is_spreadsheet, mut plain) = (false, false, Sink::default());
     push_part(archive, "content.xml", sink, |element| {
         match element.local_name().as_ref() {
             "text" => is_text = true,
             "spreadsheet" => is_spreadsheet = true,
             "table" if is_spreadsheet => return Role::Title(attribute(element, "name").unwrap_or_default()),
+            // A cell's text is its value as it is shown. The plain values follow all sheets.
+            "table-cell" if is_spreadsheet => {
+                let number =
+                    attribute(element, "value").and_then(|value| value.parse().ok()).map(plain_number);
+                let date = || Some(attribute(element, "date-value")?.split('T').next()?.to_owned());
+                plain.push_lines(&number.or_else(date).unwrap_or_default());
+            }
             // The frames of a slide are its main text.
             "frame" | "custom-shape" if is_text => return Role::Aside,
             _ => {}
         }
         role(element)
     });
+    sink.push_lines(&plain.finish());
     // Headers and footers are page styles. Those of sheets and slides are mostly placeholders.
     if is_text && archive.contains(STYLES) {
         push_part(archive, STYLES, sink, role);

@@ -86,9 +86,17 @@ impl Properties<'_> {
         }
         mail.is_cut |= mail.text.is_empty() && self.0.is_stream(property_path(message, RTF_BODY, BINARY));
         let attachments = self.children(message, "__attach_");
-        let names = attachments.iter().map(|attachment| self.string(attachment, ATTACHMENT_NAME, legacy));
-        mail.attachments = names.filter(|name| !name.is_empty()).collect();
-        visit(mail)?;
+        let mut contents = Vec::new();
+        for attachment in &attachments {
+            let name = self.string(attachment, ATTACHMENT_NAME, legacy);
+            if !name.is_empty() {
+                let content = property_path(attachment, ATTACHED_DATA, BINARY);
+                mail.attachments.push(name);
+                mail.attachment_bytes.push(self.0.entry(&content).ok().map(|entry| entry.len()));
+                contents.push(content);
+            }
+        }
+        visit(mail, &mut |position| self.stream(contents.get(position)?, u64::MAX))?;
         for attachment in attachments {
             let attached = property_path(&attachment, ATTACHED_DATA, STORAGE);
             if depth < mail::DEPTH_MAX && self.0.is_storage(&attached) {
@@ -109,7 +117,7 @@ impl Properties<'_> {
 
     /// Numbers are in a table with rows of 16 bytes: type, id, flags and value. The length of its header is a multiple of 8.
     fn number(&mut self, storage: &Path, id: u16, kind: u16) -> Option<u64> {
-        let table = self.stream(&storage.join(PROPERTY_TABLE))?;
+        let table = self.stream(&storage.join(PROPERTY_TABLE), MARKUP_BYTES_MAX)?;
         let tag = [kind.to_le_bytes(), id.to_le_bytes()].concat();
         let row = table.windows(16).step_by(8).find(|row| row.starts_with(&tag))?;
         Some(u64::from_le_bytes(*row.last_chunk()?))
@@ -146,13 +154,13 @@ impl Properties<'_> {
     }
 
     fn bytes(&mut self, storage: &Path, id: u16, kind: u16) -> Option<Vec<u8>> {
-        self.stream(&property_path(storage, id, kind))
+        self.stream(&property_path(storage, id, kind), MARKUP_BYTES_MAX)
     }
 
-    fn stream(&mut self, path: &Path) -> Option<Vec<u8>> {
+    fn stream(&mut self, path: &Path, bytes_max: u64) -> Option<Vec<u8>> {
         let mut bytes = Vec::new();
         let stream = self.0.open_stream(path).ok()?;
-        stream.take(MARKUP_BYTES_MAX).read_to_end(&mut bytes).ok()?;
+        stream.take(bytes_max).read_to_end(&mut bytes).ok()?;
         Some(bytes)
     }
 }

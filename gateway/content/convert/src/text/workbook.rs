@@ -1,11 +1,10 @@
 //! The cells of an Excel workbook.
 
-use std::collections::HashSet;
-
-use mail_parser::DateTime;
+use std::collections::HashMap;
 
 use super::{
     archive::{Archive, Node, attribute, stop_if},
+    number_format::NumberFormat,
     sink::Sink,
 };
 
@@ -16,19 +15,12 @@ const STRINGS_MAX: usize = 2 << 20;
 /// Excel allows 32,767 characters in a cell.
 const CELL_BYTES_MAX: usize = 128 << 10;
 
-/// The serial number of 1970-01-01 in the two date systems.
-const UNIX_EPOCH_1900: i64 = 25_569;
-const UNIX_EPOCH_1904: i64 = 24_107;
-
-/// The serial numbers from March 1900, after the leap day that Excel wrongly counts, to the year 9999.
-const DATES: std::ops::Range<f64> = 61.0..2_957_000.0;
-
 /// The tables that cells refer to.
 #[derive(Default)]
 pub(super) struct Workbook {
     strings: Vec<Box<str>>,
-    /// For each cell style, whether it shows a date.
-    date_styles: Vec<bool>,
+    /// One for each cell style.
+    formats: Vec<NumberFormat>,
     counts_from_1904: bool,
 }
 
@@ -61,26 +53,24 @@ impl Workbook {
     }
 
     fn read_styles(&mut self, archive: &Archive<'_>, part: &str) {
-        let mut date_formats: HashSet<u32> = [14, 15, 16, 17, 22].into();
-        let mut is_cell_style = false;
+        let (mut codes, mut is_cell_style) = (HashMap::new(), false);
         archive.elements(part, |element| {
-            let format = attribute(element, "numFmtId").and_then(|id| id.parse::<u32>().ok());
+            let id = attribute(element, "numFmtId").and_then(|id| id.parse().ok()).unwrap_or_default();
             match element.local_name().as_ref() {
-                "numFmt" if attribute(element, "formatCode").is_some_and(|code| is_date_format(&code)) => {
-                    date_formats.extend(format)
-                }
+                "numFmt" => codes.extend(attribute(element, "formatCode").map(|code| (id, code))),
                 "cellXfs" => is_cell_style = true,
                 "xf" if is_cell_style => {
-                    self.date_styles.push(format.is_some_and(|id| date_formats.contains(&id)))
+                    let code = codes.get(&id).map(String::as_str);
+                    self.formats.push(NumberFormat::new(id, code, self.counts_from_1904));
                 }
                 _ => {}
             }
         });
     }
 
-    /// Adds one line for each row. A formula gives its last result.
-    pub fn push_sheet(&self, archive: &Archive<'_>, part: &str, sink: &mut Sink) {
-        let mut value = Value::default();
+    /// Adds one line for each row. A formula gives its last result. Numbers that are shown otherwise also go to `plain`.
+    pub fn push_sheet(&self, archive: &Archive<'_>, part: &str, sink: &mut Sink, plain: &mut Sink) {
+        let (mut value, general) = (Value::default(), NumberFormat::new(0, None, false));
         let (mut kind, mut style) = (None, None);
         archive.walk(part, |node| {
             value.visit(&node);
@@ -94,8 +84,16 @@ impl Workbook {
                         Some("s") => sink.push(lookup(&self.strings, &text).map_or("", |text| text)),
                         // Booleans and errors.
                         Some("b" | "e") => {}
-                        Some("n") | None => sink.push(&self.number(&text, style.as_deref()).unwrap_or(text)),
-                        Some(_) => sink.push(&text),
+                        Some("n") | None if let Ok(number) = text.trim().parse() => {
+                            let format =
+                                lookup(&self.formats, style.as_deref().unwrap_or("0")).unwrap_or(&general);
+                            let (shown, unformatted) = (format.shown(number), format.plain(number));
+                            sink.push(&shown);
+                            if unformatted != shown {
+                                plain.push_lines(&unformatted);
+                            }
+                        }
+                        _ => sink.push(&text),
                     }
                     sink.end_word();
                 }
@@ -109,24 +107,6 @@ impl Workbook {
         });
         sink.end_line();
     }
-
-    /// A date as `2024-03-15`, and another number with the 15 digits that Excel shows.
-    fn number(&self, text: &str, style: Option<&str>) -> Option<String> {
-        let number: f64 = text.trim().parse().ok()?;
-        if style.and_then(|style| lookup(&self.date_styles, style)) == Some(&true) && DATES.contains(&number)
-        {
-            let epoch = if self.counts_from_1904 { UNIX_EPOCH_1904 } else { UNIX_EPOCH_1900 };
-            let date = DateTime::from_timestamp((number as i64 - epoch) * 86_400);
-            return Some(format!("{:04}-{:02}-{:02}", date.year, date.month, date.day));
-        }
-        let rounded = round_to_15_digits(number);
-        (1e-9..1e21).contains(&rounded.abs()).then(|| rounded.to_string())
-    }
-}
-
-/// Spreadsheets show 15 digits, which hides the errors of binary fractions.
-pub(crate) fn round_to_15_digits(number: f64) -> f64 {
-    format!("{number:.14e}").parse().unwrap_or(number)
 }
 
 fn lookup<'a, T>(table: &'a [T], index: &str) -> Option<&'a T> {
@@ -174,21 +154,6 @@ impl Value {
 
 fn is_header_or_footer(name: &str) -> bool {
     matches!(name, "oddHeader" | "oddFooter" | "evenHeader" | "evenFooter" | "firstHeader" | "firstFooter")
-}
-
-/// Whether a number format has a day or a year outside its quoted, bracketed and escaped parts.
-fn is_date_format(code: &str) -> bool {
-    let mut rest = code.chars();
-    while let Some(character) = rest.next() {
-        match character {
-            'd' | 'D' | 'y' | 'Y' => return true,
-            '"' => _ = rest.find(|&end| end == '"'),
-            '[' => _ = rest.find(|&end| end == ']'),
-            '\\' | '_' | '*' => _ = rest.next(),
-            _ => {}
-        }
-    }
-    false
 }
 
 /// Removes the codes of a page header: `&"font"`, `&12`, `&Krrggbb`, and single letters such as `&P`.

@@ -20,10 +20,14 @@ const JAPANESE: &str = "請求書は来週の月曜日までに送付してく�
 const CHINESE: &str = "请在下周一之前把发票寄给我们的财务部门。\n";
 const KOREAN: &str = "다음 주 월요일까지 청구서를 보내 주십시오.\n";
 
-fn extract(format: Format, bytes: &[u8]) -> Result<String, Refusal> {
+fn file_of(bytes: &[u8]) -> std::fs::File {
     let mut file = tempfile::tempfile().expect("a temporary file");
     file.write_all(bytes).expect("the file is written");
-    extract_text(format, &file)
+    file
+}
+
+fn extract(format: Format, bytes: &[u8]) -> Result<String, Refusal> {
+    extract_text(format, &file_of(bytes))
 }
 
 fn utf16(text: &str, unit: fn(u16) -> [u8; 2]) -> Vec<u8> {
@@ -176,6 +180,19 @@ fn odt() -> Parts {
     )
 }
 
+fn ods() -> Parts {
+    let table = r#"<table:table table:name="Costs"><table:table-row><table:table-cell/></table:table-row>
+        <table:table-row table:number-rows-repeated="2"><table:table-cell/><table:table-cell table:number-columns-repeated="2"
+        office:value-type="percentage" office:value="0.075"><office:annotation><text:p>note</text:p></office:annotation>
+        <text:p>7.5<text:s/>%</text:p></table:table-cell><table:table-cell office:value-type="date" office:date-value="2024-03-15">
+        <text:p>15.03.24</text:p></table:table-cell><table:table-cell office:value-type="float" office:value="3"/></table:table-row></table:table>"#;
+    let package = vec![
+        ("mimetype", "application/vnd.oasis.opendocument.spreadsheet".into()),
+        ("META-INF/manifest.xml", "<manifest:manifest/>".into()),
+    ];
+    [package, open_document("spreadsheet", &table.replace(">\n        <", "><"))].concat()
+}
+
 fn epub() -> Parts {
     let package = r#"<package><item id="a" href="a%20b.xhtml"/><item id="z" href="z.xhtml"/><itemref idref="z"/><itemref idref="a"/></package>"#;
     vec![
@@ -318,9 +335,7 @@ fn outlook_messages_give_the_same_fields() {
 }
 
 fn messages(format: Format, bytes: &[u8]) -> (Vec<Mail>, bool) {
-    let mut file = tempfile::tempfile().expect("a temporary file");
-    file.write_all(bytes).expect("the file is written");
-    match PreviewData::read(format, &file) {
+    match PreviewData::read(format, &file_of(bytes)) {
         Ok(PreviewData::Mail { messages, is_cut }) => (messages, is_cut),
         other => panic!("no mail: {other:?}"),
     }
@@ -335,6 +350,7 @@ fn a_preview_of_mail_has_its_fields_and_says_when_it_is_cut() {
         to: vec!["office@example.org".into()],
         text: "Köln invoice".into(),
         attachments: vec!["offer.pdf".into()],
+        attachment_bytes: vec![Some(4)],
         ..Mail::default()
     };
     let attached =
@@ -359,6 +375,41 @@ fn a_preview_of_mail_has_its_fields_and_says_when_it_is_cut() {
     let (mail, is_cut) =
         messages(Format::Mail, format!("To: {}\n\n", "a@example.org,".repeat(501)).as_bytes());
     assert_eq!((mail[0].to.len(), is_cut), (500, true));
+}
+
+#[test]
+fn an_attachment_is_read_by_its_position() {
+    let inner = "__attach_version1.0_#00000000/__substg1.0_3701000D/__attach_version1.0_#00000000";
+    let outlook = compound_file(&[
+        ("__properties_version1.0", vec![0; 32]),
+        ("__attach_version1.0_#00000000/__substg1.0_3707001E", b"Forwarded".into()),
+        (&format!("{inner}/__substg1.0_3707001E"), b"offer.pdf".into()),
+        (&format!("{inner}/__substg1.0_37010102"), b"%PDF".into()),
+    ]);
+    let sizes = messages(Format::Outlook, &outlook).0.into_iter().map(|mail| mail.attachment_bytes);
+    assert_eq!(Vec::from_iter(sizes), [[None], [Some(4)]]);
+    for (format, bytes, with) in [(Format::Mail, MAIL.as_bytes(), 0), (Format::Outlook, &outlook, 1)] {
+        let read =
+            |message, attachment| PreviewData::attachment(format, &file_of(bytes), message, attachment);
+        assert_eq!(read(with, 0).as_deref(), Ok(&b"%PDF"[..]));
+        for (message, attachment) in [(with, 1), (1 - with, 0), (2, 0)] {
+            assert_eq!(read(message, attachment), Err(Refusal::NoAttachment));
+        }
+    }
+}
+
+#[test]
+fn an_open_document_sheet_shows_its_stored_texts_and_is_also_found_by_its_values() {
+    let file = zip(&ods());
+    let Ok(PreviewData::Sheets { sheets }) = PreviewData::read(Format::Office, &file_of(&file)) else {
+        panic!("no sheets")
+    };
+    let row = vec!["", "7.5 %", "7.5 %", "15.03.24", "3"];
+    assert_eq!(sheets[0].rows, [vec![], row.clone(), row]);
+    assert_eq!(
+        extract(Format::Office, &file).as_deref(),
+        Ok("Costs\n7.5 %\n15.03.24\nnote\n0.075\n2024-03-15\n3")
+    );
 }
 
 #[test]
@@ -432,7 +483,10 @@ fn office_documents_give_their_text_in_reading_order() {
         (docx("<w:t>readable</w:t></w:wrong>"), "readable"),
         (docx(""), ""),
         (docx_with_related_parts(), "body\nembedded\nfootnote\nheader\ncomment"),
-        (xlsx(), "R&D\nInvoice Total due 東京\n1234.56 2024-03-15 45366\nDraft Page\nremark\nLast\ninline"),
+        (
+            xlsx(),
+            "R&D\nInvoice Total due 東京\n1234.56 15.03.2024 45366 days\nDraft Page\nremark\nLast\ninline\n2024-03-15\n45366",
+        ),
         (pptx(), "first\nnotes\nlast"),
         (odt(), "Title\nInvoice is due\nnow\nnote\nfooter"),
         (
@@ -565,11 +619,13 @@ proptest! {
         let mut files = vec![(Format::Html, html.into()), (Format::Text, utf16(JAPANESE, u16::to_le_bytes)), (Format::Mail, MAIL.into()), (Format::Outlook, outlook_message()), (Format::Office, zip(&pptx()))];
         files = files.into_iter().map(|(format, bytes)| (format, mutate(bytes, &edits))).collect();
         files.push((Format::LegacyOffice, compound_file(&[("PowerPoint Document", mutate(ppt_records(), &edits))])));
-        for parts in [docx_with_related_parts(), xlsx(), pptx(), odt(), epub()] {
+        for parts in [docx_with_related_parts(), xlsx(), pptx(), odt(), ods(), epub()] {
             let mut parts: Vec<_> = parts.into_iter().map(|(name, content)| (name, content.into_bytes())).collect();
             let (_, content) = part.get_mut(&mut parts);
             *content = mutate(content.clone(), &edits);
             files.push((Format::Office, zip(&parts)));
+            let preview = PreviewData::read(Format::Office, &file_of(&zip(&parts)));
+            prop_assert!(!matches!(preview, Err(Refusal::Failed(_))));
         }
         for (format, bytes) in files {
             match extract(format, &bytes) {
