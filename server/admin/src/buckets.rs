@@ -115,7 +115,7 @@ pub struct OfOwner {
     pub owner: Option<String>,
 }
 
-#[derive(Deserialize, ToSchema)]
+#[derive(Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewBucket {
     pub name: String,
@@ -143,7 +143,10 @@ pub struct BucketRename {
 }
 
 /// A display name as it is stored.
-async fn checked_display_name(meta: &Meta, text: Option<String>) -> Result<Option<String>, AdminError> {
+pub(super) async fn checked_display_name(
+    meta: &Meta,
+    text: Option<String>,
+) -> Result<Option<String>, AdminError> {
     let name = parse_display_name(&text.unwrap_or_default())
         .map_err(|error| AdminError::invalid(error.to_string()))?;
     if name.is_some() && !meta.has_version(PERSONAL_SPACES).await? {

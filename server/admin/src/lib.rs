@@ -50,6 +50,7 @@ pub mod settings;
 pub mod shares;
 pub mod sign_on;
 pub mod target_checks;
+pub mod team_spaces;
 pub mod teams;
 pub mod tokens;
 pub mod users;

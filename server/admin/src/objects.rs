@@ -18,7 +18,8 @@ use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use utoipa::ToSchema;
 
-const PAGE: usize = 200;
+const PAGE_DEFAULT: usize = 200;
+const PAGE_MAX: usize = 1000;
 
 /// S3's limit for a presigned URL.
 const LIFETIME_SECONDS_MAX: u64 = 7 * 24 * 60 * 60;
@@ -34,6 +35,8 @@ pub struct ObjectQuery {
     pub versions: bool,
     /// The `next` of the previous page.
     pub after: Option<String>,
+    /// Entries in the page: 200 by default, and 1000 at most.
+    pub limit: Option<usize>,
 }
 
 #[derive(Default, Serialize, ToSchema)]
@@ -93,7 +96,7 @@ impl Admin {
             prefix: query.prefix.into_bytes(),
             delimiter: b"/".to_vec(),
             after: key.as_bytes().to_vec(),
-            max: PAGE,
+            max: query.limit.unwrap_or(PAGE_DEFAULT).clamp(1, PAGE_MAX),
         };
         let (objects, more): (Vec<ObjectShown>, bool) = if query.versions {
             let by_id = u64::from_str_radix(version, 16).ok().map(|id| VersionName::Id(VersionId(id)));

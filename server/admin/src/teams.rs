@@ -2,11 +2,15 @@
 
 use crate::{Admin, AdminError, buckets::find};
 use holdfast_gateway_identity::{
-    current,
-    teams::{self, MemberChange, TeamRole},
+    Identities, current, groups,
+    teams::{self, Addition, MEMBERS_MAX, MemberChange, TeamRole},
 };
 use holdfast_meta_raft_machine::ask::BucketById;
 use serde::{Deserialize, Serialize};
+use std::{
+    cell::LazyCell,
+    collections::{BTreeMap, BTreeSet},
+};
 use utoipa::ToSchema;
 
 #[derive(Serialize, Deserialize, ToSchema)]
@@ -26,7 +30,115 @@ pub struct TeamRoleShown {
     pub role: TeamRole,
 }
 
+#[derive(Serialize, ToSchema)]
+pub struct MemberShown {
+    /// A user, or `group:NAME`.
+    pub name: String,
+    pub display_name: String,
+    pub role: TeamRole,
+}
+
+impl MemberShown {
+    pub(crate) fn new(identities: &Identities, name: String, role: TeamRole) -> Self {
+        Self { display_name: identities.display_name(&name), name, role }
+    }
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewMembers {
+    /// Up to 1000 user names, addresses, full names, or groups as `group:NAME`.
+    pub users: Vec<String>,
+    pub role: TeamRole,
+}
+
+#[derive(Default, Serialize, ToSchema)]
+pub struct MembersAdded {
+    pub added: Vec<MemberShown>,
+    /// Those who were members already. They keep their roles.
+    pub kept: Vec<MemberShown>,
+    /// The entries that name nobody.
+    pub not_found: Vec<String>,
+    pub refused: Vec<RefusedMember>,
+}
+
+#[derive(Serialize, ToSchema)]
+pub struct RefusedMember {
+    pub entry: String,
+    pub reason: String,
+}
+
+/// The user or group that each entry means. The entries that mean nobody, or several users, go into `report`.
+fn resolve_entries<'a>(
+    identities: &Identities,
+    entries: &'a [String],
+    report: &mut MembersAdded,
+) -> BTreeMap<String, &'a str> {
+    // Full names have no index, so all users are read once, and only if an entry needs it.
+    let by_full_name = LazyCell::new(|| {
+        let mut logins = BTreeMap::<String, BTreeSet<String>>::new();
+        for user in identities.users_after(None).filter(|user| user.guest.is_none()) {
+            logins.entry(user.display_name.to_lowercase()).or_default().insert(user.name);
+        }
+        logins
+    });
+    let resolve = |entry: &str| {
+        let exact = identities.resolve_recipient(entry).map_err(|error| error.to_string())?;
+        if identities.is_subject(&exact) {
+            return Ok(Some(exact));
+        }
+        // A full name that looks like an address or a group must not stand in for one.
+        let named = (!entry.contains(['@', ':'])).then(|| by_full_name.get(&entry.to_lowercase()));
+        let mut logins = named.flatten().cloned().unwrap_or_default();
+        logins.extend(Some(identities.resolve_sign_in(entry)).filter(|login| identities.has_user(login)));
+        match logins.len() {
+            0 | 1 => Ok(logins.pop_first()),
+            count => Err(format!("{count} users have this name: enter the address or the user name")),
+        }
+    };
+    let (mut subjects, mut seen) = (BTreeMap::new(), BTreeSet::new());
+    for entry in
+        entries.iter().map(|entry| entry.trim()).filter(|entry| !entry.is_empty() && seen.insert(*entry))
+    {
+        match resolve(entry) {
+            Ok(Some(subject)) => drop(subjects.insert(subject, entry)),
+            Ok(None) => report.not_found.push(entry.to_owned()),
+            Err(reason) => report.refused.push(RefusedMember { entry: entry.to_owned(), reason }),
+        }
+    }
+    subjects
+}
+
 impl Admin {
+    /// Adds those who can be added, and says what became of the others.
+    pub async fn add_team_members(&self, bucket: &str, new: NewMembers) -> Result<MembersAdded, AdminError> {
+        if new.users.len() > MEMBERS_MAX {
+            return Err(AdminError::invalid(format!(
+                "the list has over {MEMBERS_MAX} entries: add a group instead"
+            )));
+        }
+        let meta = self.metadata();
+        let view = find(&meta, bucket).await?;
+        if groups::name_of(&view.config.owner).is_none() {
+            return Err(AdminError::invalid("only a team space has members: share this one instead"));
+        }
+        let (identities, mut report) = (current(&meta).await?, MembersAdded::default());
+        let entries = resolve_entries(&identities, &new.users, &mut report);
+        let subjects = entries.keys().map(String::as_str).collect();
+        let additions =
+            teams::add_members(&meta, view.bucket.id, &view.config.owner, &subjects, new.role).await?;
+        for (subject, addition) in additions {
+            match addition {
+                Addition::Added => report.added.push(MemberShown::new(&identities, subject, new.role)),
+                Addition::Kept(role) => report.kept.push(MemberShown::new(&identities, subject, role)),
+                Addition::Refused(reason) => {
+                    report.refused.push(RefusedMember { entry: entries[&subject].to_owned(), reason });
+                }
+            }
+        }
+        Ok(report)
+    }
+
     /// The user's roles in the team spaces that list the user or one of the user's groups.
     pub(crate) async fn team_roles(&self, user: &str) -> Result<Vec<TeamRoleShown>, AdminError> {
         let (meta, mut roles) = (self.metadata(), Vec::new());

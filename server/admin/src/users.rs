@@ -11,6 +11,7 @@ use holdfast_gateway_identity::{
     current, devices,
     guests::Guest,
     iam_admin::IamEntry,
+    last_sign_in,
     root_key::{self, RootKey},
     sign_on::{
         scim,
@@ -58,8 +59,11 @@ pub struct UserShown {
     pub created_ms: u64,
     /// Bytes that all versions in its buckets may have, where that is limited, and have.
     pub quota: Option<u64>,
-    /// In a page of users, it is 0 for those without a quota.
+    /// In a page of users, it is 0 for those without a quota, unless the request has `usage=true`.
     pub used: u64,
+    /// The last sign-in with a browser, or pairing of a device. Null if none is recorded.
+    #[serde(default)]
+    pub last_sign_in_ms: Option<u64>,
     pub role: Option<AdminRole>,
     pub groups: Vec<String>,
     /// The issuer of the provider that the user signs in through, or `ldap`.
@@ -79,7 +83,9 @@ pub struct UserShown {
 
 impl UserShown {
     pub(super) async fn of(meta: &Meta, user: User) -> Result<Self, IdentityError> {
-        Self::with(meta, &*current(meta).await?, user, &used(meta).await?).await
+        let identities = current(meta).await?;
+        let signed_in = last_sign_in::of_users(meta, &identities, &[&user.name]).await?.pop().flatten();
+        Self::with(meta, &identities, user, &used(meta).await?, signed_in).await
     }
 
     /// The same of one of many, with what all of them use.
@@ -88,6 +94,7 @@ impl UserShown {
         identities: &Identities,
         user: User,
         used: &BTreeMap<String, u64>,
+        last_sign_in_ms: Option<u64>,
     ) -> Result<Self, IdentityError> {
         let stored = used.get(&user.name).copied().unwrap_or_default();
         let account = meta.ask(AccountOf { owner: user.name.clone() }).await?;
@@ -112,6 +119,7 @@ impl UserShown {
             created_ms: user.created_ms,
             quota: account.map(|account| account.quota),
             used: account.map_or(stored, |account| account.used),
+            last_sign_in_ms,
         })
     }
 }
@@ -351,17 +359,22 @@ pub struct KeyFilter {
     pub user: Option<String>,
 }
 
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub struct UserDetail {
+    /// Gives a page the usage of users without a quota too. This adds up all buckets.
+    pub usage: Option<bool>,
+}
+
 impl Admin {
     /// Users, by name. Without `limit`, all of them.
-    pub async fn users(&self, page: Search) -> Result<Vec<UserShown>, AdminError> {
+    pub async fn users(&self, page: Search, detail: UserDetail) -> Result<Vec<UserShown>, AdminError> {
         let meta = self.metadata();
         let (identities, matches) = (current(&meta).await?, page.matcher());
-        // Adding up every bucket would make a page as slow as the whole list.
-        let (used, limit) = if page.limit.is_some() {
-            (BTreeMap::new(), page.limit())
-        } else {
-            (used(&meta).await?, usize::MAX)
-        };
+        // Adding up every bucket is too slow for the pages that suggest names while somebody types.
+        let has_usage = page.limit.is_none() || detail.usage == Some(true);
+        let used = if has_usage { used(&meta).await? } else { BTreeMap::new() };
+        let limit = if page.limit.is_some() { page.limit() } else { usize::MAX };
         let is_wanted = |user: &User| {
             matches(&user.name) || matches(&user.display_name) || user.email.as_deref().is_some_and(&matches)
         };
@@ -369,8 +382,11 @@ impl Admin {
             identities.users_after(page.after.as_deref()).filter(is_wanted).take(limit).collect();
         let mut shown = Vec::new();
         for batch in found.chunks(QUOTAS_AT_ONCE) {
-            let reads: Vec<_> =
-                batch.iter().map(|user| UserShown::with(&meta, &identities, user.clone(), &used)).collect();
+            let names = Vec::from_iter(batch.iter().map(|user| user.name.as_str()));
+            let users = batch.iter().zip(last_sign_in::of_users(&meta, &identities, &names).await?);
+            let reads: Vec<_> = users
+                .map(|(user, ms)| UserShown::with(&meta, &identities, user.clone(), &used, ms))
+                .collect();
             shown.extend(futures::future::try_join_all(reads).await?);
         }
         Ok(shown)
@@ -389,7 +405,7 @@ impl Admin {
         if space {
             holdfast_gateway_files::create_first_space(&meta, &user).await;
         }
-        let shown = UserShown::with(&meta, &*current(&meta).await?, user, &BTreeMap::new()).await?;
+        let shown = UserShown::with(&meta, &*current(&meta).await?, user, &BTreeMap::new(), None).await?;
         Ok(UserShown { warnings, ..shown })
     }
 

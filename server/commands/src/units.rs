@@ -34,7 +34,7 @@ impl Unit {
 }
 
 /// Fields of the admin API, each with its heading and its unit in a table.
-const FIELDS: [(&str, &str, Unit); 29] = [
+const FIELDS: [(&str, &str, Unit); 30] = [
     ("held_bytes", "held", Unit::Bytes),
     ("limit_bytes", "limit", Unit::Bytes),
     ("bytes", "size", Unit::Bytes),
@@ -55,6 +55,7 @@ const FIELDS: [(&str, &str, Unit); 29] = [
     ("until_ms", "until", Unit::UnixMs),
     ("oldest_ms", "oldest", Unit::UnixMs),
     ("last_sent_ms", "last_sent", Unit::UnixMs),
+    ("last_sign_in_ms", "last_sign_in", Unit::UnixMs),
     ("last_used_ms", "last_used", Unit::UnixMs),
     ("bytes_in", "in", Unit::Bytes),
     ("bytes_out", "out", Unit::Bytes),

@@ -112,3 +112,34 @@ fn mailed_links_confirm_an_address_and_reset_a_password_once() {
     });
     assert!(statuses.contains(&204) && statuses.contains(&429), "{statuses:?}");
 }
+
+#[test]
+fn the_last_sign_in_outlasts_a_sign_out_and_a_restart() {
+    let mut world = World::new();
+    let admin = Web::administrator(&world);
+    let listed = |admin: &Web| {
+        let page = ok(admin.admin("GET", "/users?search=alice&limit=1&usage=true", Value::Null));
+        (page[0]["last_sign_in_ms"].as_u64(), page[0]["used"].as_u64())
+    };
+    assert_eq!(listed(&admin), (None, Some(0)));
+    let alice = Web::alice(&world);
+    alice.put("docs", "note.txt", b"12345");
+    let signed_in = listed(&admin).0.expect("a time");
+    ok(alice.send("DELETE", "/session", b""));
+    refused(
+        Web::stranger(world.web()).json("POST", "/session", json!({ "user": "alice", "password": "wrong" })),
+        401,
+    );
+
+    world.server.take().expect("it runs").kill();
+    world.start();
+    let admin = Web { address: world.web().to_owned(), ..admin };
+    assert_eq!(listed(&admin), (Some(signed_in), Some(5)));
+
+    world.device("laptop");
+    world.operate(&["user", "sign-out", "alice"]);
+    assert!(listed(&admin).0 > Some(signed_in), "a pairing is a sign-in");
+    let table = String::from_utf8(world.try_operate(&["user", "list"]).stdout).expect("text");
+    let row = table.lines().find(|row| row.contains("alice")).expect("a row");
+    assert!(table.contains("LAST_SIGN_IN") && row.trim_end().ends_with('Z'), "{table}");
+}

@@ -184,6 +184,7 @@ pub async fn pair(
         write(records, key_of(user, &device.id), &device)
     })
     .await?;
+    crate::last_sign_in::record(meta, user, paired_ms).await;
     Ok((device, secret))
 }
 

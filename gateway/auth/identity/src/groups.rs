@@ -3,7 +3,7 @@
 //! The record `group/NAME` is the group, and `member/USER/NAME` a membership.
 
 use crate::{
-    IdentityError, Records,
+    Identities, IdentityError, Records,
     change::{change, change_indexed, check_name, invalid, require_upgrade},
     guests, teams,
 };
@@ -17,6 +17,9 @@ pub(crate) const GROUPS_PER_USER: usize = 100;
 
 /// The value of a membership that a sign-in has made, and that the next one may remove.
 pub(crate) const MAPPED: &str = "mapped";
+
+/// The record of a group that was created only to own a team space. Other groups have `{}`.
+pub(crate) const FOR_TEAM_SPACE: &str = r#"{"for_team_space":true}"#;
 
 /// Members that one commit removes.
 const REMOVED_AT_ONCE: usize = 1000;
@@ -34,6 +37,10 @@ pub fn exists(records: &Records, group: &str) -> bool {
     records.contains_key(&format!("group/{group}"))
 }
 
+pub fn was_deleted(records: &Records, group: &str) -> bool {
+    records.was_deleted(&subject(group))
+}
+
 /// Whether the membership comes from a provider's group.
 pub fn is_mapped(records: &Records, group: &str, user: &str) -> bool {
     records.get(&membership(group, user)).is_some_and(|origin| origin == MAPPED)
@@ -46,6 +53,22 @@ pub(crate) fn membership(group: &str, user: &str) -> String {
 /// # Errors
 /// If the name is not valid or is taken.
 pub async fn create(meta: &Meta, name: &str) -> Result<(), IdentityError> {
+    insert(meta, name, "{}").await
+}
+
+/// # Errors
+/// As [`create`].
+pub async fn create_for_team_space(meta: &Meta, name: &str) -> Result<(), IdentityError> {
+    insert(meta, name, FOR_TEAM_SPACE).await
+}
+
+/// Whether the group only owns a team space. It has the team's name, but a share with it would reach nobody.
+pub fn is_placeholder(identities: &Identities, group: &str) -> bool {
+    identities.records.get(&format!("group/{group}")).is_some_and(|record| record == FOR_TEAM_SPACE)
+        && identities.members_of(group, None).next().is_none()
+}
+
+async fn insert(meta: &Meta, name: &str, record: &str) -> Result<(), IdentityError> {
     check_name(name)?;
     require_upgrade(meta).await?;
     change(meta, |records| {
@@ -53,10 +76,10 @@ pub async fn create(meta: &Meta, name: &str) -> Result<(), IdentityError> {
             return Err(IdentityError::Exists("group"));
         }
         // Shares still name a deleted group.
-        if records.contains_key(&format!("gone/{}", subject(name))) {
+        if was_deleted(records, name) {
             return invalid("the name of a deleted group cannot be reused: choose another name");
         }
-        records.insert(format!("group/{name}"), "{}".to_owned());
+        records.insert(format!("group/{name}"), record.to_owned());
         Ok(())
     })
     .await

@@ -37,6 +37,7 @@ pub mod invitations;
 pub mod keyring;
 pub mod kinds;
 pub mod kms;
+pub mod last_sign_in;
 pub mod link_policy;
 pub mod logins;
 pub mod mailed_links;

@@ -152,6 +152,9 @@ pub async fn create(
         write(records, key_of(&user.name, &login.id), &Login { cut_off, ..login.clone() })
     })
     .await?;
+    if kind == LoginKind::Browser {
+        crate::last_sign_in::record(meta, &user.name, now_ms).await;
+    }
     Ok((login, secret))
 }
 

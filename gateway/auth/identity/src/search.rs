@@ -180,7 +180,7 @@ pub fn find(identities: &Identities, caller: &str, text: &str) -> Vec<Found> {
     let own_groups: BTreeSet<String> = identities.groups_of(caller).collect();
     for group in visible_groups(identities, caller, text) {
         let name = fold(&group);
-        if query.matches(&name) {
+        if query.matches(&name) && !groups::is_placeholder(identities, &group) {
             let rank = if group.eq_ignore_ascii_case(group_text) { Rank::Exact } else { query.rank(&name) };
             best.push((rank, !own_groups.contains(&group), name, groups::subject(&group)));
             best.sort_unstable();
@@ -221,6 +221,7 @@ mod tests {
             user("off", "Mull", true),
             record("group/sales-team", "{}"),
             record("group/support", "{}"),
+            record("group/legal", groups::FOR_TEAM_SPACE),
             record("member/me/sales-team", ""),
             record("member/wang/sales-team", ""),
         ]);
@@ -247,6 +248,7 @@ mod tests {
             ("off", ["", "", ""]),
             ("team", ["group:sales-team", "group:sales-team", ""]),
             ("group:Support", ["group:support", "", "group:support"]),
+            ("legal", ["", "", ""]),
             (" @ ", ["", "", ""]),
         ] {
             for (mode, expected) in ["everyone", "groups", "exact"].into_iter().zip(expected) {

@@ -12,13 +12,13 @@ use crate::{
 };
 use holdfast_core::ids::BucketId;
 use holdfast_meta_raft_machine::cluster_version::TEAMS;
-use holdfast_meta_raft_server::Meta;
+use holdfast_meta_raft_server::{Meta, audit_log::add_detail};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use utoipa::ToSchema;
 
 /// Users and groups that one space lists.
-const MEMBERS_MAX: usize = 1000;
+pub const MEMBERS_MAX: usize = 1000;
 
 /// Each role includes the ones before it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
@@ -155,6 +155,56 @@ pub async fn set_member(meta: &Meta, change: &MemberChange<'_>) -> Result<(), Id
     change_indexed(meta, |records, before| apply(records, before, change)).await
 }
 
+/// What [`add_members`] did with one user or group.
+pub enum Addition {
+    Added,
+    /// It was a member already, and keeps this role.
+    Kept(TeamRole),
+    Refused(String),
+}
+
+/// Adds members for an administrator, in one commit.
+///
+/// # Errors
+/// If the space would list too many members. Then nobody is added.
+pub async fn add_members(
+    meta: &Meta,
+    bucket: BucketId,
+    owner: &str,
+    subjects: &BTreeSet<&str>,
+    role: TeamRole,
+) -> Result<BTreeMap<String, Addition>, IdentityError> {
+    require_version(meta, TEAMS).await?;
+    change_indexed(meta, |records, before| {
+        let listed = BTreeMap::from_iter(members(before, bucket, owner));
+        let (mut additions, mut added) = (BTreeMap::new(), Vec::new());
+        for &subject in subjects {
+            let change = MemberChange { bucket, owner, subject, role: Some(role), by: None };
+            let addition = match listed.get(subject) {
+                Some(role) => Addition::Kept(*role),
+                None => match apply(records, before, &change) {
+                    Ok(()) => {
+                        added.push(subject);
+                        Addition::Added
+                    }
+                    Err(error) => Addition::Refused(error.to_string()),
+                },
+            };
+            additions.insert(subject.to_owned(), addition);
+        }
+        if listed.len() + added.len() > MEMBERS_MAX {
+            return too_many_members();
+        }
+        add_detail("added", added.join(","));
+        Ok(additions)
+    })
+    .await
+}
+
+fn too_many_members<T>() -> Result<T, IdentityError> {
+    invalid(format!("a space can list at most {MEMBERS_MAX} members: add a group instead"))
+}
+
 fn apply(records: &mut Records, before: &Identities, change: &MemberChange<'_>) -> Result<(), IdentityError> {
     let &MemberChange { bucket, owner, subject, role, by } = change;
     let mut others = members(before, bucket, owner);
@@ -191,9 +241,7 @@ fn apply(records: &mut Records, before: &Identities, change: &MemberChange<'_>) 
         None if !records.contains_key(&TeamRole::key(&id)) => Err(IdentityError::Unknown("member")),
         Some(_) if !before.is_subject(subject) => Err(IdentityError::Unknown("user or group")),
         Some(_) if before.is_guest(subject) => invalid("a guest cannot be a member: share a folder instead"),
-        Some(_) if others.len() >= MEMBERS_MAX => {
-            invalid(format!("a space can list at most {MEMBERS_MAX} members: add a group instead"))
-        }
+        Some(_) if others.len() >= MEMBERS_MAX => too_many_members(),
         _ if by.is_some() && !keeps_manager => invalid("the space needs a manager: name another one first"),
         Some(role) => records.store(&id, &role),
         None => {

@@ -67,7 +67,7 @@ pub use share::{Role, ShareInfo, parse_pinned};
 pub use space::Space;
 pub use spaces::people::{NewPerson, Person, checked_display_name};
 pub use spaces::personal_space::{create_first_space, remove_empty_personal_space};
-pub use spaces::space_label::{SpaceKind, SpaceLabel, display_name_of};
+pub use spaces::space_label::{SpaceKind, SpaceLabel, bucket_names_for, display_name_of};
 pub use spaces::space_overview::SpaceOverview;
 pub use spaces::space_settings::is_space;
 pub use spaces::space_watch::SpaceWatch;

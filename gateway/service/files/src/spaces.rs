@@ -11,7 +11,7 @@ pub(crate) mod team;
 
 use crate::{
     Caller, DISPLAY_NAME, Files, Operation, Role, Space, SpaceKind, SpaceLabel, fail, parse_display_name,
-    spaces::{personal_space::personal_among, space_label::bucket_stem},
+    spaces::{personal_space::personal_among, space_label::bucket_names_for},
     tree::paths::explain,
 };
 use holdfast_boxed::boxed;
@@ -41,9 +41,6 @@ const VERSIONS_MAX: u32 = KEPT_MAX as u32;
 
 /// Seconds that versions may be apart, at most.
 const SPACING_MAX: u32 = 3600;
-
-/// Numbered bucket names that are tried for a display name, before one with a random suffix.
-const NUMBERED_NAMES_MAX: u32 = 5;
 
 const LOOKUPS_AT_ONCE: usize = 32;
 
@@ -299,24 +296,19 @@ impl Files {
         }
         let mut name = new.name.clone();
         if let Some(text) = display_name.as_deref().filter(|_| name.is_empty()) {
-            name = self.free_name(&bucket_stem(text)).await?;
+            name = self.free_name(text).await?;
         }
         self.create_space_bucket(caller, NewSpace { name: name.clone(), ..new }, display_name).await?;
         Ok(name)
     }
 
-    /// The first of `stem`, `stem-2` and so on that is valid and free.
-    async fn free_name(&self, stem: &str) -> Result<String> {
-        for number in 1..=NUMBERED_NAMES_MAX {
-            let name = if number == 1 { stem.to_owned() } else { format!("{stem}-{number}") };
-            if buckets::is_valid_name(&name)
-                && !buckets::is_reserved(&name)
-                && self.gateway().lookup(&name, None).await?.0.is_none()
-            {
+    async fn free_name(&self, display_name: &str) -> Result<String> {
+        for name in bucket_names_for(display_name) {
+            if self.gateway().lookup(&name, None).await?.0.is_none() {
                 return Ok(name);
             }
         }
-        Ok(format!("{stem}-{:08x}", rand::random::<u32>()))
+        fail(ErrorKind::Exists, "no free bucket name was found: try again")
     }
 
     async fn create_space_bucket(

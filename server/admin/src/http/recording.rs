@@ -31,6 +31,7 @@ const PUBLIC_FIELDS: &[&str] = &[
     "duration",
     "duty",
     "email",
+    "group",
     "guest",
     "host",
     "id",

@@ -1,10 +1,11 @@
-//! The routes for the members of team spaces, and for guests.
+//! The routes for team spaces and their members, and for guests.
 
 use super::{Answer, Problem};
 use crate::{
     Admin,
     guests::{GuestEnd, GuestShown, Hired, Hiring},
-    teams::TeamMember,
+    team_spaces::{NewTeamSpace, TeamSpace},
+    teams::{MembersAdded, NewMembers, TeamMember},
     users::Search,
 };
 use axum::{
@@ -16,13 +17,47 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 
 pub fn routes() -> OpenApiRouter<Admin> {
     OpenApiRouter::new()
+        .routes(routes!(team_spaces, create_team_space))
+        .routes(routes!(team_space))
         .routes(routes!(team_members))
+        .routes(routes!(add_team_members))
         .routes(routes!(set_team_member))
         .routes(routes!(guests))
         .routes(routes!(set_guest_end))
         .routes(routes!(hire_guest))
         .routes(routes!(anonymize_user))
         .routes(routes!(guest_policy, set_guest_policy))
+}
+
+/// Team spaces with their members, usage and quota, by the bucket's name.
+#[utoipa::path(get, path = "/v1/team-spaces", params(Search), responses((status = 200, body = Vec<TeamSpace>)))]
+async fn team_spaces(State(admin): State<Admin>, Query(page): Query<Search>) -> Answer<Vec<TeamSpace>> {
+    admin.team_spaces(page).await.map(Json)
+}
+
+/// Creates a team space. The names of its bucket and its group are derived from the display name.
+#[utoipa::path(post, path = "/v1/team-spaces", request_body = NewTeamSpace,
+    responses((status = 200, body = TeamSpace), (status = 400, body = Problem), (status = 409, body = Problem)))]
+async fn create_team_space(State(admin): State<Admin>, Json(new): Json<NewTeamSpace>) -> Answer<TeamSpace> {
+    admin.create_team_space(new).await.map(Json)
+}
+
+/// One team space, with all members.
+#[utoipa::path(get, path = "/v1/team-spaces/{bucket}", params(("bucket" = String, Path)),
+    responses((status = 200, body = TeamSpace), (status = 404, body = Problem)))]
+async fn team_space(State(admin): State<Admin>, Path(bucket): Path<String>) -> Answer<TeamSpace> {
+    admin.team_space(&bucket).await.map(Json)
+}
+
+/// Adds users and groups to a team space. Returns who was added, and who was not.
+#[utoipa::path(post, path = "/v1/buckets/{bucket}/add-members", params(("bucket" = String, Path)), request_body = NewMembers,
+    responses((status = 200, body = MembersAdded), (status = 400, body = Problem), (status = 404, body = Problem)))]
+async fn add_team_members(
+    State(admin): State<Admin>,
+    Path(bucket): Path<String>,
+    Json(new): Json<NewMembers>,
+) -> Answer<MembersAdded> {
+    admin.add_team_members(&bucket, new).await.map(Json)
 }
 
 /// The users and groups of a team space, with their roles. Any other bucket has none.

@@ -6,7 +6,7 @@ use crate::{
     audit::Origin,
     users::{
         CodeShown, KeyChange, KeyFilter, KeyOrder, KeyShown, PolicyShown, RootKeyRotation, Search,
-        UserChange, UserOrder, UserShown,
+        UserChange, UserDetail, UserOrder, UserShown,
     },
 };
 use axum::{
@@ -28,9 +28,13 @@ pub fn routes() -> OpenApiRouter<Admin> {
 }
 
 /// Users, by name. Without `limit`, all of them.
-#[utoipa::path(get, path = "/v1/users", params(Search), responses((status = 200, body = Vec<UserShown>)))]
-async fn users(State(admin): State<Admin>, Query(page): Query<Search>) -> Answer<Vec<UserShown>> {
-    admin.users(page).await.map(Json)
+#[utoipa::path(get, path = "/v1/users", params(Search, UserDetail), responses((status = 200, body = Vec<UserShown>)))]
+async fn users(
+    State(admin): State<Admin>,
+    Query(page): Query<Search>,
+    Query(detail): Query<UserDetail>,
+) -> Answer<Vec<UserShown>> {
+    admin.users(page, detail).await.map(Json)
 }
 
 /// Makes a user.

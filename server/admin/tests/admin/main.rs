@@ -12,3 +12,4 @@ mod search;
 mod settings;
 mod shares;
 mod support;
+mod team_spaces;

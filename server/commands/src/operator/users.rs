@@ -18,8 +18,19 @@ use serde_json::{Value, json};
 use std::path::Path;
 
 /// What a command's answer looks like to people.
-const USER_COLUMNS: [&str; 10] =
-    ["name", "account", "display_name", "email", "disabled", "policies", "attached", "used", "quota", "role"];
+const USER_COLUMNS: [&str; 11] = [
+    "name",
+    "account",
+    "display_name",
+    "email",
+    "disabled",
+    "policies",
+    "attached",
+    "used",
+    "quota",
+    "role",
+    "last_sign_in_ms",
+];
 
 const KEY_COLUMNS: [&str; 9] =
     ["user", "access_key", "created_ms", "root", "expires", "iam_user", "disabled", "issuer", "last_used_ms"];
@@ -75,12 +86,12 @@ pub(super) fn show(json: bool, columns: &[&str], answer: Value) {
     }
 }
 
-/// Like [`show`], but a table of one object has readable times.
+/// Like [`show`], but a table has readable times.
 pub(super) fn show_readable(json: bool, columns: &[&str], answer: Value) {
-    if json || !answer.is_object() {
-        show(json, columns, answer);
-    } else {
-        show_with_units(columns, vec![answer]);
+    match (json, answer) {
+        (false, Value::Array(rows)) => show_with_units(columns, rows),
+        (false, one @ Value::Object(_)) => show_with_units(columns, vec![one]),
+        (json, answer) => show(json, columns, answer),
     }
 }
 
@@ -122,7 +133,7 @@ async fn list_with_iam(
     }
     let rows: Value = client.send(Method::GET, &format!("/v1/{kind}"), &()).await?;
     let blocked = blocked_users(rows.as_array().map(Vec::as_slice).unwrap_or_default());
-    show(json, columns, rows);
+    show_readable(json, columns, rows);
     if !json {
         show_section("Users without access", &["name", "state", "reason"], &blocked);
         // A server of an older release does not have this route.
@@ -302,7 +313,7 @@ async fn user(client: &AdminClient, json: bool, command: UserCommand) -> Result<
         }
     };
     print_warnings(&answer);
-    show(json, &USER_COLUMNS, answer);
+    show_readable(json, &USER_COLUMNS, answer);
     Ok(())
 }
 
@@ -392,7 +403,7 @@ async fn policy(client: &AdminClient, json: bool, command: PolicyCommand) -> Res
         }
     };
     let columns: &[&str] = if answer["attached"].is_array() { &USER_COLUMNS } else { &["name", "document"] };
-    show(json, columns, answer);
+    show_readable(json, columns, answer);
     Ok(())
 }
 

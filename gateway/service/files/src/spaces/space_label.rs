@@ -5,6 +5,7 @@ use holdfast_core::ids::BucketId;
 use holdfast_gateway_bucket::{
     ErrorKind, Result,
     acl::{ACL, Acl, To},
+    buckets,
     kinds::{DISPLAY_NAME, parse_display_name},
     policy,
 };
@@ -14,6 +15,9 @@ use serde_json::Value;
 
 /// Bytes of a derived bucket name, which leaves room for a suffix.
 const STEM_BYTES_MAX: usize = 50;
+
+/// Numbered bucket names that are tried for a display name, before one with a random suffix.
+const NUMBERED_NAMES_MAX: u32 = 5;
 
 /// What a space is to the user who lists it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -74,6 +78,16 @@ pub(crate) fn bucket_stem(text: &str) -> String {
     let mut stem = if words.is_empty() { "space".to_owned() } else { words.join("-") };
     stem.truncate(STEM_BYTES_MAX);
     stem.trim_end_matches('-').to_owned()
+}
+
+/// The valid bucket names to try for a new space: `cafe-team`, `cafe-team-2` and so on, and at last a random one.
+pub fn bucket_names_for(display_name: &str) -> Vec<String> {
+    let stem = bucket_stem(display_name);
+    let mut names = vec![stem.clone()];
+    names.extend((2..=NUMBERED_NAMES_MAX).map(|number| format!("{stem}-{number}")));
+    names.push(format!("{stem}-{:08x}", rand::random::<u32>()));
+    names.retain(|name| buckets::is_valid_name(name) && !buckets::is_reserved(name));
+    names
 }
 
 /// Whether a bucket's policy allows anything, or its access control list names somebody besides the owner.
