@@ -79,7 +79,7 @@ test('a user is invited, managed, and leaves @desktop @long', async ({ user, oth
   });
 
   await test.step('revoke the session, hand the spaces over, and remove', async () => {
-    await page.getByRole('table', { name: 'Devices' }).getByRole('button').click();
+    await page.getByRole('table', { name: 'Devices' }).getByRole('cell').getByRole('button').click();
     await confirm(page, 'Revoke');
     await carol.reload();
     await expect(button(carol, 'Sign in')).toBeVisible();
@@ -112,17 +112,19 @@ test('a group has members, a quota and a team space @desktop @long', async ({ pa
   await button(operator, 'Add member').click();
   await field(operator, 'User name').fill(user.name);
   await confirm(operator, 'Add');
+  await goTo(operator, 'Team spaces');
   await button(operator, 'New team space').click();
-  await field(operator, 'Name').fill('budgets');
-  await field(operator, 'Display name').fill('Annual Budgets');
+  await field(operator, 'Name').fill('Annual Budgets');
+  await field(operator, 'Existing group whose members manage it (optional)').fill('finance');
   await confirm(operator, 'Create');
+  await operator.getByRole('table', { name: 'Members' }).getByRole('link', { name: 'finance' }).click();
   await button(operator, 'Set quota').click();
   await field(operator, 'Quota').fill('5');
   await confirm(operator, 'Save');
   await expect(operator.getByText('0 B of 5 GB used')).toBeVisible();
   await checkScreen(operator, 'group');
 
-  await user.api.put('budgets', 'plan.txt', 'plan');
+  await user.api.put('annual-budgets', 'plan.txt', 'plan');
   await page.goto('/');
   await page.getByRole('list', { name: 'Team spaces' }).getByRole('link', { name: 'Annual Budgets' }).click();
   await expect(page.getByText('Team space', { exact: true })).toBeVisible();
@@ -130,7 +132,7 @@ test('a group has members, a quota and a team space @desktop @long', async ({ pa
 
   await button(operator, 'Delete group').click();
   await button(operator, 'Delete').click();
-  await expect(operator.getByRole('alert')).toContainText('owns the space budgets');
+  await expect(operator.getByRole('alert')).toContainText('owns the space annual-budgets');
   await button(operator, 'Cancel').click();
   await link(operator, 'All groups').click();
   await expect(operator.getByRole('row', { name: 'finance' })).toContainText('of 5 GB');
@@ -167,7 +169,10 @@ test('lists are paged and searched, and only a full administrator revokes a link
   await expect(page.getByRole('table').getByRole('link')).toHaveText(['worker-12']);
 
   const auditor = await openConsole(await otherPage(), 'users?user=admin', user.name);
-  const enabled = auditor.getByRole('main').getByRole('button', { disabled: false });
+  const enabled = auditor
+    .getByRole('main')
+    .getByRole('button', { disabled: false })
+    .and(auditor.locator(':not(.table-sort)'));
   await expect(auditor.getByRole('table', { name: 'Devices' })).toBeVisible();
   await expect(enabled).toHaveCount(0);
   await goTo(auditor, 'Sign-on');

@@ -104,6 +104,11 @@ test('single sign-on maps a claim to a group, and an outage locks no administrat
       await expect(button(dana, 'Change password')).toBeHidden();
       await expect(dana.getByText('unless you sign in here again')).toBeVisible();
 
+      expect(await (await admin.callAdmin('GET', '/users/dana')).json()).not.toHaveProperty(
+        'last_sign_in_ms',
+        null,
+      );
+
       await stranger.goto('/console/users');
       await signInAtProvider(stranger, 'sam');
       await expect(stranger.getByRole('alert')).toContainText('You are in no group');

@@ -4,6 +4,7 @@ import {
   Database,
   DatabaseBackup,
   FileSearch,
+  FolderKanban,
   Gauge,
   KeyRound,
   Link2,
@@ -50,6 +51,7 @@ const SECTIONS = [
     heading: t('Access'),
     links: [
       [t('Users'), routes.users, UserRound],
+      [t('Team spaces'), routes.teams, FolderKanban],
       [t('Groups'), routes.groups, UsersRound],
       [t('Guests'), routes.guests, UserRoundPlus],
       [t('IAM'), routes.iam, Bot],

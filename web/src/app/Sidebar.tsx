@@ -53,7 +53,9 @@ function SharingLink({ space }: { space: Space }) {
 function SpaceLinks({ space, isOpen }: { space: Space; isOpen: boolean }) {
   const section = sectionOf(space);
   const icon = space.kind === 'file' ? File : ICONS[section];
-  const detail = { own: undefined, team: groupOf(space.owner), shared: ownerLabel(space.owner) }[section];
+  // A group that was created for the space has the bucket's name, which tells people nothing.
+  const team = groupOf(space.owner) === space.name ? undefined : groupOf(space.owner);
+  const detail = { own: undefined, team, shared: ownerLabel(space.owner) }[section];
   return (
     <li>
       <NavLink href={routes.files(space)} icon={icon} detail={detail}>

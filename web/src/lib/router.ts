@@ -55,6 +55,7 @@ export const routes = {
   bucket: (name: string, view: { tab?: string; prefix?: string } = {}) =>
     `${BASE}/console/buckets${queryString({ name, ...view })}`,
   users: withBase('/console/users'),
+  teams: withBase('/console/teams'),
   groups: withBase('/console/groups'),
   guests: withBase('/console/guests'),
   links: withBase('/console/links'),

@@ -16,6 +16,7 @@ import { OverviewPage } from './overview/OverviewPage';
 import { GroupsPage, GuestsPage, IamPage, KeysPage, LinksPage, SharesPage, UsersPage } from './people';
 import { SearchPage } from './search/SearchPage';
 import { SignOnPage } from './sign-on';
+import { TeamsPage } from './teams/TeamsPage';
 import { TopologyPage } from './topology/TopologyPage';
 import './console.css';
 
@@ -42,6 +43,7 @@ export function Console() {
         <Route path={routes.searchIndex} component={SearchPage} />
         <Route path={routes.links} component={LinksPage} />
         <Route path={routes.users} component={UsersPage} />
+        <Route path={routes.teams} component={TeamsPage} />
         <Route path={routes.groups} component={GroupsPage} />
         <Route path={routes.guests} component={GuestsPage} />
         <Route path={routes.signOn} component={SignOnPage} />

@@ -15,6 +15,7 @@ import { Alias, Features, Owner, PublicMark } from './parts';
 const COLUMNS: Column<Bucket>[] = [
   {
     title: t('Name'),
+    sort: ({ name }) => name,
     cell: (bucket) => (
       <div className="row">
         <Link href={routes.bucket(bucket.name)}>
@@ -25,7 +26,12 @@ const COLUMNS: Column<Bucket>[] = [
       </div>
     ),
   },
-  { title: t('Owner'), desktopOnly: true, cell: (bucket) => <Owner bucket={bucket} /> },
+  {
+    title: t('Owner'),
+    sort: ({ owner }) => owner,
+    desktopOnly: true,
+    cell: (bucket) => <Owner bucket={bucket} />,
+  },
   {
     title: t('Features'),
     desktopOnly: true,
@@ -35,8 +41,14 @@ const COLUMNS: Column<Bucket>[] = [
       </div>
     ),
   },
-  { title: t('Objects'), kind: 'number', desktopOnly: true, cell: (bucket) => formatNumber(bucket.objects) },
-  { title: t('Size'), kind: 'number', cell: (bucket) => formatBytes(bucket.size) },
+  {
+    title: t('Objects'),
+    sort: ({ objects }) => objects,
+    kind: 'number',
+    desktopOnly: true,
+    cell: (bucket) => formatNumber(bucket.objects),
+  },
+  { title: t('Size'), sort: ({ size }) => size, kind: 'number', cell: (bucket) => formatBytes(bucket.size) },
 ];
 
 function NewBucketDialog({ onClose }: { onClose: () => void }) {

@@ -73,6 +73,7 @@ function HeldFolder({ space, name, at_ms, trail, onOpen }: HeldFolderProps) {
   const columns: Column<Entry>[] = [
     {
       title: t('Name'),
+      sort: ({ name }) => name,
       cell: (entry) => (
         <div className="object-name">
           <FileIcon name={entry.name} kind={entry.kind} size={20} />
@@ -87,10 +88,16 @@ function HeldFolder({ space, name, at_ms, trail, onOpen }: HeldFolderProps) {
     },
     {
       title: t('Modified'),
+      sort: ({ saved_ms }) => saved_ms,
       desktopOnly: true,
       cell: ({ saved_ms }) => saved_ms != null && formatDateTime(saved_ms),
     },
-    { title: t('Size'), kind: 'number', cell: (entry) => isKept(entry) && formatBytes(entry.bytes) },
+    {
+      title: t('Size'),
+      sort: (entry) => (isKept(entry) ? entry.bytes : null),
+      kind: 'number',
+      cell: (entry) => isKept(entry) && formatBytes(entry.bytes),
+    },
     {
       title: t('Actions'),
       kind: 'actions',

@@ -1,4 +1,3 @@
-import { useQuery } from '@tanstack/react-query';
 import { Download, Ellipsis, Eye, Info, Link2, Trash2 } from 'lucide-react';
 import { Fragment, lazy, Suspense, useState } from 'react';
 import { Link } from 'react-aria-components';
@@ -19,7 +18,7 @@ import {
   Name,
   Notice,
 } from '../../../ui';
-import { Loaded, Pager, SearchField, Table, useCanChange, useCursors, type Column } from '../shared';
+import { SearchField, ServerTable, useCanChange, useServerList, type Column } from '../shared';
 import type { Bucket } from './bucket';
 import { DeleteObjects } from './DeleteObjects';
 import { ObjectDetails } from './ObjectDetails';
@@ -28,6 +27,8 @@ import { ObjectDropZone, ObjectUploads, UploadButton } from './ObjectUploads';
 import { PresignDialog } from './PresignDialog';
 
 const ObjectPreview = lazy(async () => ({ default: (await import('./ObjectPreview')).ObjectPreview }));
+
+const PAGE_OBJECTS = 200;
 
 const hasContent = (object: StoredObject) => !object.folder && !object.delete_marker;
 
@@ -98,18 +99,19 @@ function Listing({
   const [deleting, setDeleting] = useState<StoredObject[]>();
   const [marked, setMarked] = useState<string[]>([]);
   const prefix = folder + useDebounced(typed, 400);
-  const paging = useCursors(`${String(versions)} ${prefix}`);
-  const request = { prefix, versions, after: paging.cursor };
-  // Each listing is an audit entry, so it is not repeated in the background.
-  const page = useQuery({
-    queryKey: ['objects', bucket.name, request],
-    queryFn: () => listObjects(bucket.name, request),
-    refetchOnWindowFocus: false,
-    refetchOnReconnect: false,
+  const list = useServerList({
+    queryKey: ['objects', bucket.name, prefix, versions],
+    load: async (after, limit) => {
+      const { objects, next } = await listObjects(bucket.name, { prefix, versions, after, limit });
+      return { rows: objects, next };
+    },
+    pageRows: PAGE_OBJECTS,
+    // Each listing is an audit entry, so it is not repeated in the background.
+    isQuiet: true,
   });
   // A folder has no version, so it is deleted only from the list of current objects.
   const canDelete = (object: StoredObject) => !(versions && object.folder);
-  const deletable = page.data?.objects.filter(canDelete) ?? [];
+  const deletable = list.rows.filter(canDelete);
   const selected = deletable.filter((object) => marked.includes(idOf(object)));
   const select = (objects: StoredObject[]) => setMarked(objects.map(idOf));
   const onClose = () => setOpen(undefined);
@@ -121,6 +123,7 @@ function Listing({
   const columns: Column<StoredObject>[] = [
     {
       title: t('Name'),
+      sort: ({ key }) => key,
       cell: (object) => (
         <div className="object-name">
           <Checkbox
@@ -143,10 +146,16 @@ function Listing({
     ...(versions ? [version] : []),
     {
       title: t('Modified'),
+      sort: (object) => (object.folder ? null : object.modified_ms),
       desktopOnly: true,
       cell: (object) => !object.folder && formatDateTime(object.modified_ms),
     },
-    { title: t('Size'), kind: 'number', cell: (object) => hasContent(object) && formatBytes(object.size) },
+    {
+      title: t('Size'),
+      sort: (object) => (hasContent(object) ? object.size : null),
+      kind: 'number',
+      cell: (object) => hasContent(object) && formatBytes(object.size),
+    },
     {
       title: t('Actions'),
       kind: 'actions',
@@ -218,18 +227,13 @@ function Listing({
           )}
         </div>
       )}
-      <Loaded query={page}>
-        {({ objects }) => (
-          <Table
-            label={t('Objects')}
-            columns={columns}
-            rows={objects}
-            rowKey={idOf}
-            empty={typed ? t('No name starts with this text.') : t('There are no objects here.')}
-          />
-        )}
-      </Loaded>
-      <Pager paging={paging} next={page.data?.next} isLoading={page.isPending} />
+      <ServerTable
+        label={t('Objects')}
+        columns={columns}
+        list={list}
+        rowKey={idOf}
+        empty={typed ? t('No name starts with this text.') : t('There are no objects here.')}
+      />
       {open?.dialog === 'link' && <PresignDialog bucket={bucket} object={open.object} onClose={onClose} />}
       {open?.dialog === 'details' && <ObjectDetails bucket={bucket} object={open.object} onClose={onClose} />}
       {open?.dialog === 'preview' && (

@@ -85,6 +85,7 @@ function SwitchDialog({ id, enabled, onClose }: { id: string; enabled: boolean; 
 const COLUMNS: Column<Key>[] = [
   {
     title: t('Name'),
+    sort: ({ id }) => id,
     cell: ({ id, description, enabled }) => (
       <div className="row wrap">
         <NameCell name={id} detail={description} />
@@ -94,7 +95,12 @@ const COLUMNS: Column<Key>[] = [
   },
   { title: t('Wrapped by'), desktopOnly: true, cell: (key) => WRAPPERS[key.wrapped_by ?? ''] },
   { title: t('Versions'), kind: 'number', desktopOnly: true, cell: (key) => formatNumber(key.versions) },
-  { title: t('Newest version'), desktopOnly: true, cell: (key) => formatDate(key.rotated_ms) },
+  {
+    title: t('Newest version'),
+    sort: ({ rotated_ms }) => rotated_ms,
+    desktopOnly: true,
+    cell: (key) => formatDate(key.rotated_ms),
+  },
 ];
 
 const ACTIONS: Column<Key> = {

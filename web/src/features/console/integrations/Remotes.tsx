@@ -157,7 +157,11 @@ function RemoveDialog({ name, onClose }: { name: string; onClose: () => void }) 
 }
 
 const COLUMNS: Column<Remote>[] = [
-  { title: t('Name'), cell: ({ name, url }) => <NameCell name={name} detail={url} /> },
+  {
+    title: t('Name'),
+    sort: ({ name }) => name,
+    cell: ({ name, url }) => <NameCell name={name} detail={url} />,
+  },
   { title: t('Region'), desktopOnly: true, cell: ({ region }) => displayName(region) },
   { title: t('Access key'), desktopOnly: true, cell: ({ access_key }) => <code>{access_key}</code> },
   {

@@ -112,7 +112,11 @@ function RemoveDialog({ name, onClose }: { name: string; onClose: () => void }) 
 }
 
 const COLUMNS: Column<Webhook>[] = [
-  { title: t('Name'), cell: ({ name, url }) => <NameCell name={name} detail={url} /> },
+  {
+    title: t('Name'),
+    sort: ({ name }) => name,
+    cell: ({ name, url }) => <NameCell name={name} detail={url} />,
+  },
   {
     title: t('Token or password'),
     desktopOnly: true,

@@ -138,6 +138,7 @@ function Actions({ limit }: { limit: Limit }) {
 const COLUMNS: Column<Limit>[] = [
   {
     title: t('Applies to'),
+    sort: ({ kind, name }) => `${kind} ${name}`,
     cell: ({ kind, name }) => (
       <>
         <Name className="people-path">{name}</Name>

@@ -65,9 +65,10 @@ function RemoveButton({ group, member: { name, mapped } }: { group: string; memb
 
 export function GroupMembers({ group: { name, members } }: { group: Group }) {
   const columns: Column<Member>[] = [
-    { title: t('User'), cell: (member) => <UserLink user={member} /> },
+    { title: t('User'), sort: ({ name }) => name, cell: (member) => <UserLink user={member} /> },
     {
       title: t('Added by'),
+      sort: ({ mapped }) => Number(mapped),
       cell: ({ mapped }) => (mapped ? t('A sign-on mapping') : t('An administrator')),
       desktopOnly: true,
     },

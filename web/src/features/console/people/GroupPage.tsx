@@ -1,28 +1,14 @@
-import { Plus } from 'lucide-react';
-import { useState } from 'react';
-import { groupSubject, queryClient, spacesQuery } from '../../../api';
+import { groupSubject } from '../../../api';
 import { t } from '../../../lib/i18n';
 import { navigate, routes } from '../../../lib/router';
-import { displayName, Page, TextField } from '../../../ui';
-import { DisplayNameField } from '../buckets/DisplayName';
-import {
-  admin,
-  BackLink,
-  ChangeDialog,
-  ConfirmChange,
-  DialogButton,
-  Loaded,
-  Section,
-  useAdminQuery,
-} from '../shared';
+import { displayName, Page } from '../../../ui';
+import { admin, BackLink, ConfirmChange, DialogButton, Loaded, Section, useAdminQuery } from '../shared';
 import { Caps } from './Caps';
 import { GroupMembers } from './GroupMembers';
 import { setGroupQuota } from './model';
 import type { DialogProps } from './parts';
 import { ReceivedShares } from './shares';
 import { Storage } from './Storage';
-
-type Props = DialogProps & { group: string };
 
 export function GroupPage({ name }: { name: string }) {
   const query = useAdminQuery('/v1/user-groups/{group}', { path: { group: name } });
@@ -40,16 +26,8 @@ export function GroupPage({ name }: { name: string }) {
               title={t('Team spaces')}
               owner={groupSubject(name)}
               usage={group}
-              empty={t('No team spaces yet. They belong to the group, and stay when a member leaves.')}
+              empty={t('This group owns no team space.')}
               onQuota={(quota) => setGroupQuota(name, quota)}
-              actions={
-                <DialogButton
-                  icon={Plus}
-                  dialog={(onClose) => <TeamSpaceDialog group={name} onClose={onClose} />}
-                >
-                  {t('New team space')}
-                </DialogButton>
-              }
             />
             <Caps owner={groupSubject(name)} />
             <Section title={t('Shared with this group')}>
@@ -74,37 +52,7 @@ export function GroupPage({ name }: { name: string }) {
   );
 }
 
-function TeamSpaceDialog({ group, onClose }: Props) {
-  const [name, setName] = useState('');
-  const [label, setLabel] = useState('');
-  async function create() {
-    const body = { name: name.trim(), display_name: label.trim() || undefined, owner: groupSubject(group) };
-    await admin.POST('/v1/buckets', { body });
-    void queryClient.invalidateQueries(spacesQuery);
-  }
-  return (
-    <ChangeDialog title={t('New team space')} submitLabel={t('Create')} onSubmit={create} onClose={onClose}>
-      <p>
-        {t(
-          'The members of {group} become its managers: they can read, change and share its files, and add other members.',
-          { group },
-        )}
-      </p>
-      <TextField
-        label={t('Name')}
-        hint={t('3 to 63 lower-case letters, digits or hyphens. It must be unique on this server.')}
-        autoComplete="off"
-        value={name}
-        onChange={setName}
-        isRequired
-        autoFocus
-      />
-      <DisplayNameField value={label} onChange={setLabel} />
-    </ChangeDialog>
-  );
-}
-
-function DeleteDialog({ group, onClose }: Props) {
+function DeleteDialog({ group, onClose }: DialogProps & { group: string }) {
   async function remove() {
     await admin.DELETE('/v1/user-groups/{group}', { params: { path: { group } } });
     navigate(routes.groups, { replace: true });

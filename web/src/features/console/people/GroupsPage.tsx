@@ -13,15 +13,22 @@ import type { DialogProps } from './parts';
 const COLUMNS: Column<Group>[] = [
   {
     title: t('Group'),
+    sort: ({ name }) => name,
     cell: ({ name }) => (
       <Link href={groupUrl(name)}>
         <Name>{name}</Name>
       </Link>
     ),
   },
-  { title: t('Members'), kind: 'number', cell: ({ members }) => members.toLocaleString() },
+  {
+    title: t('Members'),
+    sort: ({ members }) => members,
+    kind: 'number',
+    cell: ({ members }) => members.toLocaleString(),
+  },
   {
     title: t('Quota'),
+    sort: ({ quota }) => quota,
     kind: 'number',
     cell: (group) => (group.quota == null ? <span className="muted">{t('None')}</span> : usageText(group)),
   },
@@ -33,7 +40,7 @@ export function GroupsPage() {
   return (
     <Page
       title={t('Groups')}
-      description={t('Share folders with a group, or give it team spaces with their own quota.')}
+      description={t('Share a folder with a whole group, or make it a member of a team space.')}
       actions={
         <DialogButton
           variant="primary"

@@ -147,6 +147,7 @@ const userLink = (user: string, label = user) => (
 const COLUMNS: Column<Guest>[] = [
   {
     title: t('Guest'),
+    sort: nameOf,
     cell: (guest) => (
       <>
         {userLink(guest.name, nameOf(guest))}
@@ -157,9 +158,19 @@ const COLUMNS: Column<Guest>[] = [
       </>
     ),
   },
-  { title: t('State'), cell: (guest) => <State guest={guest} />, desktopOnly: true },
-  { title: t('Invited by'), cell: ({ invited_by }) => userLink(invited_by), desktopOnly: true },
-  { title: t('End date'), cell: endOf, desktopOnly: true },
+  {
+    title: t('State'),
+    sort: ({ state }) => state,
+    cell: (guest) => <State guest={guest} />,
+    desktopOnly: true,
+  },
+  {
+    title: t('Invited by'),
+    sort: ({ invited_by }) => invited_by,
+    cell: ({ invited_by }) => userLink(invited_by),
+    desktopOnly: true,
+  },
+  { title: t('End date'), sort: ({ until_ms }) => until_ms, cell: endOf, desktopOnly: true },
   {
     title: t('Actions'),
     kind: 'actions',

@@ -23,6 +23,7 @@ const count = (title: string, of: (entry: IamEntry) => number): Column<IamEntry>
   title,
   kind: 'number',
   desktopOnly: true,
+  sort: of,
   cell: (entry) => formatNumber(of(entry)),
 });
 
@@ -53,8 +54,12 @@ function IamList({ kind: { id: kind, plural, search, empty } }: { kind: (typeof 
       query={(query) => adminQuery('/v1/iam/{kind}', { path: { kind }, query })}
       searchLabel={search}
       columns={[
-        { title: t('Name'), cell: (entry) => <IamName kind={kind} entry={entry} /> },
-        { title: t('Account'), cell: ({ owner }) => <OwnerLink owner={owner} /> },
+        {
+          title: t('Name'),
+          sort: ({ name }) => name,
+          cell: (entry) => <IamName kind={kind} entry={entry} />,
+        },
+        { title: t('Account'), sort: ({ owner }) => owner, cell: ({ owner }) => <OwnerLink owner={owner} /> },
         ...COLUMNS[kind],
       ]}
       rowKey={({ id }: IamEntry) => id}

@@ -88,9 +88,14 @@ function RevokeButton({ link }: { link: PublicLink }) {
 }
 
 const COLUMNS: Column<PublicLink>[] = [
-  { title: t('File or folder'), cell: (link) => <Target link={link} /> },
+  {
+    title: t('File or folder'),
+    sort: ({ bucket, path }) => `${bucket}/${path}`,
+    cell: (link) => <Target link={link} />,
+  },
   {
     title: t('Created by'),
+    sort: ({ creator }) => creator,
     cell: ({ creator }) => (
       <Link href={userUrl(creator)}>
         <Name>{creator}</Name>
@@ -98,10 +103,16 @@ const COLUMNS: Column<PublicLink>[] = [
     ),
     desktopOnly: true,
   },
-  { title: t('Usage'), cell: (link) => <Use link={link} />, desktopOnly: true },
-  { title: t('Created'), cell: ({ created_ms }) => formatWhen(created_ms), desktopOnly: true },
+  { title: t('Usage'), sort: ({ views }) => views, cell: (link) => <Use link={link} />, desktopOnly: true },
+  {
+    title: t('Created'),
+    sort: ({ created_ms }) => created_ms,
+    cell: ({ created_ms }) => formatWhen(created_ms),
+    desktopOnly: true,
+  },
   {
     title: t('Expires'),
+    sort: ({ expires_ms }) => expires_ms,
     cell: ({ expires_ms }) => (expires_ms == null ? t('Never') : formatDate(expires_ms)),
     desktopOnly: true,
   },

@@ -33,7 +33,7 @@ function Actions({ policy }: { policy: Policy }) {
 }
 
 const COLUMNS: Column<Policy>[] = [
-  { title: t('Policy'), cell: ({ name }) => <Name>{name}</Name> },
+  { title: t('Policy'), sort: ({ name }) => name, cell: ({ name }) => <Name>{name}</Name> },
   { title: t('Actions'), kind: 'actions', cell: (policy) => <Actions policy={policy} /> },
 ];
 

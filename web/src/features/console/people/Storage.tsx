@@ -1,4 +1,4 @@
-import { useState, type ReactNode } from 'react';
+import { useState } from 'react';
 import { Link } from 'react-aria-components';
 import { ownerLabel } from '../../../api';
 import { formatBytes } from '../../../lib/format';
@@ -24,6 +24,7 @@ import type { DialogProps } from './parts';
 const COLUMNS: Column<Bucket>[] = [
   {
     title: t('Space or bucket'),
+    sort: ({ name }) => name,
     cell: (bucket) => (
       <div className="row">
         <Link href={routes.bucket(bucket.name)}>
@@ -35,11 +36,12 @@ const COLUMNS: Column<Bucket>[] = [
   },
   {
     title: t('Versions'),
+    sort: ({ objects }) => objects,
     kind: 'number',
     cell: ({ objects }) => objects.toLocaleString(),
     desktopOnly: true,
   },
-  { title: t('Size'), kind: 'number', cell: ({ size }) => formatBytes(size) },
+  { title: t('Size'), sort: ({ size }) => size, kind: 'number', cell: ({ size }) => formatBytes(size) },
 ];
 
 interface QuotaProps {
@@ -50,12 +52,7 @@ interface QuotaProps {
 }
 
 /** What a user or a group owns, and its quota. */
-export function Storage({
-  title,
-  empty,
-  actions,
-  ...quota
-}: QuotaProps & { title: string; empty: string; actions?: ReactNode }) {
+export function Storage({ title, empty, ...quota }: QuotaProps & { title: string; empty: string }) {
   const { owner, usage } = quota;
   return (
     <Section
@@ -66,12 +63,9 @@ export function Storage({
           : t('{usage} used.', { usage: usageText(usage) })
       }
       actions={
-        <>
-          <DialogButton dialog={(onClose) => <QuotaDialog {...quota} onClose={onClose} />}>
-            {t('Set quota')}
-          </DialogButton>
-          {actions}
-        </>
+        <DialogButton dialog={(onClose) => <QuotaDialog {...quota} onClose={onClose} />}>
+          {t('Set quota')}
+        </DialogButton>
       }
     >
       {usage.quota != null && (

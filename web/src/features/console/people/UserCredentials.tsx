@@ -45,6 +45,7 @@ export function UserCredentials({ name: user }: { name: string }) {
   const columns: Column<Credential>[] = [
     {
       title: t('Name'),
+      sort: ({ name }) => name,
       cell: ({ name, kind }) => (
         <>
           <Name>{name}</Name>
@@ -52,7 +53,12 @@ export function UserCredentials({ name: user }: { name: string }) {
         </>
       ),
     },
-    { title: t('Created'), cell: ({ created_ms }) => formatWhen(created_ms), desktopOnly: true },
+    {
+      title: t('Created'),
+      sort: ({ created_ms }) => created_ms,
+      cell: ({ created_ms }) => formatWhen(created_ms),
+      desktopOnly: true,
+    },
     { title: t('Actions'), kind: 'actions', cell: revokeButton },
   ];
   return (

@@ -7,6 +7,7 @@ import { BackLink, DialogButton, Facts, Loaded, Section, useAdminQuery } from '.
 import { Caps } from './Caps';
 import type { Invitation } from './invitations';
 import { groupUrl, ROLE_LABELS, setUserQuota, type User } from './model';
+import { LastSignIn } from './parts';
 import { ProfileDialog } from './ProfileDialog';
 import { ProviderNotice } from './ProviderNotice';
 import { RoleDialog } from './RoleDialog';
@@ -88,6 +89,7 @@ function Account({ user }: { user: User }) {
           [t('Email'), user.email && displayName(user.email)],
           [t('Groups'), groups.length > 0 ? groups : t('None')],
           [t('Created'), formatDate(user.created_ms)],
+          [t('Last sign-in'), <LastSignIn user={user} />],
           [t('ARN'), <code>{user.arn}</code>],
         ]}
       />

@@ -9,32 +9,39 @@ import { Discovery } from './Discovery';
 import { InvitationDialog, type Invitation } from './invitations';
 import { PROVIDER_STATES, ROLE_LABELS, signInMethod, usageText, type User } from './model';
 import { NewUserDialog } from './NewUserDialog';
-import { UserLink } from './parts';
+import { LastSignIn, UserLink } from './parts';
 import { SharedPolicies } from './SharedPolicies';
 import { UserPage } from './UserPage';
 
+const stateOf = ({ disabled, provider_status }: User) =>
+  disabled ? t('Disabled') : provider_status && PROVIDER_STATES[provider_status.state];
+const roleOf = ({ role, guest }: User) => (role ? ROLE_LABELS[role] : guest ? t('Guest') : t('User'));
+
 const COLUMNS: Column<User>[] = [
-  { title: t('User'), cell: (user) => <UserLink user={user} /> },
+  { title: t('User'), sort: ({ name }) => name, cell: (user) => <UserLink user={user} /> },
   {
     title: t('Role'),
-    cell: ({ disabled, role, guest, provider_status }) => {
-      const state = disabled ? t('Disabled') : provider_status && PROVIDER_STATES[provider_status.state];
-      if (state) return <Status tone="warning">{state}</Status>;
-      return role ? ROLE_LABELS[role] : guest ? t('Guest') : t('User');
+    sort: (user) => stateOf(user) ?? roleOf(user),
+    cell: (user) => {
+      const state = stateOf(user);
+      return state ? <Status tone="warning">{state}</Status> : roleOf(user);
     },
   },
-  { title: t('Sign-in'), cell: signInMethod, desktopOnly: true },
+  { title: t('Sign-in'), sort: signInMethod, cell: signInMethod, desktopOnly: true },
   {
     title: t('Groups'),
+    sort: ({ groups }) => groups.join(', ') || null,
     cell: ({ groups }) => <Name className="people-groups">{groups.join(', ')}</Name>,
     desktopOnly: true,
   },
   {
-    title: t('Quota'),
-    kind: 'number',
-    cell: (user) => (user.quota == null ? <span className="muted">{t('None')}</span> : usageText(user)),
+    title: t('Last sign-in'),
+    // Zero, so that the reverse order begins with the accounts that nobody uses.
+    sort: (user) => user.last_sign_in_ms ?? 0,
+    cell: (user) => <LastSignIn user={user} />,
     desktopOnly: true,
   },
+  { title: t('Used'), kind: 'number', sort: ({ used }) => used, cell: usageText },
 ];
 
 export function UsersPage() {
@@ -57,7 +64,7 @@ function UserList({ onInvited }: { onInvited: (invitation: Invitation) => void }
   const users = (
     <PagedTable
       label={t('Users')}
-      query={(query) => adminQuery('/v1/users', { query })}
+      query={(query) => adminQuery('/v1/users', { query: { ...query, usage: true } })}
       searchLabel={t('Search users')}
       columns={COLUMNS}
       rowKey={({ name }) => name}

@@ -87,23 +87,35 @@ function KeyName({ accessKey: { access_key, user, iam_user, disabled, root, expi
 
 const ACCOUNT: Column<Key> = {
   title: t('Account'),
+  sort: ({ user }) => user,
   cell: ({ user }) => <OwnerLink owner={user} />,
   desktopOnly: true,
 };
 
 const LAST_USED: Column<Key> = {
   title: t('Last used'),
+  sort: ({ last_used_ms }) => last_used_ms,
   cell: ({ last_used_ms }) =>
     last_used_ms == null ? <span className="muted">{t('No use recorded')}</span> : formatWhen(last_used_ms),
   desktopOnly: true,
 };
 
 const COLUMNS: Column<Key>[] = [
-  { title: t('Access key'), cell: (key) => <KeyName accessKey={key} /> },
+  {
+    title: t('Access key'),
+    sort: ({ access_key }) => access_key,
+    cell: (key) => <KeyName accessKey={key} />,
+  },
   ACCOUNT,
-  { title: t('Created by'), cell: ({ issuer }) => <Issuer issuer={issuer} />, desktopOnly: true },
+  {
+    title: t('Created by'),
+    sort: ({ issuer }) => issuer,
+    cell: ({ issuer }) => <Issuer issuer={issuer} />,
+    desktopOnly: true,
+  },
   {
     title: t('Created'),
+    sort: ({ created_ms }) => created_ms,
     cell: ({ created_ms }) => created_ms > 0 && formatWhen(created_ms),
     desktopOnly: true,
   },

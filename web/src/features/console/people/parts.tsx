@@ -1,10 +1,11 @@
 // The pieces that the pages of users and groups share.
 import { Link } from 'react-aria-components';
 import { groupOf, ownerLabel } from '../../../api';
+import { formatWhen } from '../../../lib/format';
 import { t } from '../../../lib/i18n';
 import { Name } from '../../../ui';
 import { ROOT_OWNER } from '../buckets/bucket';
-import { groupUrl, userUrl } from './model';
+import { groupUrl, userUrl, type User } from './model';
 
 export interface DialogProps {
   onClose: () => void;
@@ -30,6 +31,10 @@ export function Issuer({ issuer }: { issuer: string | null | undefined }) {
   if (kind === 'token') return <Name>{t('Admin token {name}', { name })}</Name>;
   if (kind === 'uid') return <Name>{t('Command line (uid {name})', { name })}</Name>;
   return <Name>{kind === 'iam' ? t('IAM {name}', { name: rest.at(-1) ?? '' }) : issuer}</Name>;
+}
+
+export function LastSignIn({ user: { last_sign_in_ms: ms } }: { user: User }) {
+  return ms == null ? <span className="muted">{t('None recorded')}</span> : formatWhen(ms);
 }
 
 export function UserLink({ user }: { user: { name: string; display_name: string } }) {

@@ -102,6 +102,7 @@ function Actions({ share }: { share: Share }) {
 const COLUMNS: Column<Share>[] = [
   {
     title: t('File or folder'),
+    sort: target,
     cell: (share) => (
       <>
         <Name className="people-path">{target(share)}</Name>
@@ -117,6 +118,7 @@ const COLUMNS: Column<Share>[] = [
   },
   {
     title: t('Shared with'),
+    sort: ({ guest }) => guest,
     desktopOnly: true,
     cell: ({ guest, role }) => (
       <>
@@ -125,7 +127,12 @@ const COLUMNS: Column<Share>[] = [
       </>
     ),
   },
-  { title: t('Shared by'), cell: ({ issuer }) => <OwnerLink owner={issuer} />, desktopOnly: true },
+  {
+    title: t('Shared by'),
+    sort: ({ issuer }) => issuer,
+    cell: ({ issuer }) => <OwnerLink owner={issuer} />,
+    desktopOnly: true,
+  },
   { title: t('Actions'), kind: 'actions', cell: (share) => <Actions share={share} /> },
 ];
 

@@ -1,12 +1,10 @@
-import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { Search } from 'lucide-react';
 import { useState } from 'react';
 import { useDebounced } from '../../../lib/hooks';
 import { t } from '../../../lib/i18n';
 import type { AdminQuery } from './api';
-import { Loaded } from './layout';
-import { Pager, useCursors } from './Pager';
-import { Table, type TableProps } from './Table';
+import { REQUEST_ROWS, ServerTable, useServerList } from './ServerTable';
+import type { TableProps } from './Table';
 
 export const PAGE_ROWS = 50;
 
@@ -46,26 +44,18 @@ interface PagedTableProps<T> extends Omit<TableProps<T>, 'rows' | 'rowKey'> {
 export function PagedTable<T>({ query, searchLabel, empty, ...table }: PagedTableProps<T>) {
   const [typed, setTyped] = useState('');
   const search = useDebounced(typed.trim()) || undefined;
-  const paging = useCursors(JSON.stringify(query({ search }).queryKey));
-  const page = useQuery({
-    // One more row than is shown tells whether a next page exists.
-    ...query({ search, after: paging.cursor, limit: PAGE_ROWS + 1 }),
-    placeholderData: keepPreviousData,
-  });
-  const last = page.data && page.data.length > PAGE_ROWS ? page.data[PAGE_ROWS - 1] : undefined;
+  async function load(after: string | undefined, limit: number) {
+    // The last row only tells whether a next page exists. The server would not return it beyond its own limit.
+    const shown = Math.min(limit, REQUEST_ROWS - 1);
+    const rows = await query({ search, after, limit: shown + 1 }).queryFn();
+    const last = rows.length > shown ? rows[shown - 1] : undefined;
+    return { rows: rows.slice(0, shown), next: last && table.rowKey(last) };
+  }
+  const list = useServerList({ queryKey: query({ search }).queryKey, load, pageRows: PAGE_ROWS });
   return (
     <div className="stack">
       {searchLabel && <SearchField label={searchLabel} value={typed} onChange={setTyped} />}
-      <Loaded query={page}>
-        {(rows) => (
-          <Table
-            {...table}
-            rows={rows.slice(0, PAGE_ROWS)}
-            empty={search ? t('Nothing matches this search.') : empty}
-          />
-        )}
-      </Loaded>
-      <Pager paging={paging} next={last && table.rowKey(last)} isLoading={page.isPlaceholderData} />
+      <ServerTable {...table} list={list} empty={search ? t('Nothing matches this search.') : empty} />
     </div>
   );
 }

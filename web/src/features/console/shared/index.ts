@@ -19,6 +19,7 @@ export { PagedTable, SearchField } from './PagedTable';
 export { Pager, useCursors } from './Pager';
 export { PolicyEditor } from './PolicyEditor';
 export { ServerMessage } from './ServerMessage';
+export { ServerTable, useServerList } from './ServerTable';
 export { fieldToBytes, SizeField, sizeField, type Size } from './SizeField';
 export { Status, type Tone } from './Status';
 export { Table, type Column } from './Table';

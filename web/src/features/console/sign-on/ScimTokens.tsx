@@ -45,6 +45,7 @@ function RevokeButton({ name }: { name: string }) {
 const COLUMNS: Column<Token>[] = [
   {
     title: t('Name'),
+    sort: ({ name }) => name,
     cell: ({ name, valid }) => (
       <>
         <Name>{name}</Name>
@@ -58,7 +59,12 @@ const COLUMNS: Column<Token>[] = [
     ),
   },
   { title: t('Created by'), cell: ({ issuer }) => <Issuer issuer={issuer} />, desktopOnly: true },
-  { title: t('Created'), cell: ({ created_ms }) => formatWhen(created_ms), desktopOnly: true },
+  {
+    title: t('Created'),
+    sort: ({ created_ms }) => created_ms,
+    cell: ({ created_ms }) => formatWhen(created_ms),
+    desktopOnly: true,
+  },
   { title: t('Actions'), kind: 'actions', cell: ({ name }) => <RevokeButton name={name} /> },
 ];
 

@@ -24,13 +24,19 @@ function Subject({ href, strain, children }: { href: string; strain?: string; ch
 const HOST_COLUMNS: Column<HostNode>[] = [
   {
     title: t('Host'),
+    sort: ({ name }) => name,
     cell: (host) => (
       <Subject href={routes.topology + queryString({ host: host.name })} strain={hostStrain(host)}>
         <Name>{host.name}</Name>
       </Subject>
     ),
   },
-  { title: t('Load average'), kind: 'number', cell: ({ load }) => (load ? cpuText(load) : NO_VALUE) },
+  {
+    title: t('Load average'),
+    sort: ({ load }) => load?.load_average,
+    kind: 'number',
+    cell: ({ load }) => (load ? cpuText(load) : NO_VALUE),
+  },
   {
     title: t('Memory in use'),
     kind: 'number',
@@ -44,6 +50,7 @@ function diskColumns(strains: Map<number, string>): Column<Device>[] {
   return [
     {
       title: t('Disk'),
+      sort: ({ host }) => host,
       cell: (disk) => (
         <Subject
           href={routes.topology + queryString({ disk: disk.device })}
@@ -55,10 +62,21 @@ function diskColumns(strains: Map<number, string>): Column<Device>[] {
       ),
     },
     { title: t('Throughput'), kind: 'number', desktopOnly: true, cell: (disk) => throughputText([disk]) },
-    { title: t('Read latency'), kind: 'number', cell: (disk) => latencyText([disk], 'read') },
-    { title: t('Write latency'), kind: 'number', cell: (disk) => latencyText([disk], 'write') },
+    {
+      title: t('Read latency'),
+      sort: ({ load }) => load?.read_latency_ms,
+      kind: 'number',
+      cell: (disk) => latencyText([disk], 'read'),
+    },
+    {
+      title: t('Write latency'),
+      sort: ({ load }) => load?.write_latency_ms,
+      kind: 'number',
+      cell: (disk) => latencyText([disk], 'write'),
+    },
     {
       title: t('Queue'),
+      sort: ({ load }) => load?.queue_depth,
       kind: 'number',
       desktopOnly: true,
       cell: ({ load }) => (load ? formatNumber(load.queue_depth) : NO_VALUE),
