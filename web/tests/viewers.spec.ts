@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import {
   button,
   checkScreen,
@@ -75,6 +76,7 @@ test('the viewers decode, find and zoom @desktop', async ({ page, user }) => {
   });
 });
 
+const OFFER = Buffer.from(pdf('Ten cranes'));
 const MAIL = `From: Ada <ada@example.org>
 To: bob@example.org
 Subject: =?utf-8?q?Gr=C3=BC=C3=9Fe?=
@@ -87,8 +89,9 @@ Content-Type: text/html
 --part
 Content-Type: application/pdf
 Content-Disposition: attachment; filename=offer.pdf
+Content-Transfer-Encoding: base64
 
-%PDF
+${OFFER.toString('base64')}
 --part--
 `;
 
@@ -114,9 +117,25 @@ test('sheets, mail and legacy text are shown in the app and behind a link @deskt
 
     await button(page, 'Next file').click();
     await expect(preview.getByRole('heading')).toHaveText('Grüße');
-    await expect(preview.getByRole('definition')).toHaveText([/ada@example/, 'bob@example.org', 'offer.pdf']);
+    await expect(preview.getByRole('definition')).toHaveText([
+      /ada@example/,
+      'bob@example.org',
+      /offer\.pdf/,
+    ]);
     await expect(preview).toContainText('The offer is <b>final.');
     if (url === link) await checkScreen(page, 'preview-mail');
+
+    const attachment = preview.getByRole('button', { name: 'offer.pdf' });
+    await attachment.click();
+    await expect(page.getByRole('group', { name: 'Page 1' })).toHaveText('Ten cranes');
+    if (url === link) await checkScreen(page, 'preview-attachment');
+    const [download] = await Promise.all([
+      page.waitForEvent('download'),
+      button(page, 'Download attachment').click(),
+    ]);
+    expect([download.suggestedFilename(), readFileSync(await download.path())]).toEqual(['offer.pdf', OFFER]);
+    await button(page, 'Back to the mail').click();
+    await expect(attachment).toBeFocused();
 
     await button(page, 'Next file').click();
     await expect(preview).toHaveText(CHINESE.text);

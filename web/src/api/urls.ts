@@ -17,7 +17,16 @@ export function pdfPreviewUrl(space: Pick<Space, 'id'>, path: string, version?: 
 
 /** A spreadsheet's cells, a mail file's messages, or a text's encoding. */
 export function previewDataUrl(space: Pick<Space, 'id'>, path: string, version?: string): string {
-  return `${BASE}/api/v1/preview/data${queryString({ space: space.id, path, version })}`;
+  // Browsers keep a version's data for a week. The server ignores `revision`; raise it when the data changes.
+  return `${BASE}/api/v1/preview/data${queryString({ space: space.id, path, version, revision: 3 })}`;
+}
+
+export function attachmentUrl(
+  space: Pick<Space, 'id'>,
+  path: string,
+  which: { version?: string; message: number; attachment: number },
+): string {
+  return `${BASE}/api/v1/preview/attachment${queryString({ space: space.id, path, ...which })}`;
 }
 
 /** A ZIP of the folder `path`, or of only those of its children that are named. */

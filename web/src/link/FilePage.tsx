@@ -41,6 +41,7 @@ function Content({ model: { link, file } }: { model: FileModel }) {
       thumbnailUrl: hasThumbnail && prefersThumbnail(name, bytes) ? `${url}?thumbnail=large` : undefined,
       pdfUrl: hasPdf ? `${url}?pdf` : undefined,
       dataUrl: `${url}?data`,
+      attachmentUrl: (message, attachment) => `${url}?message=${message}&attachment=${attachment}`,
       tree: root === undefined ? undefined : treeOf(root, url),
     }),
     [name, bytes, url, hasThumbnail, hasPdf, root],

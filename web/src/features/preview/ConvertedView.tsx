@@ -82,7 +82,7 @@ export function AsSheets({ source, url }: Props) {
   const sheets = content.kind === 'sheets' ? content.sheets : [];
   return (
     <>
-      {isPrintout ? printout : <SheetsView sheets={sheets} pattern={source.highlight} />}
+      {isPrintout ? printout : <SheetsView name={source.name} sheets={sheets} pattern={source.highlight} />}
       {printout && (
         <div className="preview-bar">
           <Button
@@ -109,7 +109,7 @@ export function AsMail({ source, url, fallback }: Props) {
   if (!data) return <Pending source={source} error={error} retry={retry} />;
   const [mail, { MailView }] = data;
   return mail.kind === 'mail' && mail.messages.length > 0 ? (
-    <MailView mail={mail} pattern={source.highlight} />
+    <MailView mail={mail} pattern={source.highlight} attachmentUrl={source.attachmentUrl} />
   ) : (
     fallback
   );

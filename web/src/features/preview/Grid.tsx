@@ -12,7 +12,8 @@ const WHOLE_CELLS = 20_000;
 const ROW_PIXELS = 28;
 /** In characters. Longer text wraps. */
 const COLUMN_WIDTH = { min: 6, max: 40 };
-const NUMBER = /^[-+]?\d[\d.,]*$/;
+/** With a sign, brackets, a currency or a percent sign. */
+const NUMBER = /^[-+(\p{Sc}\s]*\d[\d.,]*(E[-+]\d+)?[%)\p{Sc}\s]*$/u;
 
 /** A, B, …, Z, AA, AB, … */
 function columnName(index: number): string {

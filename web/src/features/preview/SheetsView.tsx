@@ -3,6 +3,7 @@ import { useState } from 'react';
 import { Tab, TabList, TabPanel, Tabs } from 'react-aria-components';
 import type { Schemas } from '../../api/types';
 import { t } from '../../lib/i18n';
+import { extension } from '../../lib/paths';
 import { Badge, displayName, EmptyState } from '../../ui';
 import { hasMatch } from './find';
 import { Grid } from './Grid';
@@ -29,13 +30,18 @@ function firstSheet({ sheets, pattern }: Props): number {
 
 const revealTab = (tab: HTMLElement | null) => tab?.scrollIntoView({ block: 'nearest', inline: 'nearest' });
 
-export function SheetsView({ sheets, pattern }: Props) {
+/** The server cannot read the number formats of these. */
+const BINARY = ['xls', 'xlt', 'xlsb'];
+
+export function SheetsView({ name, sheets, pattern }: Props & { name: string }) {
   const [index, setIndex] = useState(() => firstSheet({ sheets, pattern }));
   const { rows = [], is_cut: isCut = false } = sheets[index] ?? {};
   return (
     <Tabs className="preview-content" selectedKey={index} onSelectionChange={(key) => setIndex(Number(key))}>
       <Omission>
-        {t('This shows the values, without number formats, colours, comments, charts and pictures.')}
+        {BINARY.includes(extension(name))
+          ? t('This shows the values, without number formats, colours, comments, charts and pictures.')
+          : t('This shows the values, without colours, comments, charts and pictures.')}
       </Omission>
       <TabList className="tab-list preview-tabs" aria-label={t('Sheets')}>
         {sheets.map(({ name, is_hidden: isHidden }, id) => (

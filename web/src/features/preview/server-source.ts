@@ -1,4 +1,5 @@
 import {
+  attachmentUrl,
   contentUrl,
   hasPdfPreview,
   hasThumbnail,
@@ -34,6 +35,7 @@ export function serverSource(space: Space, path: string, entry: Entry, version?:
         : undefined,
     pdfUrl: hasPdfPreview(name) ? pdfPreviewUrl(space, path, version) : undefined,
     dataUrl: previewDataUrl(space, path, version),
+    attachmentUrl: (message, attachment) => attachmentUrl(space, path, { version, message, attachment }),
     tree: spaceTree(space, path),
   };
 }

@@ -34,6 +34,8 @@ export interface Source {
   pdfUrl?: string;
   /** A spreadsheet's cells, a mail file's messages, or a text's encoding. */
   dataUrl?: string;
+  /** A mail's attachment, by the positions in its data. */
+  attachmentUrl?: (message: number, attachment: number) => string;
   /** Set for a copy on this device. The Content-Security-Policy does not allow fetching its URL. */
   blob?: Blob;
   /** Without it, relative images and links in Markdown stay text. */
