@@ -4,7 +4,7 @@ import { useState, type ReactNode } from 'react';
 import { spacesQuery } from '../../api';
 import { formatBytes, formatDate } from '../../lib/format';
 import { t } from '../../lib/i18n';
-import { Button, displayName, Menu, MenuChoice, MenuItem, MenuSeparator } from '../../ui';
+import { Button, displayName, Menu, MenuChoice, MenuItem, MenuSeparator, Name } from '../../ui';
 import { placeName, type Place } from '../files/operations';
 import { DatesDialog, FolderDialog, PersonDialog } from './FilterDialogs';
 import { changeParams, hasFilters, NO_FILTERS, SIZES, startOfDay, type SearchParams } from './params';
@@ -62,7 +62,7 @@ function Filter({ label, none, value, custom, options, onChange, children }: Fil
       className={chosen ? 'search-filter search-filter-set' : 'search-filter'}
       aria-label={chosen && `${label}: ${displayName(chosen)}`}
     >
-      <span className="truncate">{displayName(chosen ?? label)}</span>
+      <Name>{chosen ?? label}</Name>
       <ChevronDown size={16} aria-hidden />
     </Button>
   );
@@ -166,7 +166,7 @@ export function Filters({ params }: { params: SearchParams }) {
             className="search-link"
             onPress={() => changeParams({ space: place.space.id, folder: place.path || undefined })}
           >
-            <span className="truncate">{t('Only in “{name}”', { name: placeName(place) })}</span>
+            <Name>{t('Only in “{name}”', { name: placeName(place) })}</Name>
           </Button>
         ))
       )}
