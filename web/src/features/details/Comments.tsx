@@ -19,6 +19,7 @@ import {
 import { personLabel } from '../sharing/Suggestions';
 import { CommentForm } from './CommentForm';
 import { newCommentId, useDraft } from './drafts';
+import { splitLinks } from './links';
 import { splitMentions } from './mentions';
 
 type Comment = Schemas['Comment'];
@@ -239,11 +240,18 @@ function CommentRow({ comment, isTarget, onEdit, onDelete, children }: RowProps)
 }
 
 function CommentText({ comment }: { comment: Comment }) {
+  const parts = splitLinks(comment.text).flatMap<string | { href: string } | Comment['mentions'][number]>(
+    (part) => (typeof part === 'string' ? splitMentions(part, comment.mentions) : part),
+  );
   return (
     <p className="details-text" dir="auto">
-      {splitMentions(comment.text, comment.mentions).map((part, index) =>
+      {parts.map((part, index) =>
         typeof part === 'string' ? (
           part
+        ) : 'href' in part ? (
+          <a key={index} href={part.href} target="_blank" rel="noopener noreferrer" dir="ltr">
+            {part.href}
+          </a>
         ) : (
           <bdi key={index} className="details-mention" title={part.user}>
             @{personLabel(part)}
