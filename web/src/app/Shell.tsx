@@ -7,6 +7,7 @@ import { useAccessQuestion } from '../features/files/access-change';
 import { NotificationBell } from '../features/notifications/NotificationBell';
 import { SearchBox } from '../features/search/SearchBox';
 import { UploadPanel } from '../features/uploads';
+import { useBack } from '../lib/back';
 import { useIsPhone } from '../lib/hooks';
 import { t } from '../lib/i18n';
 import { isConsolePath, useLocation } from '../lib/router';
@@ -31,6 +32,7 @@ export function Shell({ user }: { user: Profile }) {
   const address = useMemo(() => new URL(href), [href]);
   const [drawerAt, setDrawerAt] = useState<URL>();
   const closeDrawer = () => setDrawerAt(undefined);
+  useBack(closeDrawer, isPhone && drawerAt === address);
   const sidebar = (onClose?: () => void) =>
     inConsole ? (
       <ConsoleSidebar onClose={onClose} />

@@ -86,23 +86,6 @@ export function navigate(url: string, options: { replace?: boolean; state?: unkn
   changeLocation(url, { replace, state: options.state });
 }
 
-let backHandler: (() => void) | undefined;
-
-// It is added before the router's listener, because Chromium calls the listeners of `window` in that order.
-addEventListener('popstate', (event) => {
-  if (!backHandler) return;
-  event.stopImmediatePropagation();
-  backHandler();
-});
-
-/** Hides the browser's Back and Forward from the router, and calls `handler`. Returns a function that ends this. */
-export function interceptBack(handler: () => void): () => void {
-  backHandler = handler;
-  return () => {
-    if (backHandler === handler) backHandler = undefined;
-  };
-}
-
 /** The current URL. Use it instead of wouter's search hooks, which decode twice: a file "%41" would become "A". */
 export function useLocation(): URL {
   const href = useLocationProperty(() => location.href);

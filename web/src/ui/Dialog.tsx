@@ -2,6 +2,7 @@ import { useMutation } from '@tanstack/react-query';
 import { X } from 'lucide-react';
 import type { ReactNode } from 'react';
 import { Dialog as AriaDialog, Form, Heading, Modal, ModalOverlay } from 'react-aria-components';
+import { useBack } from '../lib/back';
 import { t } from '../lib/i18n';
 import { Button, IconButton } from './Button';
 import { ErrorNotice } from './States';
@@ -14,6 +15,7 @@ interface FrameProps {
 }
 
 function Frame({ title, onClose, wide, children }: FrameProps) {
+  useBack(onClose);
   return (
     <ModalOverlay className="scrim" isOpen isDismissable onOpenChange={onClose}>
       <Modal className={wide ? 'modal modal-wide' : 'modal'}>
@@ -31,7 +33,7 @@ function Frame({ title, onClose, wide, children }: FrameProps) {
   );
 }
 
-/** A modal dialog, or a bottom sheet on phones. It is open for as long as it is rendered. */
+/** A modal dialog, or a bottom sheet on phones. It is open for as long as it is rendered, and Back closes it. */
 export function Dialog({ footer, children, ...frame }: FrameProps & { footer?: ReactNode }) {
   return (
     <Frame {...frame}>

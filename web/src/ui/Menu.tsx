@@ -1,5 +1,5 @@
 import { Check, type LucideIcon } from 'lucide-react';
-import type { ReactNode } from 'react';
+import { useState, type ReactNode } from 'react';
 import {
   Menu as AriaMenu,
   MenuItem as AriaMenuItem,
@@ -11,6 +11,8 @@ import {
   type MenuItemProps as AriaMenuItemProps,
   type PopoverProps,
 } from 'react-aria-components';
+import { useBack } from '../lib/back';
+import { Name } from './Name';
 
 interface MenuProps {
   /** A Button or IconButton. It also names the menu. */
@@ -20,8 +22,10 @@ interface MenuProps {
 }
 
 export function Menu({ trigger, placement = 'bottom end', children }: MenuProps) {
+  const [isOpen, setOpen] = useState(false);
+  useBack(() => setOpen(false), isOpen);
   return (
-    <MenuTrigger>
+    <MenuTrigger isOpen={isOpen} onOpenChange={setOpen}>
       {trigger}
       <Popover className="popover" placement={placement} offset={4}>
         <AriaMenu className="menu">{children}</AriaMenu>
@@ -43,7 +47,7 @@ export function MenuItem({ icon: Icon, danger, shortcut, children, ...props }: M
       {({ isSelected }) => (
         <>
           {Icon && <Icon size={17} aria-hidden />}
-          <span className="grow truncate">{children}</span>
+          <Name className="grow">{children}</Name>
           {shortcut && (
             <kbd className="desktop-only" aria-hidden>
               {shortcut}

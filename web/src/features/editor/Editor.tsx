@@ -15,7 +15,6 @@ import { draftKey, dropDraft, keepDraft, type Draft } from './drafts';
 import { EditorFrame } from './EditorFrame';
 import { encodeLike, encodeText, isLegacy, unicodeFormat } from './encode';
 import { baseOf, save, saveCopy, type Base, type Found, type Loaded } from './file';
-import { useBack } from './useBack';
 
 /** Each failed save that may have arrived is remembered with its content. */
 const UNCONFIRMED_MAX = 20;
@@ -174,8 +173,6 @@ export function Editor({ space, user, loaded, draft, onClose }: Props) {
     startDownload(url, name);
     setTimeout(() => URL.revokeObjectURL(url), 60_000);
   }
-
-  useBack(requestClose);
 
   const onKeyDown = useEffectEvent((event: KeyboardEvent) => {
     if (!(event.ctrlKey || event.metaKey) || event.altKey || event.key.toLowerCase() !== 's') return;

@@ -1,6 +1,7 @@
 import { X } from 'lucide-react';
 import type { ReactNode } from 'react';
 import { Dialog, Heading, Modal, ModalOverlay } from 'react-aria-components';
+import { useBack } from '../../lib/back';
 import { t } from '../../lib/i18n';
 import { IconButton, Name } from '../../ui';
 import '../preview/preview.css';
@@ -15,6 +16,7 @@ interface Props {
 }
 
 export function EditorFrame({ name, status, actions, onClose, children }: Props) {
+  useBack(onClose);
   return (
     <ModalOverlay className="preview-overlay" isOpen onOpenChange={onClose}>
       <Modal className="preview-modal">

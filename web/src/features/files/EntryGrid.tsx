@@ -16,6 +16,7 @@ import { startDrag } from './drag';
 import { EntryRow } from './EntryRow';
 import type { Marks } from './marks';
 import { placeName, type Place } from './operations';
+import { usePosition } from './position';
 import type { Selection } from './selection';
 
 const TILE = { width: 168, height: 196 };
@@ -36,6 +37,10 @@ interface EntryGridProps {
   selection: Selection;
   marks: Marks;
   isTiles: boolean;
+  /** No more pages are to come. */
+  isComplete: boolean;
+  /** The subfolder from which the user came up. */
+  cameFrom: string | undefined;
   onVisibleFiles: (names: string[]) => void;
   onOpen: (entry: Entry) => void;
   onCommand: (id: CommandId, entries: Entry[]) => void;
@@ -60,6 +65,8 @@ export function EntryGrid(props: EntryGridProps) {
     paddingEnd: 88,
   });
   useLayoutEffect(() => lines.measure(), [lines, lineHeight]);
+  const isSettled = props.isComplete && width > 0;
+  const onScroll = usePosition(scroller, { ...props, columns, lineHeight, isSettled });
 
   useEffect(() => {
     const element = scroller.current;
@@ -196,6 +203,7 @@ export function EntryGrid(props: EntryGridProps) {
       aria-activedescendant={isFocusRendered ? `entry-${selection.focusIndex}` : undefined}
       data-selecting={selection.selected.length > 0 || undefined}
       onPointerDown={(event) => (isTouch.current = event.pointerType === 'touch')}
+      onScroll={onScroll}
       onClick={onClick}
       onDoubleClick={(event) => {
         const { entry, part } = hit(event);

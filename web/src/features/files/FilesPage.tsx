@@ -46,6 +46,7 @@ import { useLiveListing } from './live';
 import { useMarks } from './marks';
 import { download, placeName, removeOrAsk, undo } from './operations';
 import { sortDirection, sortEntries, sortKey, systemFiles, view } from './order';
+import { useCameFrom } from './position';
 import { forgetAction, requestedDialog } from './requested-dialog';
 import { withAccess } from './restricted';
 import { useSelection } from './selection';
@@ -82,6 +83,7 @@ export function FilesPage({ space: whole, path }: { space: Space; path: string }
   const mayShare = useMayShare(space);
   useLiveListing(space, path, listing);
   useFolderShortcuts(space, path);
+  const cameFrom = useCameFrom(place);
 
   const key = usePreference(sortKey);
   const descending = usePreference(sortDirection) === 'descending';
@@ -196,6 +198,8 @@ export function FilesPage({ space: whole, path }: { space: Space; path: string }
           selection={selection}
           marks={marks}
           isTiles={isTiles}
+          isComplete={!hasPagesToLoad(listing)}
+          cameFrom={cameFrom}
           onVisibleFiles={setVisibleFiles}
           onOpen={open}
           onCommand={run}

@@ -3,6 +3,7 @@ import { Link2, MessageSquare, Share2 } from 'lucide-react';
 import { Suspense, useEffect, useMemo, useState } from 'react';
 import { canWrite, type Entry } from '../../api';
 import { DetailsPanel, PreviewDialog, ViewerMenu } from '../../app/lazy';
+import { goBack } from '../../lib/back';
 import { t } from '../../lib/i18n';
 import { joinPath } from '../../lib/paths';
 import { navigate, routes, useLocation } from '../../lib/router';
@@ -45,7 +46,7 @@ export function FolderPreview({
   // The file may be on a page of the listing that has not arrived yet.
   const lookup = useQuery({ ...entryQuery(space.id, filePath), enabled: index < 0 && !isResolving });
   const close = () => {
-    if (history.state === PUSHED) history.back();
+    if (history.state === PUSHED) goBack();
     else navigate(routes.files(space, path), { replace: true });
   };
   const show = (file?: Entry) =>

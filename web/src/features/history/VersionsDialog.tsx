@@ -12,6 +12,7 @@ import {
   type Schemas,
   type Space,
 } from '../../api';
+import { useBack } from '../../lib/back';
 import { formatBytes, formatDateTime } from '../../lib/format';
 import { t } from '../../lib/i18n';
 import { baseName } from '../../lib/paths';
@@ -62,6 +63,7 @@ export function VersionList({ space, path }: Omit<Props, 'onClose'>) {
     queryFn: () => unwrap(api.GET('/api/v1/versions', { params: { query: { space: space.id, path } } })),
   });
   const [opened, setOpened] = useState<Version>();
+  useBack(() => setOpened(undefined), opened !== undefined);
   const [naming, setNaming] = useState<Version>();
   const [limit, setLimit] = useState(VERSIONS_PER_PAGE);
   const restore = useMutation({

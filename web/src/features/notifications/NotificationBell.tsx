@@ -5,6 +5,7 @@ import { Dialog, DialogTrigger, Popover } from 'react-aria-components';
 import { sessionQuery } from '../../api';
 import { ErrorBoundary } from '../../app/ErrorBoundary';
 import { NotificationList } from '../../app/lazy';
+import { useBack } from '../../lib/back';
 import { useIsPhone } from '../../lib/hooks';
 import { t } from '../../lib/i18n';
 import { Button, Skeleton } from '../../ui';
@@ -35,6 +36,8 @@ function BellButton() {
     setIsOpen(open);
     if (open) void refetch();
   }
+
+  useBack(() => setIsOpen(false), isOpen);
 
   const label =
     unread > 0 ? t('Notifications, {count, number} unread', { count: unread }) : t('Notifications');

@@ -29,7 +29,7 @@ export function QuickResults({ field, params }: Props) {
     error,
     isSearching,
     isIncomplete,
-  } = useResults(toRequest({ q }), undefined, RESULTS_MAX);
+  } = useResults(toRequest({ q }), undefined, { step: RESULTS_MAX });
   const results = all.slice(0, RESULTS_MAX);
   // The choice follows a result when the list changes, and ends when the text does.
   const keys = [...results.map(({ entry }) => entry.id), 'all'];

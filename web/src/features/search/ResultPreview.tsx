@@ -2,6 +2,7 @@ import { useQuery } from '@tanstack/react-query';
 import { Suspense, useMemo, useState } from 'react';
 import { Redirect } from 'wouter';
 import { api, unwrap, type Space } from '../../api';
+import { goBack } from '../../lib/back';
 import { routes } from '../../lib/router';
 import { FilePreview } from '../files/FolderPreview';
 import { compilePattern } from '../preview/find';
@@ -20,7 +21,7 @@ interface ResultPreviewProps {
 }
 
 function close() {
-  if (history.state === PUSHED) history.back();
+  if (history.state === PUSHED) goBack();
   else changeParams({ preview: undefined }, { replace: true });
 }
 

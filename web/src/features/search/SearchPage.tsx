@@ -7,6 +7,7 @@ import { navigate, routes, useLocation } from '../../lib/router';
 import { Button, displayName, EmptyState, ErrorNotice, ErrorState, Notice, Page, Skeleton } from '../../ui';
 import { Filters } from './Filters';
 import { readParams, toRequest, type SearchRequest } from './params';
+import { usePosition, useSavedPosition } from './position';
 import { ResultPreview } from './ResultPreview';
 import { ResultRow } from './ResultRow';
 import { spaceOf, useResults } from './results';
@@ -45,11 +46,14 @@ interface ResultsProps {
 }
 
 function Results({ request, previewId, spaces, actions }: ResultsProps) {
+  const saved = useSavedPosition(request);
   const { results, files, error, refetch, isSearching, isIncomplete, hasMore, showMore } = useResults(
     request,
     previewId,
+    { atLeast: saved.count },
   );
   const count = results.length;
+  const status = usePosition(saved, count, isSearching);
   if (error && count === 0) {
     return error instanceof ApiError && error.status === 400 ? (
       <>
@@ -66,7 +70,7 @@ function Results({ request, previewId, spaces, actions }: ResultsProps) {
     : t('{count, plural, one {# result} other {# results}}', { count });
   return (
     <>
-      <p className="small muted" role="status">
+      <p ref={status} className="small muted" role="status">
         {isSearching ? t('Searching…') : found}
       </p>
       {isIncomplete && (

@@ -32,9 +32,9 @@ async function fetchResults(
 export function useResults(
   request: SearchRequest | undefined,
   previewId: string | undefined,
-  step = RESULTS_STEP,
+  { step = RESULTS_STEP, atLeast = 0 },
 ) {
-  const [wanted, setWanted] = useState(step);
+  const [wanted, setWanted] = useState(Math.max(step, atLeast));
   const { data, error, hasNextPage, isFetching, isPending, isPlaceholderData, fetchNextPage, refetch } =
     useInfiniteQuery({
       queryKey: ['search', request, step],

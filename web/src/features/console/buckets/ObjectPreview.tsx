@@ -1,3 +1,4 @@
+import { useBack } from '../../../lib/back';
 import { PreviewFrame } from '../../preview/PreviewFrame';
 import { Viewer } from '../../preview/Viewer';
 import type { Bucket } from './bucket';
@@ -10,6 +11,7 @@ interface ObjectPreviewProps {
 }
 
 export function ObjectPreview({ bucket, object, onClose }: ObjectPreviewProps) {
+  useBack(onClose);
   const url = downloadUrl(bucket.name, object);
   const file = { name: fileNameOf(object) || object.key, bytes: object.size };
   return (
