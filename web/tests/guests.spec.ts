@@ -62,6 +62,12 @@ test('an invited guest edits and comments until the end date @long', async ({
     await expect(people.getByText('Guest', { exact: true })).toBeVisible();
     await expect(people).toContainText(`Until Jun 30, ${year}`);
     await checkScreen(page, 'guest-invited');
+
+    await field(page, 'Add people or groups').fill('Lee, Kim <kim@client.example>; sam@client.example');
+    await expect(page.getByText('mailed to kim@client.example and sam@client.example.')).toBeVisible();
+    await button(page, 'Invite').click();
+    await expect(people.getByText('No end date')).toHaveCount(2);
+    await expect(field(page, 'Add people or groups')).toBeEmpty();
   });
 
   await test.step('the guest sets a password, and lands in the folder', async () => {
@@ -89,9 +95,13 @@ test('an invited guest edits and comments until the end date @long', async ({
     await openRow(guest, 'offer.txt');
     await button(guest, 'Comments').click();
     const comment = guest.getByRole('textbox', { name: 'New comment' });
-    await comment.fill('That is too much.');
+    await comment.fill('That is too much. See https://example.com/prices.');
     await button(guest, 'Post').click();
     await expect(guest.getByRole('log', { name: 'Comment list' })).toContainText('That is too much.');
+    await expect(guest.getByRole('log').getByRole('link')).toHaveAttribute(
+      'href',
+      'https://example.com/prices',
+    );
     const sheet = guest.getByRole('dialog').filter({ has: comment });
     await (isPhone(guest) ? button(sheet, 'Close') : button(guest, 'Close details')).click();
     await button(guest, 'Edit').click();

@@ -37,6 +37,7 @@ test('media play, images have thumbnails, and other files offer a download @desk
   const files = {
     'a.wav': audio(),
     'b.webm': await video(page),
+    'bb.mov': audio(),
     'c.bin': '\0\0',
     'd.png': await image(page),
   };
@@ -51,6 +52,9 @@ test('media play, images have thumbnails, and other files offer a download @desk
   await button(page, 'Next file').click();
   await expect(page.locator('video')).toHaveJSProperty('videoWidth', 320);
   await checkScreen(page, 'preview-video');
+  await button(page, 'Next file').click();
+  await expect(page.getByText('can play only the sound')).toBeVisible();
+  await expect(button(page, 'Download file')).toBeVisible();
   await button(page, 'Next file').click();
   await expect(button(page, 'Download file')).toBeVisible();
   await checkScreen(page, 'preview-none');

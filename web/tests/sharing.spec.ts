@@ -87,6 +87,7 @@ test('an upload link with a password takes files until it is removed @phone', as
   await openRow(page, 'inbox');
   await rowAction(page, 'offer.txt', 'Details');
   await expect(page.getByText('“A supplier” (unverified name)')).toBeVisible();
+  await expect(page.getByText('Anyone with a link')).toBeHidden();
   await checkScreen(page, 'details-sender');
   await button(page, 'Close').click();
 

@@ -110,7 +110,7 @@ function GuestAccess({ guest: { invited_by: name, until_ms } }: { guest: Schemas
     <Section
       title={t('Guest')}
       description={
-        until_ms === null
+        until_ms == null
           ? t('{name} invited you. You see only what is shared with you.', { name })
           : t('{name} invited you. You see only what is shared with you, until {time}.', {
               name,

@@ -31,6 +31,7 @@ import {
 import { setFavourite } from '../home/queries';
 import { copyAddress } from '../sharing/copy';
 import { useMayShare } from '../sharing/rule';
+import { sendFile } from '../sharing/send';
 import { UploadDropZone } from '../uploads';
 import { shownId, useAddress } from './address';
 import { Breadcrumbs } from './Breadcrumbs';
@@ -132,6 +133,7 @@ export function FilesPage({ space: whole, path }: { space: Space; path: string }
       selection.clear();
       removeOrAsk(place, targets).then((question) => question && setDialog(question), toastError);
     } else if (id === 'address') void copyAddress(entry);
+    else if (id === 'send') void sendFile(space, joinPath(path, entry.name), entry);
     else if (id === 'rewind') navigate(routes.rewind(space, joinPath(path, entry.name)));
     else if (id === 'move' || id === 'copy') setDialog({ type: id, entries: targets });
     else if (id === 'rename' || id === 'resolve' || id === 'lock') setDialog({ type: id, entry });

@@ -11,7 +11,7 @@ import { NO_MARKS } from './marks';
 import { removeOrAsk } from './operations';
 import { folderAccessQuery, withAccess } from './restricted';
 
-const OFFERED: CommandId[] = ['address', 'rename', 'move', 'versions', 'delete'];
+const OFFERED: CommandId[] = ['address', 'send', 'rename', 'move', 'versions', 'delete'];
 
 interface ViewerMenuProps {
   space: Space;

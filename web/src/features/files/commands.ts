@@ -12,6 +12,7 @@ import {
   MessageSquare,
   Pencil,
   RotateCcw,
+  Send,
   Share2,
   Star,
   StarOff,
@@ -21,6 +22,7 @@ import {
 import { canWrite, type Entry, type Space } from '../../api';
 import { t } from '../../lib/i18n';
 import { isEditable } from '../preview/kind';
+import { canSendFiles } from '../sharing/send';
 import { isConflictedCopy } from './conflicts';
 import type { Marks } from './marks';
 import { isReadOnly } from './restricted';
@@ -35,6 +37,7 @@ export type CommandId =
   | 'share'
   | 'restrict'
   | 'address'
+  | 'send'
   | 'download'
   | 'rename'
   | 'move'
@@ -74,6 +77,7 @@ export function commandsFor(space: Space, entries: Entry[], marks: Marks, maySha
       { id: 'restrict', label: t('Restrict access…'), icon: FolderLock },
     ],
     [!!one, { id: 'address', label: t('Copy link'), icon: Link2 }],
+    [canSendFiles && one?.kind === 'file', { id: 'send', label: t('Send file'), icon: Send }],
     [!isClosed, { id: 'download', label: t('Download'), icon: Download }],
     [!!one, { id: 'details', label: t('Details'), icon: Info }],
     [one?.kind === 'file', { id: 'comments', label: t('Comments'), icon: MessageSquare }],

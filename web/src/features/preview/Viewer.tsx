@@ -1,4 +1,4 @@
-import { useState } from 'react';
+import { useState, type ReactNode } from 'react';
 import { t } from '../../lib/i18n';
 import { extension } from '../../lib/paths';
 import { displayName, ErrorState, FileIcon } from '../../ui';
@@ -54,7 +54,11 @@ function Unconverted({ source }: { source: Source }) {
 
 function MediaView({ source, kind }: { source: Source; kind: 'audio' | 'video' }) {
   const [failed, setFailed] = useState(false);
-  if (failed) return <Unplayable source={source} />;
+  const [isSoundOnly, setSoundOnly] = useState(false);
+  if (failed) {
+    const reason = t('The file could not be loaded, or this browser cannot play it.');
+    return <Unplayable source={source} reason={reason} />;
+  }
   const player = {
     src: source.url,
     controls: true,
@@ -62,8 +66,28 @@ function MediaView({ source, kind }: { source: Source; kind: 'audio' | 'video' }
     'aria-label': displayName(source.name),
     onError: () => setFailed(true),
   };
-  if (kind === 'video')
-    return <video {...player} className="preview-media" poster={source.thumbnailUrl} playsInline />;
+  if (isSoundOnly) {
+    const reason = t(
+      'This browser can play only the sound of this file. Download it to watch it in another app.',
+    );
+    return (
+      <Unplayable source={source} reason={reason}>
+        <audio {...player} />
+      </Unplayable>
+    );
+  }
+  if (kind === 'video') {
+    return (
+      <video
+        {...player}
+        className="preview-media"
+        poster={source.thumbnailUrl}
+        playsInline
+        // A browser that can decode the sound reports no error for a picture that it cannot decode.
+        onLoadedMetadata={({ currentTarget }) => setSoundOnly(currentTarget.videoWidth === 0)}
+      />
+    );
+  }
   return (
     <div className="preview-audio">
       <FileIcon name={source.name} size={96} />
@@ -73,13 +97,13 @@ function MediaView({ source, kind }: { source: Source; kind: 'audio' | 'video' }
 }
 
 /** Shows a frame of the video, if the server can make one. */
-function Unplayable({ source }: { source: Source }) {
+function Unplayable({ source, reason, children }: { source: Source; reason: string; children?: ReactNode }) {
   const [frame, setFrame] = useState(source.thumbnailUrl);
-  const reason = t('The file could not be loaded, or this browser cannot play it.');
-  if (!frame) return <NoPreview source={source} reason={reason} />;
+  if (!frame && !children) return <NoPreview source={source} reason={reason} />;
   return (
     <div className="preview-still">
-      <img src={frame} alt={displayName(source.name)} onError={() => setFrame(undefined)} />
+      {frame && <img src={frame} alt={displayName(source.name)} onError={() => setFrame(undefined)} />}
+      {children}
       <p className="muted">{reason}</p>
       <DownloadButton source={source} />
     </div>

@@ -13,6 +13,7 @@ import { download, removeOrAsk, type Place } from '../files/operations';
 import { folderAccessQuery, withAccess } from '../files/restricted';
 import { favouritesQuery, setFavourite } from '../home/queries';
 import { copyAddress } from '../sharing/copy';
+import { sendFile } from '../sharing/send';
 import { changeParams } from './params';
 
 /** Marks a history entry that was pushed by opening the viewer, so that closing it can go back. */
@@ -61,6 +62,7 @@ export function useActions() {
     else if (id === 'details') setDetails(target);
     else if (id === 'comments') setDetails({ ...target, tab: id });
     else if (id === 'address') void copyAddress(entry);
+    else if (id === 'send') void sendFile(place.space, path, entry);
     else if (id === 'rewind') navigate(routes.rewind(place.space, path));
     else if (id === 'versions' || id === 'restrict') ask({ type: id, path });
     else if (id === 'share') ask({ type: id, path, kind: entry.kind });

@@ -1,19 +1,22 @@
-import { useMutation, useQuery } from '@tanstack/react-query';
+import { useMutation, useQueries } from '@tanstack/react-query';
 import { X } from 'lucide-react';
 import { useId, useRef, useState } from 'react';
 import { Button as AriaButton, Form } from 'react-aria-components';
 import { groupSubject, queryClient } from '../../api';
 import { useDebounced } from '../../lib/hooks';
-import { t } from '../../lib/i18n';
+import { language, t } from '../../lib/i18n';
 import { Button, ErrorNotice, Name, Notice, Select, TextField, toast } from '../../ui';
 import { endOfDay } from './link-draft';
 import { peopleQuery, type Invitation } from './queries';
+import { splitRecipients } from './recipients';
 import { personLabel, SuggestionList, useSuggestions, type Person } from './Suggestions';
 
 const SUGGESTION_DELAY_MS = 150;
 
 /** The server's limit. */
 const MESSAGE_MAX = 1000;
+/** Each address takes a request while the user types. */
+const RECIPIENTS_MAX = 20;
 
 /** Typed text is a login or an address, unless only a group has exactly that name. */
 async function lookUp(text: string) {
@@ -53,9 +56,12 @@ export function AddPeopleForm<Role extends string>({
 
   const typed = text.trim();
   const search = useDebounced(typed, SUGGESTION_DELAY_MS);
-  const { data } = useQuery({ ...peopleQuery(search), enabled: search !== '' });
-  const found = search === typed ? data : undefined;
-  const invites = allowsGuests && found?.can_invite === true;
+  const recipients = splitRecipients(typed);
+  const isTooMany = recipients.length > RECIPIENTS_MAX;
+  const lookups = useQueries({ queries: search === typed && !isTooMany ? recipients.map(peopleQuery) : [] });
+  const found = recipients.length === 1 ? lookups[0]?.data : undefined;
+  const guests = recipients.filter((_, index) => allowsGuests && lookups[index]?.data?.can_invite);
+  const invites = guests.length > 0;
   const matches = found?.matches.filter((match) => !chosen.some(({ user }) => user === match.user)) ?? [];
   const suggestions = useSuggestions(typed, matches, (person) => {
     setChosen([...chosen, person]);
@@ -64,22 +70,28 @@ export function AddPeopleForm<Role extends string>({
 
   // After a failure, the form holds only the people who have no share yet.
   const add = useMutation({
-    mutationFn: async (isAnnounced: boolean) => {
+    mutationFn: async (announced: string[]) => {
+      if (isTooMany)
+        throw new Error(t('Add at most {count, number} addresses at once.', { count: RECIPIENTS_MAX }));
       for (const person of chosen) {
         await onAdd(person.user, role);
         drop(person);
       }
-      if (!typed) return;
-      const { subject, isOutside } = await lookUp(typed);
-      if (allowsGuests && isOutside) {
-        // No mail goes out before the form has said so.
-        if (!isAnnounced) return;
-        await onAdd(subject, role, { message, until_ms: lastDay ? endOfDay(lastDay) : undefined });
-        toast(t('Shared with {address} as a guest.', { address: typed }));
-        setMessage('');
-        setLastDay('');
-      } else await onAdd(subject, role);
-      setText((current) => (current === text ? '' : current));
+      let shown = text;
+      for (const [index, address] of recipients.entries()) {
+        const { subject, isOutside } = await lookUp(address);
+        if (allowsGuests && isOutside) {
+          // No mail goes out before the form has said so.
+          if (!announced.includes(address)) return;
+          await onAdd(subject, role, { message, until_ms: lastDay ? endOfDay(lastDay) : undefined });
+          toast(t('Shared with {address} as a guest.', { address }));
+        } else await onAdd(subject, role);
+        const [before, rest] = [shown, recipients.slice(index + 1).join(', ')];
+        setText((current) => (current === before ? rest : current));
+        shown = rest;
+      }
+      setMessage('');
+      setLastDay('');
     },
   });
 
@@ -89,7 +101,7 @@ export function AddPeopleForm<Role extends string>({
       onSubmit={(event) => {
         event.preventDefault();
         suggestions.dismiss();
-        if (!add.isPending) add.mutate(invites);
+        if (!add.isPending) add.mutate(guests);
       }}
     >
       <div className="field sharing-people">
@@ -120,7 +132,6 @@ export function AddPeopleForm<Role extends string>({
             aria-expanded={suggestions.isOpen}
             placeholder={chosen.length === 0 ? t('Name or email address') : undefined}
             required={chosen.length === 0}
-            maxLength={254}
             autoComplete="off"
             autoCapitalize="none"
             spellCheck={false}
@@ -145,10 +156,15 @@ export function AddPeopleForm<Role extends string>({
       {invites && (
         <div className="stack sharing-add-status">
           <Notice tone="accent">
-            {t(
-              'An invitation will be mailed to {address}. As a guest, this person sees only what is shared with them.',
-              { address: typed },
-            )}
+            {guests.length === 1
+              ? t(
+                  'An invitation will be mailed to {address}. As a guest, this person sees only what is shared with them.',
+                  { address: guests.join() },
+                )
+              : t(
+                  'Invitations will be mailed to {addresses}. As guests, they see only what is shared with them.',
+                  { addresses: new Intl.ListFormat(language).format(guests) },
+                )}
           </Notice>
           <div className="field">
             <label className="field-label" htmlFor={`${id}-message`}>

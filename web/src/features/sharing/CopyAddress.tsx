@@ -1,9 +1,10 @@
 import { useQuery } from '@tanstack/react-query';
-import { Link2 } from 'lucide-react';
+import { Link2, Send } from 'lucide-react';
 import { api, unwrap, type Space } from '../../api';
 import { t } from '../../lib/i18n';
-import { Button } from '../../ui';
-import { copyAddress } from './copy';
+import { Button, IconButton } from '../../ui';
+import { addressOf, copyAddress } from './copy';
+import { canSendLinks, sendUrl } from './send';
 
 export function CopyAddress({ space, path }: { space: Space; path: string }) {
   // Loaded beforehand, because Safari allows copying only directly after a click.
@@ -24,6 +25,14 @@ export function CopyAddress({ space, path }: { space: Space; path: string }) {
       >
         {t('Copy link')}
       </Button>
+      {canSendLinks && entry && (
+        <IconButton
+          variant="secondary"
+          label={t('Send link')}
+          icon={Send}
+          onPress={() => sendUrl(addressOf(entry, space))}
+        />
+      )}
       <p className="muted small grow">{t('This link works only for people who have access.')}</p>
     </div>
   );

@@ -1,5 +1,5 @@
 import { useQuery } from '@tanstack/react-query';
-import { Copy, Inbox, Link2, Pencil, Trash2 } from 'lucide-react';
+import { Copy, Inbox, Link2, Pencil, Send, Trash2 } from 'lucide-react';
 import { useState, type ReactNode } from 'react';
 import { ownerLabel, useUser, type Schemas, type Space } from '../../api';
 import { formatBytes, formatDate, formatDateTime, formatWhen } from '../../lib/format';
@@ -23,6 +23,7 @@ import { LinkFields } from './LinkFields';
 import { describeRules, isRestricted } from './LinkRules';
 import { adoptLink, editLink, linkPolicyQuery, removeLink, restrictionsQuery } from './queries';
 import { useSharesAsTeam } from './rule';
+import { canSendLinks, sendUrl } from './send';
 import './sharing.css';
 
 type Link = Schemas['Link'];
@@ -126,6 +127,9 @@ export function LinkRow({ space, link, children }: { space: Space; link: Link; c
             icon={Copy}
             onPress={() => void copyUrl(url_path, t('Link copied.'))}
           />
+        )}
+        {url_path && !ended && canSendLinks && (
+          <IconButton label={t('Send link')} icon={Send} onPress={() => sendUrl(url_path)} />
         )}
         {link.active && !expired && hidden !== 'not_creator' && (
           <IconButton label={t('Edit link')} icon={Pencil} onPress={() => setDialog('edit')} />

@@ -38,7 +38,7 @@ function describeReason({ reason, folder }: Grant, space: Space): string {
 
 export function GuestEnd({ guest: { until_ms } }: { guest: Schemas['Guest'] }) {
   const [now] = useState(Date.now);
-  if (until_ms === null) return <p className="muted small">{t('No end date')}</p>;
+  if (until_ms == null) return <p className="muted small">{t('No end date')}</p>;
   const time = formatDateTime(until_ms);
   return (
     <p className="muted small">

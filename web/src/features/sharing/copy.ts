@@ -30,8 +30,11 @@ export async function copyUrl(path: string, confirmation: string): Promise<void>
   toast(confirmation);
 }
 
-/** Copies the address for people who have access. The root of a whole space has no id, and needs `space`. */
-export function copyAddress({ id }: Pick<Entry, 'id'>, space?: Space): Promise<void> {
-  const path = id === '0' && space ? routes.files({ id: space.name }) : routes.byId(id);
-  return copyUrl(path, t('Link copied. It works only for people who have access.'));
+/** The address for people who have access. The root of a whole space has no id, and needs `space`. */
+export function addressOf({ id }: Pick<Entry, 'id'>, space?: Space): string {
+  return id === '0' && space ? routes.files({ id: space.name }) : routes.byId(id);
+}
+
+export function copyAddress(entry: Pick<Entry, 'id'>, space?: Space): Promise<void> {
+  return copyUrl(addressOf(entry, space), t('Link copied. It works only for people who have access.'));
 }
