@@ -18,7 +18,7 @@ use crate::{
 use arc_swap::{ArcSwap, ArcSwapOption};
 use batching::Batcher;
 use bytes::Bytes;
-use futures::future::Either;
+use futures::{StreamExt, future::Either, stream::FuturesUnordered};
 use holdfast_boxed::boxed;
 use holdfast_core::{
     buffer::BufferPool,
@@ -64,6 +64,9 @@ const TRY: Duration = Duration::from_secs(3);
 
 /// A member that left a call unanswered is passed over for so long, where there are others.
 const SILENT: Duration = Duration::from_secs(10);
+
+/// How long a seed may take to say whether it leads.
+const FIND: Duration = Duration::from_secs(1);
 
 /// The pause between rounds over all members.
 const PAUSE: Duration = Duration::from_millis(40);
@@ -195,6 +198,31 @@ impl GroupClient {
             self.inner.members.load().iter().map(|(id, member)| (*id, member.clone())).collect();
         members.sort_by_key(|(id, member)| (member.is_down(), *id != leader));
         members.into_iter().map(|(_, member)| member).collect()
+    }
+
+    /// Asks all seeds at once which one leads, unless the members are known. A new client otherwise tries them in turn, and
+    /// waits for [`TRY`] at each host that is switched off.
+    pub async fn find_leader(&self) {
+        let inner = &*self.inner;
+        if inner.seeds.len() < 2 || !inner.members.load().is_empty() {
+            return;
+        }
+        let ask = |turn: usize| {
+            let request = proto::Health { exceptions_only: false, since: Some(inner.health.load().cursor) };
+            async move { (turn, inner.seeds[turn].call(Method::Health(request), Bytes::new(), FIND).await) }
+        };
+        let mut answers: FuturesUnordered<_> = (0..inner.seeds.len()).map(ask).collect();
+        while let Some((turn, answer)) = answers.next().await {
+            match answer {
+                Ok((reply::Result::Health(health), _)) if health.leads => {
+                    inner.leader.store(health.leader, Ordering::Relaxed);
+                    inner.turn.store(turn, Ordering::Relaxed);
+                    return;
+                }
+                Ok(_) => {}
+                Err(_) => inner.fell_silent(&inner.seeds[turn]),
+            }
+        }
     }
 
     fn only_voter(&self) -> Option<Arc<MetaHandle>> {

@@ -239,6 +239,7 @@ impl InProcess {
     /// Finds all members, and saves their addresses for the next command. A new address is saved only if its member answers
     /// there: after a move, the metadata has the old addresses for a while.
     async fn update_members(&self) -> Result<(), AdminError> {
+        self.admin.meta.find_leader().await;
         let (topology, known) = (self.admin.meta.refresh().await?, &self.identity.members);
         let new = topology.members().filter(|(_, host)| !known.contains(&host.address));
         let probes = new.map(|(id, host)| {

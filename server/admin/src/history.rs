@@ -116,7 +116,7 @@ impl Admin {
         let growth: Growth = recorder::read(&meta, GROWTH_KEY.to_owned()).await?;
         let oldest = growth.first_key_value().filter(|(at_ms, _)| **at_ms + FORECAST_FROM_MS <= unix_ms());
         let growth_per_day = oldest.map(|(at_ms, raw)| {
-            ((without_parity(capacity.raw_stored) - without_parity(*raw)) * DAY_MS as f64
+            ((without_parity(capacity.whole_stored) - without_parity(*raw)) * DAY_MS as f64
                 / (unix_ms() - at_ms) as f64) as i64
         });
         Ok(CapacityOutlook {
@@ -124,7 +124,7 @@ impl Admin {
             usable_free: room.usable_free,
             fill: holdfast_server_health::load::fill(room.usable_total, room.usable_free),
             logical: used(&meta).await?.values().sum(),
-            stored: without_parity(capacity.raw_stored) as u64,
+            stored: without_parity(capacity.whole_stored) as u64,
             growth_per_day,
             days_until_full: growth_per_day
                 .and_then(|growth| room.usable_free.checked_div(u64::try_from(growth).ok()?)),

@@ -90,6 +90,8 @@ pub struct MailShown {
     /// Null if no mail server is set up.
     pub settings: Option<MailSettingsShown>,
     pub queue: MailQueueShown,
+    /// The administrators who get health mail once a mail server is set up: they have an address, and have not turned it off.
+    pub alert_recipients: Vec<String>,
 }
 
 #[derive(Serialize, Deserialize, ToSchema)]
@@ -177,11 +179,18 @@ impl Admin {
     /// The mail settings without the password, and the state of the queue.
     pub async fn mail(&self) -> Result<MailShown, AdminError> {
         let meta = self.metadata();
-        let settings = mail::settings(&*current(&meta).await?).map(MailSettingsShown::from);
+        let identities = current(&meta).await?;
+        let settings = mail::settings(&identities).map(MailSettingsShown::from);
+        let mut alert_recipients = Vec::new();
+        for (user, _) in mail::administrator_addresses(&identities) {
+            if holdfast_gateway_inbox::preferences(&meta, &user).await?.health.mail {
+                alert_recipients.push(user);
+            }
+        }
         let QueueStatus { waiting, oldest_ms, last_error, last_error_ms, last_sent_ms, failed } =
             mail::status(&meta).await?;
         let queue = MailQueueShown { waiting, oldest_ms, last_error, last_error_ms, last_sent_ms, failed };
-        Ok(MailShown { settings, queue })
+        Ok(MailShown { settings, queue, alert_recipients })
     }
 
     /// Replaces the mail settings.

@@ -43,6 +43,7 @@ impl Admin {
     /// The status, or within seconds the reason why the metadata does not answer.
     pub async fn overview(&self) -> Overview {
         let read = async {
+            self.meta.find_leader().await;
             let cluster = self.look().await?;
             let status = cluster.status().await?;
             let leader = cluster.topology.host(HostId(status.leader)).map(|host| host.name.clone());

@@ -194,6 +194,9 @@ pub enum OperatorCommand {
         /// Exit with 0 if health is ok, 1 for a warning, 2 if it is critical, and 3 if the check itself fails
         #[arg(long)]
         check: bool,
+        /// Also show the technical reasons of each message, and the state of placement groups and packs
+        #[arg(long)]
+        details: bool,
     },
     #[command(flatten)]
     Health(HealthCommand),

@@ -83,8 +83,8 @@ pub fn run() -> u8 {
         Command::Cluster(FoundCommand::Token(TokenCommand::Create(token))) => with(Ok(()), async |()| {
             Connection::open(target, json)?.audited(&matches).create_join_token(token).await
         }),
-        Command::Operator(OperatorCommand::Status { check: true }) => {
-            with(Ok(()), async |()| operator::check(target, json).await)
+        Command::Operator(OperatorCommand::Status { check: true, details }) => {
+            with(Ok(()), async |()| operator::check(target, json, details).await)
         }
         Command::Operator(command) => {
             with(Ok(()), async |()| Connection::open(target, json)?.audited(&matches).run(command).await)

@@ -73,7 +73,7 @@ impl Connection {
     /// If the cluster cannot be reached or refuses.
     pub async fn run(&self, command: OperatorCommand) -> Result<(), SystemError> {
         match command {
-            OperatorCommand::Status { check } => self.status(check).await,
+            OperatorCommand::Status { check, details } => self.status(check, details).await,
             OperatorCommand::Health(command) => self.health_command(command).await,
             OperatorCommand::Trace(args) => self.trace(args).await,
             OperatorCommand::Top(args) => self.top(args).await,

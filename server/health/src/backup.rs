@@ -66,7 +66,7 @@ fn failure(report: &BackupReport, now_ms: u64) -> Option<BackupFailure> {
     })
 }
 
-fn age(now_ms: u64, since_ms: u64) -> String {
+pub(crate) fn age(now_ms: u64, since_ms: u64) -> String {
     humantime::format_duration(Duration::from_secs(now_ms.saturating_sub(since_ms) / 1000)).to_string()
 }
 

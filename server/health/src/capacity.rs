@@ -1,13 +1,19 @@
-//! Raw and usable capacity. Devices that are out or removed do not count, and a file system counts once.
+//! Raw and usable capacity. A file system counts once. Devices that are out or removed do not count, except that the
+//! usable capacity includes a missing disk until others have taken its place.
 
-use super::{Code, Facts, Liveness, Reason, layout::pool_name, some_of};
+use super::{Code, Facts, Liveness, Reason, faults::Part, layout::pool_name, some_of};
 use bytesize::ByteSize;
 use holdfast_core::{
     ids::{DeviceId, HostId},
     topology::FailureDomain,
 };
-use holdfast_meta_raft_machine::ask::PoolShown;
+use holdfast_meta_raft_machine::{
+    ask::{PoolShown, Topology},
+    records::Duty,
+};
 use holdfast_meta_raft_planner::room::{Space, Spaces, held_rebuild, missing_room, most_that_fits, usable};
+use holdfast_meta_raft_server::disk_spaces;
+use holdfast_proto::{DeviceBeat, DeviceHealth};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use utoipa::ToSchema;
@@ -22,6 +28,9 @@ pub struct Capacity {
     pub raw_stored: u64,
     /// Pools on the same devices share this space.
     pub pools: Vec<PoolCapacity>,
+    /// `raw_stored` with an estimate for the missing disks.
+    #[serde(skip)]
+    pub whole_stored: u64,
 }
 
 /// Object data that a pool can hold, after parity, reserves and the limits of its failure domain.
@@ -36,10 +45,11 @@ impl Capacity {
     pub fn of(facts: &Facts) -> Self {
         let spaces = facts.spaces();
         let sum = |bytes: fn(&Space) -> u64| spaces.values().map(bytes).sum();
+        let (topology, whole) = with_missing_disks(facts);
         let of_pool = |pool: PoolShown<'_>| {
             let room = |bytes: fn(&Space) -> u64| {
                 usable(&pool, |id| {
-                    spaces.get(&id).map_or(0, |space| bytes(space).saturating_sub(space.reserve))
+                    whole.get(&id).map_or(0, |space| bytes(space).saturating_sub(space.reserve))
                 })
             };
             PoolCapacity {
@@ -52,9 +62,49 @@ impl Capacity {
             raw_total: sum(|of| of.total),
             raw_free: sum(|of| of.free),
             raw_stored: sum(|of| of.stored),
-            pools: facts.topology.pools().map(of_pool).collect(),
+            pools: topology.pools().map(of_pool).collect(),
+            whole_stored: whole.values().map(|space| space.stored).sum(),
         }
     }
+}
+
+/// The topology and the spaces as if the missing disks that placement groups still need were back. Without them, a pool
+/// that has no spare disk would seem to hold nothing, although it takes writes.
+///
+/// A disk of unknown size counts like the most similar one that reports its size.
+fn with_missing_disks(facts: &Facts) -> (Topology, Spaces) {
+    let needed: BTreeSet<DeviceId> =
+        facts.topology.pgs.iter().flat_map(|(_, pg)| pg.devices.iter().copied()).collect();
+    let beats = facts.heartbeats.devices.iter().filter_map(|health| Some((health, health.beat.as_ref()?)));
+    let known: BTreeMap<DeviceId, _> =
+        beats.filter(|(_, beat)| beat.total > 0).map(|heard| (DeviceId(heard.1.device), heard)).collect();
+    let mut healths: Vec<DeviceHealth> = known.values().map(|(health, _)| (*health).clone()).collect();
+    let mut topology = facts.topology.clone();
+    for (id, device) in topology.devices.iter_mut().filter(|(id, _)| needed.contains(id)) {
+        if device.duty == Duty::Out {
+            device.duty = Duty::Serving;
+        }
+        if known.contains_key(id) {
+            continue;
+        }
+        let others = facts
+            .topology
+            .devices
+            .iter()
+            .filter(|(id, other)| known.contains_key(id) && !other.duty.is_gone());
+        let similar =
+            others.min_by_key(|(_, other)| (other.weight.abs_diff(device.weight), other.host != device.host));
+        let Some(&(health, beat)) = similar.and_then(|(id, _)| known.get(id)) else { continue };
+        // If that one shares its file system, the missing one probably did too, and adds no space.
+        let is_shared = known.values().filter(|(_, other)| other.file_system == beat.file_system).count() > 1;
+        let file_system = if is_shared { beat.file_system } else { 0 };
+        healths.push(DeviceHealth {
+            beat: Some(DeviceBeat { device: id.0, file_system, ..beat.clone() }),
+            ..*health
+        });
+    }
+    let spaces = disk_spaces(&topology, &healths);
+    (topology, spaces)
 }
 
 const GROW: &str = "delete data, or add a disk with `holdfast device add HOST DIR`";
@@ -124,11 +174,13 @@ fn held(facts: &Facts, live: &Liveness<'_>, spaces: &Spaces) -> Option<Reason> {
         "bring the host and its disks back, or {GROW}. `holdfast node remove {first} --force --skip-checks` rebuilds \
          regardless, until the disks are full"
     );
-    Some(Reason::new(Code::RebuildHeld, message, action).on_host(&first))
+    let due_to = devices.into_iter().map(Part::Disk);
+    Some(Reason::new(Code::RebuildHeld, message, action).on_host(&first).due_to(due_to))
 }
 
 #[cfg(test)]
 mod tests {
+    use super::{Capacity, Duty};
     use crate::{Code, Facts, assess, tests::cluster};
     use holdfast_core::topology::FailureDomain;
 
@@ -146,6 +198,33 @@ mod tests {
         let health = assess(&filled(facts, percent));
         assert_eq!(health.problems().len(), 0, "the warning must not hold up a rolling restart");
         health.find(Code::NoRebuildRoom).is_some()
+    }
+
+    #[test]
+    fn a_missing_disk_changes_the_usable_capacity_only_when_others_have_taken_its_place() {
+        let losses: [fn(&mut Facts); 3] = [
+            |facts| drop(facts.heartbeats.devices.remove(0)),
+            |facts| facts.heartbeats.devices[0].beat.as_mut().unwrap().total = 0,
+            |facts| facts.topology.devices[0].1.duty = Duty::Out,
+        ];
+        for (lose, file_system) in losses.into_iter().flat_map(|lose| [(lose, 0), (lose, 7)]) {
+            let mut facts = filled(&cluster(1, 6, "4+2", FailureDomain::Device), 40);
+            facts
+                .heartbeats
+                .devices
+                .iter_mut()
+                .flat_map(|device| &mut device.beat)
+                .for_each(|beat| beat.file_system = file_system);
+            let before = Capacity::of(&facts);
+            lose(&mut facts);
+            let after = Capacity::of(&facts);
+            assert!(before.pools[0].usable_free > 0);
+            assert_eq!((after.pools, after.whole_stored), (before.pools, before.raw_stored));
+        }
+        let mut facts = cluster(1, 7, "4+2", FailureDomain::Device);
+        facts.topology.pgs = cluster(1, 6, "4+2", FailureDomain::Device).topology.pgs;
+        facts.topology.devices[6].1.duty = Duty::Out;
+        assert_eq!(Capacity::of(&facts).pools[0].usable_total, 4000);
     }
 
     #[test]

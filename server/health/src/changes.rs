@@ -5,6 +5,17 @@
 use super::{Code, Health, Level};
 use std::collections::{BTreeMap, BTreeSet};
 
+const USUAL_CONSEQUENCES: [Code; 8] = [
+    Code::PartitionDegraded,
+    Code::GroupsDegraded,
+    Code::GroupsMoving,
+    Code::PacksDegraded,
+    Code::NoRebuildRoom,
+    Code::BackupBehind,
+    Code::BackupDrillOverdue,
+    Code::BackupNotPruned,
+];
+
 /// One host's recent assessments.
 pub struct History {
     started_ms: u64,
@@ -33,11 +44,16 @@ impl History {
         Self { started_ms: now_ms, now_ms, codes: BTreeMap::new() }
     }
 
-    /// Adds an assessment. Advice is left out, and so is the warning about mail, which would add to the queue.
+    /// Adds an assessment. Advice is left out, and so is the warning about mail, which would add to the queue. The usual
+    /// consequences of a fault are left out too, because they would repeat its message.
     pub fn observe(&mut self, health: &Health, now_ms: u64) {
-        let reasons =
-            health.reasons.iter().filter(|reason| !reason.advisory && reason.code != Code::MailFailing);
-        let present: BTreeSet<Code> = reasons.map(|reason| reason.code).collect();
+        let mut present = BTreeSet::new();
+        for fault in &health.faults {
+            let mut codes = fault.reasons.iter().map(|at| health.reasons[*at].code);
+            present.extend(codes.next());
+            present.extend(codes.filter(|code| !USUAL_CONSEQUENCES.contains(code)));
+        }
+        present.remove(&Code::MailFailing);
         for code in Code::ALL {
             let is_present = present.contains(code);
             if is_present != self.state(*code).0 {

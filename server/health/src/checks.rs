@@ -1,6 +1,6 @@
 //! The checks of a cluster's current state. Each adds reasons for one subject.
 
-use super::{Code, Facts, Liveness, Reason, layout::pool_name, some_of};
+use super::{Code, Facts, Liveness, Reason, faults::Part, layout::pool_name, some_of};
 use bytesize::ByteSize;
 use holdfast_core::{
     ids::{DeviceId, HostId},
@@ -82,6 +82,13 @@ impl<'a> Checks<'a> {
         some_of(devices.map(|(id, device)| self.describe(*id, device)))
     }
 
+    /// The devices in use that `wanted` selects, as the causes of a consequence.
+    fn disks(&self, wanted: impl Fn(DeviceId, &Device) -> bool) -> Vec<Part> {
+        let devices = self.facts.topology.devices.iter();
+        let in_use = devices.filter(|(id, _)| self.in_use.contains(id) && !self.live.is_in_backup(*id));
+        in_use.filter(|(id, device)| wanted(*id, device)).map(|(id, _)| Part::Disk(*id)).collect()
+    }
+
     fn metadata(&mut self) {
         let live = self.live;
         let voters: Vec<HostId> = self.facts.heartbeats.voters.iter().map(|id| HostId(*id)).collect();
@@ -147,8 +154,10 @@ impl<'a> Checks<'a> {
         }
         let gateways: Vec<_> = hosts.iter().filter(|(_, host)| host.roles.has(Role::Gateway)).collect();
         if !gateways.is_empty() && !gateways.iter().any(|(id, _)| live.is_host_up(*id)) {
-            let names = some_of(gateways.iter().map(|(_, host)| host.name.clone()));
-            self.add(Code::NoGateway, format!("every gateway is down: {names}"), "start a gateway");
+            let names = gateways.iter().map(|(_, host)| host.name.clone());
+            let message = format!("every gateway is down: {}", some_of(names.clone()));
+            self.reasons
+                .push(Reason::new(Code::NoGateway, message, "start a gateway").due_to(names.map(Part::Host)));
         }
         for (id, window) in &facts.maintenance {
             let name = live.host_name(*id);
@@ -184,18 +193,19 @@ impl<'a> Checks<'a> {
             Some(Reason::new(code, format!("device {} {state}", self.describe(id, device)), action))
         };
         let replace = format!(
-            "to replace the disk, mount a new one, create the device's directory with the server's user as its owner, and \
-             run `holdfast device replace {id}`"
+            "check that the disk is connected and mounted. If it is broken, mount a new disk in its place, create the same \
+             directory on it with the server's user as the owner, and run `holdfast device replace {id}`"
         );
         if let Some((host, path)) = self.live.misplaced(id).filter(|_| !self.live.is_up(id)) {
             let state =
                 format!("is out of service: its disk is mounted at {}:{path}", self.live.host_name(host));
+            let (wrong, right) = (self.live.host_name(host), self.live.host_name(device.host));
             let action =
-                format!("move the disk back to {}, and do not replace it", self.live.host_name(device.host));
+                format!("it is in host {wrong}: move the disk back to {right}, and do not replace it");
             return reason(Code::DeviceDown, &state, &action);
         }
         if device.duty == Duty::Out {
-            let action = format!("{replace}; or run `holdfast device remove {id}`");
+            let action = format!("{replace}. To do without it, run `holdfast device remove {id}`");
             return reason(Code::DeviceOut, "is out: it was down for longer than out_after", &action);
         }
         let is_drained = device.duty == Duty::Draining && !self.in_use.contains(&id);
@@ -208,7 +218,7 @@ impl<'a> Checks<'a> {
                     "if its host is to return with its disks, let it join with its old name; otherwise run `holdfast device remove {id}`"
                 )
             } else {
-                format!("check the mount and the host's log; {replace}")
+                replace
             };
             let cause = self.live.open_error(device.host, id).map(|error| format!(": {error}"));
             return reason(
@@ -264,7 +274,8 @@ impl<'a> Checks<'a> {
                 true => "bring the devices back; see `holdfast device list`",
                 false => "delete data, or add disks with `holdfast device add HOST DIR`",
             };
-            self.add(Code::WritesRefused, message, action);
+            let due_to = self.disks(|id, _| mine(id) && (!live.is_usable(id) || live.refuses_writes(id)));
+            self.reasons.push(Reason::new(Code::WritesRefused, message, action).due_to(due_to));
         }
     }
 
@@ -292,9 +303,20 @@ impl<'a> Checks<'a> {
             }
             false => "wait; `holdfast job list` shows the progress",
         };
-        let mut count = |count: u64, code, text: &str, action: &str| {
+        let live = self.live;
+        let missing = self.disks(|id, _| !live.is_usable(id));
+        let out = self.disks(|_, device| device.duty == Duty::Out);
+        let failing = self.disks(|id, _| {
+            !live.is_usable(id)
+                || live.refuses_writes(id)
+                || live.beat(id).is_some_and(|beat| beat.read_errors > 0)
+        });
+        // A drain can be stuck for a reason of its own.
+        let is_draining = !self.disks(|_, device| device.duty == Duty::Draining).is_empty();
+        let mut count = |count: u64, code, text: &str, action: &str, due_to: &[Part]| {
             if count > 0 {
-                self.add(code, format!("{count} {text}"), action);
+                self.reasons
+                    .push(Reason::new(code, format!("{count} {text}"), action).due_to(due_to.to_vec()));
             }
         };
         count(
@@ -302,27 +324,40 @@ impl<'a> Checks<'a> {
             Code::DataLost,
             "packs cannot be read: too many of their shards are lost or damaged",
             remedy,
+            &[],
         );
-        let bring_back = "bring the devices back; `holdfast object damaged` lists the affected objects";
+        let bring_back = "bring the missing disks and hosts back, and do not replace or erase any. `holdfast object damaged` lists the files";
         let text = format!("placement groups cannot be read; down: {down}");
-        count(groups.unreadable as u64, Code::GroupsUnreadable, &text, bring_back);
+        count(groups.unreadable as u64, Code::GroupsUnreadable, &text, bring_back, &[]);
         let text = format!("degraded packs cannot be read; down: {down}");
-        count(packs.blocked, Code::PacksUnreadable, &text, bring_back);
+        count(packs.blocked, Code::PacksUnreadable, &text, bring_back, &[]);
         let text = "placement groups can lose no further device";
         count(
             groups.at_risk as u64,
             Code::GroupsAtRisk,
             text,
             "stop nothing else; see `holdfast device list`",
+            &missing,
         );
         let text = "placement groups have devices down";
-        count(groups.degraded as u64, Code::GroupsDegraded, text, "see `holdfast device list`");
-        count(groups.moving as u64, Code::GroupsMoving, "placement groups are moving", wait);
+        count(groups.degraded as u64, Code::GroupsDegraded, text, "see `holdfast device list`", &missing);
+        count(groups.moving as u64, Code::GroupsMoving, "placement groups are moving", wait, &out);
         if !is_refilling {
-            count(packs.degraded.saturating_sub(packs.lost), Code::PacksDegraded, "packs lack shards", wait);
+            count(
+                packs.degraded.saturating_sub(packs.lost),
+                Code::PacksDegraded,
+                "packs lack shards",
+                wait,
+                &failing,
+            );
         }
         if let Some(why) = &self.facts.stuck {
-            self.add(Code::PlacementStuck, why, "see `holdfast repair plan`");
+            let reason = Reason::new(
+                Code::PlacementStuck,
+                why,
+                "add a disk or a host; `holdfast repair plan` says what is lacking",
+            );
+            self.reasons.push(if is_draining { reason } else { reason.due_to(out) });
         }
     }
 

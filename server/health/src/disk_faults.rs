@@ -38,11 +38,11 @@ pub(super) fn check(facts: &Facts, live: &Liveness<'_>) -> Vec<Reason> {
             let is_in_use = facts.topology.pgs.iter().any(|(_, pg)| pg.uses(*id));
             let step = match (is_in_use, can_drain(facts, live, *id)) {
                 (false, _) => format!("run `holdfast device remove {id}`"),
-                (true, true) if device.duty != Duty::Serving => "wait until its shards have moved".to_owned(),
+                (true, true) if device.duty != Duty::Serving => "wait until its data has moved".to_owned(),
                 (true, true) => format!("run `holdfast device drain {id}`"),
                 (true, false) => format!(
                     "run `holdfast device add {host} DIR` with a new disk and then `holdfast device drain {id}`, \
-                     because the other disks cannot take its shards"
+                     because the other disks cannot take its data"
                 ),
             };
             let mut action =

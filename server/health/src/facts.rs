@@ -32,6 +32,9 @@ use std::{
 /// A host or device that has been silent for this long is down.
 const DOWN_MS: u64 = 5000;
 
+/// A device whose host says that it cannot be opened is down after this silence, which is two heartbeats.
+const FAILED_MS: u64 = 1000;
+
 /// Packs that are read one by one if the metadata member is too old to count lost packs.
 const PACKS_READ_SINGLY: usize = 32;
 
@@ -275,11 +278,15 @@ pub struct Liveness<'a> {
 impl<'a> Liveness<'a> {
     pub fn new(topology: &'a Topology, heartbeats: &'a HealthNow) -> Self {
         let hosts = heartbeats.hosts.iter().map(|host| (HostId(host.host), host)).collect();
+        let paths = heartbeats.hosts.iter().flat_map(|host| &host.facts).flat_map(|facts| &facts.paths);
+        let failed: BTreeSet<u32> =
+            paths.filter(|path| !path.error.is_empty()).map(|path| path.device).collect();
         let (mut beats, mut up) = (BTreeMap::new(), BTreeSet::new());
         for device in &heartbeats.devices {
             let Some(beat) = &device.beat else { continue };
             beats.insert(DeviceId(beat.device), beat);
-            if !device.stopped && device.silent_ms < DOWN_MS {
+            let down_ms = if failed.contains(&beat.device) { FAILED_MS } else { DOWN_MS };
+            if !device.stopped && device.silent_ms < down_ms {
                 up.insert(DeviceId(beat.device));
             }
         }

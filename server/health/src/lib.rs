@@ -13,6 +13,7 @@ mod codes;
 mod delivery;
 pub mod disk_faults;
 mod facts;
+mod faults;
 pub mod figures;
 pub mod history;
 pub mod impact;
@@ -33,8 +34,10 @@ pub mod tolerance;
 
 pub use codes::Code;
 pub use facts::{Facts, GroupState, Liveness};
+pub use faults::Fault;
 
 use codes::Severity;
+use faults::Part;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -79,6 +82,9 @@ pub struct Reason {
     /// It makes `healthy` false.
     #[serde(skip)]
     pub is_problem: bool,
+    /// For a consequence, the hosts and disks whose faults explain it.
+    #[serde(skip)]
+    due_to: Vec<Part>,
 }
 
 impl Reason {
@@ -93,11 +99,16 @@ impl Reason {
             device: None,
             path: None,
             is_problem: !code.stays_healthy(),
+            due_to: Vec::new(),
         }
     }
 
     fn on_host(self, name: &str) -> Self {
         Self { host: Some(name.to_owned()), ..self }
+    }
+
+    fn due_to(self, parts: impl IntoIterator<Item = Part>) -> Self {
+        Self { due_to: parts.into_iter().collect(), ..self }
     }
 }
 
@@ -106,13 +117,22 @@ impl Reason {
 pub struct Health {
     pub level: Level,
     pub reasons: Vec<Reason>,
+    /// The reasons except advice, grouped under their causes for people, with the worst first. Older servers omit it.
+    #[serde(default)]
+    #[schema(required = true)]
+    pub faults: Vec<Fault>,
 }
 
 impl Health {
-    pub fn of(mut reasons: Vec<Reason>) -> Self {
+    /// Each reason is a fault of its own. [`assess`] groups them.
+    pub fn of(reasons: Vec<Reason>) -> Self {
+        Self::grouped(reasons, faults::one_each)
+    }
+
+    fn grouped(mut reasons: Vec<Reason>, group: impl FnOnce(&[Reason]) -> Vec<Fault>) -> Self {
         reasons.sort_by_key(|reason| reason.code);
         let levels = reasons.iter().filter(|reason| !reason.advisory).map(|reason| reason.level);
-        Self { level: levels.max().unwrap_or_default(), reasons }
+        Self { level: levels.max().unwrap_or_default(), faults: group(&reasons), reasons }
     }
 
     pub fn find(&self, code: Code) -> Option<&Reason> {
@@ -160,7 +180,7 @@ pub fn assess(facts: &Facts) -> Health {
     reasons.extend(settings::check(&live));
     reasons.extend(acme::check(facts, &live));
     reasons.extend(backup::check(facts, &live));
-    Health::of(reasons)
+    Health::grouped(reasons, |reasons| faults::group(reasons, facts))
 }
 
 /// Joins a few names, and counts the rest.

@@ -1,6 +1,6 @@
 //! The state of the metadata's partitions, and the advice to add one.
 
-use crate::{Code, Facts, Liveness, Reason, some_of};
+use crate::{Code, Facts, Liveness, Reason, faults::Part, some_of};
 use bytesize::ByteSize;
 use holdfast_core::ids::{HostId, PartitionId};
 use holdfast_meta_raft_machine::records::{Partition, PartitionPhase};
@@ -148,11 +148,12 @@ pub(super) fn check(facts: &Facts, live: &Liveness<'_>) -> Vec<Reason> {
             reasons.push(Reason::new(Code::PartitionUnavailable, message, action));
         } else if record.is_ready() && !down.is_empty() {
             let action = "start the host. If it runs, find the cause in its log";
-            reasons.push(Reason::new(
+            let reason = Reason::new(
                 Code::PartitionDegraded,
                 format!("partition {id} has members down: {down}"),
                 action,
-            ));
+            );
+            reasons.push(reason.due_to(status.down.iter().cloned().map(Part::Host)));
         } else if record.is_ready() && status.members.len() < record.members.len() {
             let message = format!("partition {id} is being copied to a new member");
             reasons.push(Reason::new(

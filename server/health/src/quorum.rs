@@ -2,6 +2,7 @@
 
 use super::{Code, Reason, some_of};
 use bytes::Bytes;
+use futures::{StreamExt, future::ready, stream::FuturesUnordered};
 use holdfast_core::{buffer::BufferPool, roles::Role};
 use holdfast_meta_raft_server::in_background;
 use holdfast_net::{NetError, Remote, Target, Tls};
@@ -72,8 +73,9 @@ pub async fn unless_lost<T>(
 
 /// Whether one of the members at `addresses` answers as the leader.
 pub async fn reaches_leader(tls: &Tls, addresses: &[String]) -> bool {
-    let probes: Vec<_> = addresses.iter().map(|address| probe(tls, address)).collect();
-    futures::future::join_all(probes).await.iter().flatten().any(|view| view.leads)
+    // A silent member must not delay the assessment that reports it.
+    let probes: FuturesUnordered<_> = addresses.iter().map(|address| probe(tls, address)).collect();
+    probes.any(|view| ready(view.is_ok_and(|view| view.leads))).await
 }
 
 /// How long a member can still believe in a leader that has stopped.

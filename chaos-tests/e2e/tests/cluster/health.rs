@@ -3,8 +3,9 @@
 use crate::{
     admin::{curl, json},
     common,
+    disk_errors::{prepared, put},
 };
-use common::{cluster::Cluster, eventually, mounted::Mounted, noise};
+use common::{Server, cluster::Cluster, eventually, mounted::Mounted, noise};
 use serde_json::Value;
 use std::{
     os::unix::fs::FileExt,
@@ -103,6 +104,45 @@ fn a_dead_disk_a_dead_host_and_a_lost_quorum_are_reported() {
     assert_eq!(metric(&cluster, "holdfast_cluster_quorum"), Some(0.0));
     cluster.script("start", &["meta-3"]);
     eventually("the gateway is ready again", || get(&cluster, "/health/ready").0 == 200);
+}
+
+#[test]
+fn a_missing_disk_is_one_message_and_leaves_the_capacity_alone() {
+    let (dir, data) = prepared();
+    let status =
+        |server: &Server| serde_json::from_str::<Value>(&server.order(&["status", "--json"])).expect("JSON");
+    let total = |status: &Value| status["capacity"]["pools"][0]["usable_total"].as_u64().expect("a size");
+    let mut server = Server::start(&data, &[]);
+    eventually("all disks report", || status(&server)["healthy"] == true);
+    let before = total(&status(&server));
+    let disk = data.join("devices/dev-1");
+    std::fs::rename(&disk, dir.path().join("unplugged")).expect("a rename");
+    // After a restart, nothing is known about the disk.
+    for restarts in [false, true] {
+        if restarts {
+            server.kill();
+            server = Server::start(&data, &[]);
+        }
+        let title = format!("Disk {} on host local has failed or is missing.", disk.display());
+        eventually("the disk is named", || {
+            let text = server.order(&["status"]);
+            text.contains(&title) && text.contains("holdfast device replace 1")
+        });
+        put(&server, 1 + u64::from(restarts));
+        eventually("the new data lacks the disk", || reason(&status(&server), "packs_degraded").is_some());
+        let output = server.order(&["status"]);
+        let (text, _tables) = output.split_once("\n\n").expect("a summary");
+        // The test machine's disk may be nearly full.
+        let messages = text.lines().filter(|line| line.contains("[warning") && !line.contains("nearly_full"));
+        assert_eq!(messages.count(), 1, "{text}");
+        assert!(
+            text.contains("uploads work") && !text.contains("shards") && !text.contains("nines"),
+            "{text}"
+        );
+        assert!(server.order(&["status", "--details"]).contains("packs lack shards"));
+        let after = total(&status(&server));
+        assert!(before > 0 && after.abs_diff(before) < before / 100, "{before} before, {after} after");
+    }
 }
 
 #[test]

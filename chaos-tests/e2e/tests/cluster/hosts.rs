@@ -97,7 +97,10 @@ fn no_disk_enters_service_without_an_order_and_a_dead_one_fails_alone() {
         device(status, "0")["up"] == true && status["problems"].to_string().contains("is empty, but device 1")
     });
     let status = operator.order(&["status"]);
-    assert!(status.contains("unknown while devices are missing") && status.contains("\nmanual "), "{status}");
+    assert!(
+        !status.contains("unknown while devices are missing") && status.contains("\nmanual "),
+        "{status}"
+    );
     assert_eq!(host.log().matches("is empty, but device 1").count(), 1, "{}", host.log());
     assert!(operator.refused(&["device", "replace", "0"]).contains("last copies"));
     assert!(operator.order(&["device", "replace", "0", "--skip-checks"]).contains("was in service"));

@@ -17,7 +17,10 @@ fn invitations_and_changes_of_health_arrive_by_mail() {
     let Some(smtp) = possible("aiosmtpd", Smtp::start()) else { return };
     let world = World::new();
     let admin = Web::administrator(&world);
+    let recipients = || ok(admin.admin("GET", "/mail", Value::Null))["alert_recipients"].clone();
+    assert_eq!(recipients(), json!([]));
     world.operate(&["user", "edit", "admin", "--email", "admin@example.org"]);
+    assert_eq!(recipients(), json!(["admin"]));
     world.operate(&["user", "edit", "alice", "--email", "alice@example.org"]);
     let other = Smtp::start().expect("a second mail server");
     for (field, value) in [("ca_pem", other.ca_pem.as_str()), ("host", "localhost")] {

@@ -10,7 +10,7 @@ mod smtp;
 
 pub use oauth::{OAuth, SCOPE_DEFAULT};
 pub(crate) use outbox::queue_bundle;
-pub use outbox::{Letter, QueueStatus, queue, report_address_change, status};
+pub use outbox::{Letter, QueueStatus, administrator_addresses, queue, report_address_change, status};
 pub use sender::{run_sender, send_test};
 pub use server_settings::{
     BUNDLE_SECONDS_DEFAULT, Security, Settings, check_address, set_settings, settings,

@@ -11,21 +11,21 @@ use holdfast_server_admin::{
     client::{TargetOptions, encoded, with_query},
     health::DamagedPage,
 };
-use holdfast_server_health::{Health, Level, figures::DurabilityReport, impact::Impact};
+use holdfast_server_health::{Fault, Health, Level, figures::DurabilityReport, impact::Impact};
 use holdfast_server_node::system::SystemError;
 use hyper::Method;
 use serde::Serialize;
 use serde_json::{Value, json};
 
-/// Reasons with one code that `status` prints. `--json` has all.
+/// Faults with one code that `status` prints without `--details`.
 const SHOWN_PER_CODE: usize = 8;
 
 /// `holdfast status --check`. Monitoring must not take a failed check for a warning, so that exits with 3.
 ///
 /// # Errors
 /// [`SystemError::Exit`], unless the health is ok.
-pub async fn check(options: TargetOptions, json: bool) -> Result<(), SystemError> {
-    match async { Connection::open(options, json)?.status(true).await }.await {
+pub async fn check(options: TargetOptions, json: bool, details: bool) -> Result<(), SystemError> {
+    match async { Connection::open(options, json)?.status(true, details).await }.await {
         Err(error) if !matches!(error, SystemError::Exit(_)) => {
             eprintln!("holdfast: {error}");
             Err(SystemError::Exit(3))
@@ -41,24 +41,38 @@ fn page_path(path: &str, bucket: Option<String>, page: &PageArgs) -> String {
     )
 }
 
-pub(super) fn print_health(health: &Health) {
+pub(super) fn print_health(health: &Health, details: bool) {
+    // An older server sends only the reasons.
+    let health = if health.faults.is_empty() { &Health::of(health.reasons.clone()) } else { health };
+    let reasons =
+        |fault: &Fault| Vec::from_iter(fault.reasons.iter().filter_map(|at| health.reasons.get(*at)));
+    let code = |fault: &Fault| reasons(fault).first().map_or("", |cause| cause.code.name());
     say(format!("health    {}", health.level.name()));
-    for reasons in health.reasons.chunk_by(|a, b| a.code == b.code) {
-        let shown = &reasons[..reasons.len().min(SHOWN_PER_CODE)];
-        for (index, reason) in shown.iter().enumerate() {
-            let (label, level) =
-                if reason.advisory { ("advice", "") } else { ("health", reason.level.name()) };
-            let tag = format!("{level} {}", reason.code.name());
-            say(format!("{label}    [{}] {}", tag.trim_start(), in_one_line(&reason.message)));
-            if shown.get(index + 1).is_none_or(|next| next.action != reason.action) {
-                say(format!("            next: {}", in_one_line(&reason.action)));
+    for faults in health.faults.chunk_by(|a, b| code(a) == code(b)) {
+        let shown = if details { faults } else { &faults[..faults.len().min(SHOWN_PER_CODE)] };
+        for fault in shown {
+            say(format!("health    [{} {}] {}", fault.level.name(), code(fault), in_one_line(&fault.title)));
+            if !fault.effect.is_empty() {
+                say(format!("            {}", in_one_line(&fault.effect)));
+            }
+            say(format!("            next: {}", in_one_line(&fault.action)));
+            for reason in reasons(fault).into_iter().filter(|_| details) {
+                say(format!("            - [{}] {}", reason.code.name(), in_one_line(&reason.message)));
+                say(format!("                {}", in_one_line(&reason.action)));
             }
         }
-        if reasons.len() > shown.len() {
-            say(format!("          and {} more of this kind: see --json", reasons.len() - shown.len()));
+        if faults.len() > shown.len() {
+            say(format!("          and {} more of this kind", faults.len() - shown.len()));
         }
     }
+    for advice in health.reasons.iter().filter(|reason| reason.advisory) {
+        say(format!("advice    [{}] {}", advice.code.name(), in_one_line(&advice.message)));
+        say(format!("            next: {}", in_one_line(&advice.action)));
+    }
     if health.level != Level::Ok {
+        if !details {
+            say("details   add --details for the technical reasons");
+        }
         let page = match holdfast_gateway_common::manual::directory() {
             Some(book) => format!("file://{}/reference/health.html", book.display()),
             None => "docs/reference/health.md".to_owned(),
@@ -69,13 +83,13 @@ pub(super) fn print_health(health: &Health) {
 
 impl Connection {
     /// `holdfast status`. Unlike other commands, it also answers without a quorum.
-    pub(super) async fn status(&self, check: bool) -> Result<(), SystemError> {
+    pub(super) async fn status(&self, check: bool, details: bool) -> Result<(), SystemError> {
         let overview = self.client.overview().await?;
         let search = match overview.metadata_available && !self.json {
             true => crate::search::summary(&self.client).await,
             false => None,
         };
-        self.show_status(&overview, search);
+        self.show_status(&overview, search, details);
         match overview.status.health.level {
             level if check && level != Level::Ok => Err(SystemError::Exit(level as u8)),
             _ if !overview.metadata_available => Err(SystemError::Exit(1)),

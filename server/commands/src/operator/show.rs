@@ -6,7 +6,7 @@ use bytesize::ByteSize;
 use comfy_table::{Table, presets};
 use holdfast_core::text::in_one_line;
 use holdfast_server_admin::overview::Overview;
-use holdfast_server_health::model::{GroupDetail, Plan, Pool};
+use holdfast_server_health::model::{GroupDetail, Plan, Pool, Status};
 use holdfast_server_node::system::SystemError;
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -154,7 +154,7 @@ impl Connection {
     }
 
     /// The cluster's health in one screen.
-    pub(super) fn show_status(&self, overview: &Overview, search: Option<String>) {
+    pub(super) fn show_status(&self, overview: &Overview, search: Option<String>, details: bool) {
         let status = &overview.status;
         if self.json {
             return say_json(status);
@@ -162,11 +162,14 @@ impl Connection {
         if !status.cluster.is_empty() {
             say(format!("cluster   {}", status.cluster));
         }
-        super::health::print_health(&status.health);
+        super::health::print_health(&status.health, details);
         if !overview.metadata_available {
             return;
         }
         Self::summary(overview);
+        if details {
+            Self::redundancy(status);
+        }
         if let Some(line) = search {
             say(format!("search    {line}"));
         }
@@ -178,6 +181,28 @@ impl Connection {
         }
         let columns = ["place", "device", "host", "duty", "up", "groups", "leaving", "live", "free"];
         self.print(&columns, rows_of(&status.devices));
+    }
+
+    fn redundancy(status: &Status) {
+        say(format!("groups    {}", status.groups));
+        match (status.worst_spare, status.unreadable_packs) {
+            (None, _) if status.groups.degraded + status.groups.at_risk + status.groups.unreadable > 0 => {
+                say(
+                    "packs     all were written in full, but some shards may be on devices that are down or out",
+                )
+            }
+            (None, _) => say("packs     all complete"),
+            (Some(spare), 0) => say(format!(
+                "packs     {} lack shards; the worst can lose {spare} more",
+                status.degraded_packs
+            )),
+            (Some(_), unreadable) => {
+                say(format!("packs     {} lack shards; {unreadable} cannot be read", status.degraded_packs))
+            }
+        }
+        if let Some(line) = &status.durability {
+            say(format!("durable   {line}"));
+        }
     }
 
     fn summary(overview: &Overview) {
@@ -205,22 +230,6 @@ impl Connection {
             ),
             Some(hosts) => say(format!("hosts     any {hosts} of those that are up may go down")),
         }
-        say(format!("groups    {}", status.groups));
-        match (status.worst_spare, status.unreadable_packs) {
-            (None, _) if status.groups.degraded + status.groups.at_risk + status.groups.unreadable > 0 => {
-                say(
-                    "packs     all were written in full, but some shards may be on devices that are down or out",
-                )
-            }
-            (None, _) => say("packs     all complete"),
-            (Some(spare), 0) => say(format!(
-                "packs     {} lack shards; the worst can lose {spare} more",
-                status.degraded_packs
-            )),
-            (Some(_), unreadable) => {
-                say(format!("packs     {} lack shards; {unreadable} cannot be read", status.degraded_packs))
-            }
-        }
         let capacity = &status.capacity;
         let [stored, free, total] =
             [capacity.raw_stored, capacity.raw_free, capacity.raw_total].map(ByteSize);
@@ -232,9 +241,6 @@ impl Connection {
                 _ => format!("{free} free of {total}"),
             };
             say(format!("          usable in pool {}: {room}", pool.pool));
-        }
-        if let Some(line) = &status.durability {
-            say(format!("durable   {line}"));
         }
         let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
         let lag = now.map_or(0, |now| now.as_millis() as u64).saturating_sub(status.archived_until_ms);

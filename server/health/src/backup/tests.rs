@@ -72,6 +72,20 @@ fn codes(facts: &Facts) -> Vec<Code> {
 type Change = fn(&mut BackupReport);
 
 #[test]
+fn a_stalled_backup_is_one_message_and_damage_is_another() {
+    let mut facts = facts_with(|report| {
+        report.progress.problem = problem(1);
+        (report.progress.checkpoint, report.progress.verification) =
+            (checkpoint(4 * DAY_S), verified(4 * DAY_S, 0));
+    });
+    let titles = |facts: &Facts| Vec::from_iter(assess(facts).faults.into_iter().map(|fault| fault.title));
+    assert_eq!(codes(&facts), [Code::BackupFailing, Code::BackupBehind, Code::BackupUnverified]);
+    assert_eq!(titles(&facts), ["The backup has stopped working."]);
+    facts.backup.as_mut().unwrap().progress.verification = verified(DAY_S, 1);
+    assert_eq!(titles(&facts)[1..], ["Parts of the backup are missing or damaged."]);
+}
+
+#[test]
 fn each_fault_is_one_warning_that_blocks_no_restart() {
     let cases: [(&str, Change, Option<Code>); 17] = [
         ("working", |_| {}, None),

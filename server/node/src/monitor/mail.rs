@@ -3,7 +3,7 @@
 use super::{Monitor, PACE, Phase};
 use crate::system::SystemError;
 use holdfast_gateway_identity::{
-    Identities, IdentityError, administrators,
+    Identities, IdentityError,
     attached::{Attached, Holder},
     current,
     pause::are_jobs_paused,
@@ -13,7 +13,7 @@ use holdfast_meta_raft_server::Meta;
 use holdfast_net_timers::next_tick;
 use holdfast_proto::{HostFacts, MailQueue};
 use holdfast_server_health::{
-    Health,
+    Fault, Health,
     changes::{History, Settled},
 };
 use serde::{Deserialize, Serialize};
@@ -138,15 +138,13 @@ async fn claim_news(
 
 /// One letter for each enabled administrator with an address. The queue leaves out those who opted out.
 fn letters(identities: &Identities, health: &Health, news: &Settled) -> Vec<(String, Letter)> {
-    let settled = health.reasons.iter().filter(|reason| news.codes.contains(reason.code.name()));
-    let reasons: Vec<String> = settled.map(|reason| reason.message.clone()).collect();
-    let letter = |name: &str| {
-        let user = &identities.user(name)?.user;
-        let to = user.email.clone().filter(|_| identities.is_enabled(name))?;
-        let status = news.level.name().to_owned();
-        Some((to, Letter::Health { user: user.name.clone(), status, reasons: reasons.clone() }))
+    let is_settled = |at: &usize| news.codes.contains(health.reasons[*at].code.name());
+    let settled = health.faults.iter().filter(|fault| fault.reasons.iter().any(is_settled));
+    let reasons: Vec<String> = settled.map(Fault::text).collect();
+    let letter = |(user, to)| {
+        (to, Letter::Health { user, status: news.level.name().to_owned(), reasons: reasons.clone() })
     };
-    administrators::names(&identities.records).filter_map(|name| letter(&name)).collect()
+    mail::administrator_addresses(identities).into_iter().map(letter).collect()
 }
 
 async fn read_queue(meta: &Meta, settings: &Settings, now_ms: u64) -> Result<MailQueue, IdentityError> {

@@ -109,6 +109,8 @@ struct Setup {
     token: String,
     user: String,
     display_name: Option<String>,
+    /// The address for alerts and password resets.
+    email: Option<String>,
     password: String,
 }
 
@@ -236,7 +238,12 @@ async fn set_up(
     Json(setup): Json<Setup>,
 ) -> ApiResult<Response> {
     let user = setup.user.trim();
-    let new = NewPerson { name: user.to_owned(), display_name: setup.display_name, password: setup.password };
+    let new = NewPerson {
+        name: user.to_owned(),
+        display_name: setup.display_name,
+        email: setup.email,
+        password: setup.password,
+    };
     let secret = app.files.set_up(setup.token.trim(), new, &browser_name(&headers), peer).await?;
     let cookie = [(header::SET_COOKIE, session_cookie(Some(&secret), peer, &base))];
     Ok((cookie, Json(signed_in(&app, user).await?)).into_response())

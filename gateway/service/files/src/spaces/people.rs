@@ -11,6 +11,7 @@ use holdfast_gateway_identity::{
     logins::LoginKind,
     mailed_links,
 };
+use holdfast_gateway_inbox::mail::check_address;
 use std::time::Duration;
 
 /// Bytes of a display name.
@@ -45,6 +46,7 @@ impl Person {
 pub struct NewPerson {
     pub name: String,
     pub display_name: Option<String>,
+    pub email: Option<String>,
     pub password: String,
 }
 
@@ -85,7 +87,7 @@ impl Files {
     /// Creates the first administrator, and returns the secret of a session for `browser`.
     ///
     /// # Errors
-    /// If the token is not valid, or the name or the password is not acceptable.
+    /// If the token is not valid, or the name, the address or the password is not acceptable.
     pub async fn set_up(&self, token: &str, new: NewPerson, browser: &str, peer: Peer) -> Result<String> {
         let is_needed = self.needs_setup().await?;
         if !self.gateway().identities.directory.now().is_setup_token(token) {
@@ -191,7 +193,9 @@ impl Files {
 
     async fn new_user(&self, new: NewPerson) -> Result<NewUser> {
         let display_name = checked_display_name(&new.display_name.unwrap_or_default())?;
+        let email =
+            new.email.as_deref().filter(|text| !text.trim().is_empty()).map(check_address).transpose()?;
         let password = Some(self.accounts().hash_password(new.password).await?);
-        Ok(NewUser { name: new.name, display_name, email: None, created_ms: unix_ms(), password })
+        Ok(NewUser { name: new.name, display_name, email, created_ms: unix_ms(), password })
     }
 }

@@ -8,7 +8,7 @@ use crate::{Language, Target, invalid, preferences};
 use holdfast_boxed::boxed;
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_identity::{
-    IdentityError,
+    Identities, IdentityError, administrators,
     attached::{Attached, Edit, Expect, Holder, to_text},
     current,
 };
@@ -25,7 +25,7 @@ const COUNTED_MAX: u32 = 1000;
 
 /// Reasons in one health mail, and characters of each. A mail must fit in one record.
 const REASONS_MAX: usize = 20;
-const REASON_CHARS_MAX: usize = 500;
+const REASON_CHARS_MAX: usize = 1500;
 
 /// A mail that is not a notification. `user` is the recipient's user name. It has no `Debug`, because tokens are secrets.
 #[derive(Clone, Serialize, Deserialize)]
@@ -228,6 +228,15 @@ pub async fn queue(
     }
     let language = language.or(wanted.language).unwrap_or_default();
     push(meta, Content::Letter { to, language, letter }, unix_ms()).await
+}
+
+/// The enabled administrators who have an address, each with that address. Health mail is for them.
+pub fn administrator_addresses(identities: &Identities) -> Vec<(String, String)> {
+    let with_address = |name: String| {
+        let address = identities.user(&name)?.user.email.clone()?;
+        identities.is_enabled(&name).then_some((name, address))
+    };
+    administrators::names(&identities.records).filter_map(with_address).collect()
 }
 
 /// Tells a user's `old` address of its change. The change is already durable, so a failure is only logged.
