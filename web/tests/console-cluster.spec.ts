@@ -40,7 +40,7 @@ test(
     const dialog = page.getByRole('dialog');
     await page.goto('/console');
     await signIn(page, 'admin');
-    await expect(card(page, 'Durability')).toContainText('nines a year');
+    await expect(card(page, 'Durability')).toContainText('There is no backup');
     await storeFile(page, 'ledger.bin');
     await expect(health.getByRole('heading')).toHaveText('Healthy');
     await checkScreen(page, 'console-overview');
@@ -74,7 +74,8 @@ test(
       await goTo(page, 'Overview');
       await expect(health.getByRole('heading')).toHaveText('Healthy');
       await cluster.run('wipe', 'storage-2');
-      await expect(health).toContainText(/storage-2 .* is down/, { timeout: 15_000 });
+      await expect(health).toContainText('Host storage-2 is down.', { timeout: 15_000 });
+      await expect(health.getByText(/placement groups/).first()).toBeHidden();
       await checkScreen(page, 'console-overview-degraded');
       await health.getByRole('link', { name: 'Show storage-2' }).click();
       await expect(button(page, 'Host storage-2: Down')).toBeVisible();

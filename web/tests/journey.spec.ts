@@ -25,10 +25,13 @@ test('from the setup link to sharing, versions and live changes', async ({ page,
   const space = await test.step('create the administrator', async () => {
     await page.goto(fresh.setupLink);
     await field(page, 'User name').fill('alice');
+    await field(page, 'Email (optional)').fill('alice@example.org');
     await field(page, 'Password').fill(PASSWORD);
     await checkScreen(page, 'setup');
     await button(page, 'Create administrator').click();
-    await expect(checklist).toContainText('0 of 5 done');
+    await expect(checklist).toContainText('0 of 6 done');
+    await expect(checklist).toContainText('reach nobody. No mail server is set up.');
+    await expect(checklist).not.toContainText('No administrator has');
     await checkScreen(page, 'checklist');
     await checklist.getByRole('link', { name: 'Go to your files' }).click();
     await expect(page.getByText('This folder is empty')).toBeVisible();

@@ -6,6 +6,7 @@ import { useAdminQuery } from './shared';
 export const LIVE = { refreshMs: 2500 };
 
 export type Reason = AdminSchemas['Reason'];
+export type Fault = AdminSchemas['Fault'];
 export type Health = AdminSchemas['Health'];
 export type Groups = AdminSchemas['Groups'];
 export type Device = AdminSchemas['Device'];

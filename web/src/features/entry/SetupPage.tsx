@@ -13,10 +13,17 @@ export function SetupPage() {
   const token = useLinkToken(routes.setup);
   const [user, setUser] = useState('');
   const [name, setName] = useState('');
+  const [email, setEmail] = useState('');
   const [password, setPassword] = useState('');
   const setUp = useMutation({
     mutationFn: () => {
-      const body = { token, user: user.trim(), display_name: name.trim() || undefined, password };
+      const body = {
+        token,
+        user: user.trim(),
+        display_name: name.trim() || undefined,
+        email: email.trim() || undefined,
+        password,
+      };
       return unwrap(api.POST('/api/v1/setup', { body }));
     },
     onSuccess: (session) => queryClient.setQueryData(sessionQuery.queryKey, session),
@@ -48,6 +55,14 @@ export function SetupPage() {
           onChange={setUser}
         />
         <TextField label={t('Full name (optional)')} autoComplete="name" value={name} onChange={setName} />
+        <TextField
+          label={t('Email (optional)')}
+          type="email"
+          autoComplete="email"
+          hint={t('Alerts about failed disks and other faults go to this address.')}
+          value={email}
+          onChange={setEmail}
+        />
         <TextField
           label={t('Password')}
           name="password"

@@ -4,12 +4,14 @@ import { t } from '../../../lib/i18n';
 import { manualUrl } from '../../../lib/manual';
 import { queryString } from '../../../lib/query-string';
 import { routes } from '../../../lib/router';
-import type { Device, Health, Reason } from '../cluster';
+import type { Device, Fault, Health, Reason } from '../cluster';
 import { diskName } from '../figures';
 import { ServerMessage, useAdminQuery } from '../shared';
 import { LEVELS } from './health';
 
 const ICONS = { ok: CircleCheck, warning: TriangleAlert, critical: CircleAlert };
+
+const HUES = { ok: 'accent', warning: 'amber', critical: 'red' };
 
 const SUMMARIES = {
   ok: t('The cluster reports no problems.'),
@@ -30,43 +32,71 @@ function linkOf({ code, host, device }: Reason, disks: Device[]): [label: string
   return /^(layout_|partition_)/.test(code) ? [t('Show topology'), routes.topology] : undefined;
 }
 
+function ShowLink({ reason }: { reason: Reason }) {
+  const disks = useAdminQuery('/v1/status', {}, { enabled: reason.device != null }).data?.devices ?? [];
+  const link = linkOf(reason, disks);
+  return (
+    link && (
+      <Link href={link[1]} className="small">
+        {link[0]}
+      </Link>
+    )
+  );
+}
+
 function Reasons({ label, reasons, hasLinks }: { label: string; reasons: Reason[]; hasLinks: boolean }) {
-  const enabled = hasLinks && reasons.some(({ device }) => device != null);
-  const disks = useAdminQuery('/v1/status', {}, { enabled }).data?.devices ?? [];
   return (
     <ul className="list" aria-label={label}>
-      {reasons.map((reason, index) => {
-        const link = hasLinks && linkOf(reason, disks);
-        const hue = reason.advisory ? 'blue' : reason.level === 'critical' ? 'red' : 'amber';
-        return (
-          <li key={index} className={`reason hue-${hue}`}>
-            <div className="reason-text">
-              <p>
-                <ServerMessage>{reason.message}</ServerMessage>
-              </p>
-              <p className="muted small">
-                <strong>{t('Next step:')}</strong> <ServerMessage>{reason.action}</ServerMessage>
-              </p>
-            </div>
-            {link && (
-              <Link href={link[1]} className="small">
-                {link[0]}
-              </Link>
-            )}
-            <Link href={manualUrl(`reference/health.html#${reason.code}`)} target="_blank" className="small">
-              {t('Help for {code}', { code: reason.code })}
-            </Link>
-          </li>
-        );
-      })}
+      {reasons.map((reason, index) => (
+        <li key={index} className={`reason hue-${reason.advisory ? 'blue' : HUES[reason.level]}`}>
+          <div className="reason-text">
+            <p>
+              <ServerMessage>{reason.message}</ServerMessage>
+            </p>
+            <p className="muted small">
+              <strong>{t('Next step:')}</strong> <ServerMessage>{reason.action}</ServerMessage>
+            </p>
+          </div>
+          {hasLinks && <ShowLink reason={reason} />}
+          <Link href={manualUrl(`reference/health.html#${reason.code}`)} target="_blank" className="small">
+            {t('Help for {code}', { code: reason.code })}
+          </Link>
+        </li>
+      ))}
     </ul>
+  );
+}
+
+/** One fault in the operator's words. Its technical reasons are folded away. */
+function FaultItem({ fault, reasons, hasLinks }: { fault: Fault; reasons: Reason[]; hasLinks: boolean }) {
+  const [cause] = reasons;
+  return (
+    <li className={`reason fault hue-${HUES[fault.level]}`}>
+      <div className="reason-text">
+        <h3>
+          <ServerMessage>{fault.title}</ServerMessage>
+        </h3>
+        {fault.effect && (
+          <p>
+            <ServerMessage>{fault.effect}</ServerMessage>
+          </p>
+        )}
+        <p>
+          <strong>{t('What to do:')}</strong> <ServerMessage>{fault.action}</ServerMessage>
+        </p>
+      </div>
+      {hasLinks && cause && <ShowLink reason={cause} />}
+      <details className="disclosure">
+        <summary>{t('Details')}</summary>
+        <Reasons label={t('Details')} reasons={reasons} hasLinks={hasLinks} />
+      </details>
+    </li>
   );
 }
 
 export function HealthCard({ health, isOutage }: { health: Health; isOutage: boolean }) {
   const level = isOutage ? 'critical' : health.level;
   const Icon = ICONS[level];
-  const problems = health.reasons.filter((reason) => !reason.advisory);
   const advice = health.reasons.filter((reason) => reason.advisory);
   return (
     <section className="card health" aria-label={t('Health')}>
@@ -79,7 +109,18 @@ export function HealthCard({ health, isOutage }: { health: Health; isOutage: boo
           <p className="muted">{SUMMARIES[level]}</p>
         </div>
       </div>
-      {problems.length > 0 && <Reasons label={t('Problems')} reasons={problems} hasLinks={!isOutage} />}
+      {health.faults.length > 0 && (
+        <ul className="list" aria-label={t('Problems')}>
+          {health.faults.map((fault, index) => (
+            <FaultItem
+              key={index}
+              fault={fault}
+              reasons={fault.reasons.flatMap((at) => health.reasons[at] ?? [])}
+              hasLinks={!isOutage}
+            />
+          ))}
+        </ul>
+      )}
       {advice.length > 0 && (
         <details className="disclosure">
           <summary>

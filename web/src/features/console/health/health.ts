@@ -1,7 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
 import { sessionQuery } from '../../../api';
 import { t } from '../../../lib/i18n';
-import { LIVE } from '../cluster';
 import { useAdminQuery } from '../shared';
 
 export const LEVELS = {
@@ -12,7 +11,8 @@ export const LEVELS = {
 
 const OUTAGE_CODES = ['no_quorum', 'metadata_unavailable'];
 
-export const useHealth = () => useAdminQuery('/v1/health', {}, LIVE);
+/** The route returns the host's last assessment, so it is cheap to ask often. */
+export const useHealth = () => useAdminQuery('/v1/health', {}, { refreshMs: 1000 });
 
 /** Whether the metadata service is down. Only the health route answers then. */
 export function useOutage(): boolean {

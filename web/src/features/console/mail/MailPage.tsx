@@ -15,6 +15,7 @@ import {
   ServerMessage,
   useAdminQuery,
 } from '../shared';
+import { AlertGap, alertsArrive } from './AlertGap';
 import type { Settings } from './settings';
 import { SECURITY_OPTIONS, SettingsDialog } from './SettingsDialog';
 import './mail.css';
@@ -32,10 +33,19 @@ export function MailPage() {
       description={t('For invitations, forgotten passwords, notifications and health alerts.')}
     >
       <Loaded query={query} rows={6}>
-        {({ settings, queue }) => (
+        {(mail) => (
           <>
-            {settings ? <Server settings={settings} /> : <NotSetUp />}
-            {(!!settings || queue.waiting > 0) && <Queue queue={queue} />}
+            {!alertsArrive(mail) && (
+              <Notice tone="warning">
+                <AlertGap mail={mail} />
+              </Notice>
+            )}
+            {mail.settings ? (
+              <Server settings={mail.settings} recipients={mail.alert_recipients} />
+            ) : (
+              <NotSetUp />
+            )}
+            {(!!mail.settings || mail.queue.waiting > 0) && <Queue queue={mail.queue} />}
           </>
         )}
       </Loaded>
@@ -56,7 +66,7 @@ function NotSetUp() {
   );
 }
 
-function Server({ settings }: { settings: Settings }) {
+function Server({ settings, recipients }: { settings: Settings; recipients: string[] }) {
   return (
     <Section
       title={t('Mail server')}
@@ -84,6 +94,7 @@ function Server({ settings }: { settings: Settings }) {
             [t('Token URL'), settings.oauth?.token_url],
             [t('Sender'), settings.from],
             [t('Address of this web app'), settings.web_url],
+            [t('Alerts go to'), recipients.length > 0 && recipients.join(', ')],
             [t('Bundling time'), formatDuration(settings.bundle_seconds)],
           ]}
         />

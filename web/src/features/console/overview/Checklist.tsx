@@ -8,6 +8,7 @@ import { routes } from '../../../lib/router';
 import { Button, LinkButton } from '../../../ui';
 import { ships } from '../backup/backup';
 import { useHealth } from '../health/health';
+import { AlertGap, alertsArrive } from '../mail/AlertGap';
 import { Section, useAdminQuery, useCanChange } from '../shared';
 
 const visibility = preference('checklist', ['shown', 'dismissed']);
@@ -29,7 +30,8 @@ function useSteps(): Step[] {
   const mail = useAdminQuery('/v1/mail', {});
   const backup = useAdminQuery('/v1/backup', {});
   const users = useAdminQuery('/v1/users', { query: { limit: 2 } });
-  if (![health, durability, mail, backup, users].every(({ isFetched }) => isFetched)) return [];
+  const teams = useAdminQuery('/v1/team-spaces', { query: { limit: 1 } });
+  if (![health, durability, mail, backup, users, teams].every(({ isFetched }) => isFetched)) return [];
   const steps: Step[] = [
     {
       title: t('Use separate disks'),
@@ -53,8 +55,8 @@ function useSteps(): Step[] {
     },
     {
       title: t('Connect a mail server'),
-      isDone: mail.data && Boolean(mail.data.settings),
-      advice: t('For invitations, forgotten passwords, notifications and health alerts.'),
+      isDone: mail.data && alertsArrive(mail.data),
+      advice: mail.data && <AlertGap mail={mail.data} />,
       link: [t('Set up mail'), routes.mail],
     },
     {
@@ -68,6 +70,15 @@ function useSteps(): Step[] {
       isDone: users.data && users.data.length > 1,
       advice: t('Each user gets a space for their own files.'),
       link: [t('Show users'), routes.users],
+    },
+    {
+      title: t('Create a team space'),
+      isDone: teams.data && teams.data.length > 0,
+      advice: rich(
+        'It holds the files that a team shares. People from outside can be invited as <link>guests</link>.',
+        { link: (text) => <Link href={routes.guests}>{text}</Link> },
+      ),
+      link: [t('Show team spaces'), routes.teams],
     },
   ];
   return steps.filter(({ isDone }) => isDone !== undefined);

@@ -103,53 +103,85 @@ function InputsDialog({ report, onClose }: { report: Report; onClose: () => void
   );
 }
 
+function Estimate({ report }: { report: Report }) {
+  const [isOpen, setOpen] = useState(false);
+  return (
+    <div className="tight">
+      <Figure value={floored(report.nines_with_backup ?? report.nines)}>
+        {t('nines a year, estimated')}
+      </Figure>
+      <ProgressBar
+        label={t('Durability, out of eleven nines')}
+        value={(report.nines_with_backup ?? report.nines) / NINES_GOAL}
+        danger={report.damage.length > 0}
+      />
+      <Facts
+        facts={[
+          [
+            t('Shards, {data}+{parity}', { data: report.shards - report.spare, parity: report.spare }),
+            nines(report.object_nines),
+          ],
+          [t('Metadata'), nines(report.metadata_nines)],
+          [
+            t('With the backup'),
+            report.backup &&
+              (report.nines_with_backup == null ? t('Not counted') : nines(report.nines_with_backup)),
+          ],
+          [
+            t('Eleven nines'),
+            report.eleven_nines && (
+              <ElevenNines search={report.eleven_nines} isDamaged={report.damage.length > 0} />
+            ),
+          ],
+        ]}
+      />
+      <p>
+        <AriaButton className="text-button" onPress={() => setOpen(true)}>
+          {t('Show inputs')}
+        </AriaButton>
+      </p>
+      {isOpen && <InputsDialog report={report} onClose={() => setOpen(false)} />}
+    </div>
+  );
+}
+
+function afterDiskFailures({ spare, most_shards_on_a_disk: most }: Report): string {
+  const count = Math.floor(spare / Math.max(1, most));
+  return count === 0
+    ? t('The failure of a single disk can lose files.')
+    : t(
+        'When all is well, files survive the failure of {count, plural, one {any one disk} other {any # disks at once}}.',
+        { count },
+      );
+}
+
+function afterSiteLoss({ site_loss: loss, backup }: Report): string | undefined {
+  if (!loss) return undefined;
+  if (loss.loses === 'nothing') return t('Files survive the loss of a whole zone.');
+  if (!backup) return t('There is no backup, so a fire or a theft here would destroy all files.');
+  if (loss.seconds == null || backup.not_counted)
+    return t('The backup is behind or unverified, so a fire or a theft here could destroy files.');
+  return t(
+    'A fire or a theft here would lose the changes of the last {duration}, if the backup and the recovery key are elsewhere.',
+    { duration: formatDuration(loss.seconds) },
+  );
+}
+
 export function DurabilityCard() {
   const query = useAdminQuery('/v1/durability', {}, { refreshMs: REFRESH_MS });
-  const [isOpen, setOpen] = useState(false);
-  const open = query.data && (
-    <AriaButton className="text-button" onPress={() => setOpen(true)}>
-      {t('Show inputs')}
-    </AriaButton>
-  );
   return (
-    <Section title={t('Durability')} actions={open}>
+    <Section title={t('Durability')}>
       <Loaded query={query} rows={2}>
         {(report) => (
           <div className="tight">
-            <Figure value={floored(report.nines_with_backup ?? report.nines)}>
-              {t('nines a year, estimated')}
-            </Figure>
-            <ProgressBar
-              label={t('Durability, out of eleven nines')}
-              value={(report.nines_with_backup ?? report.nines) / NINES_GOAL}
-              danger={report.damage.length > 0}
-            />
-            <Facts
-              facts={[
-                [
-                  t('Shards, {data}+{parity}', { data: report.shards - report.spare, parity: report.spare }),
-                  nines(report.object_nines),
-                ],
-                [t('Metadata'), nines(report.metadata_nines)],
-                [
-                  t('With the backup'),
-                  report.backup &&
-                    (report.nines_with_backup == null ? t('Not counted') : nines(report.nines_with_backup)),
-                ],
-                [
-                  t('Eleven nines'),
-                  report.eleven_nines && (
-                    <ElevenNines search={report.eleven_nines} isDamaged={report.damage.length > 0} />
-                  ),
-                ],
-              ]}
-            />
-            {report.site_loss && (
-              <p className="muted small">
-                {t('Lost with the site: {loss}.', { loss: report.site_loss.text })}
-              </p>
-            )}
-            {isOpen && <InputsDialog report={report} onClose={() => setOpen(false)} />}
+            <p>
+              {afterDiskFailures(report)} {report.damage.length > 0 && t('They have less protection now.')}
+            </p>
+            <p className="muted">{afterSiteLoss(report)}</p>
+            <details className="disclosure">
+              <summary>{t('Yearly estimate')}</summary>
+              <Estimate report={report} />
+            </details>
           </div>
         )}
       </Loaded>

@@ -42,10 +42,10 @@ export function OverviewPage() {
   const isOutage = useOutage();
   return (
     <Page title={t('Overview')}>
-      {!isOutage && health.data?.level !== 'critical' && <Checklist />}
       <Loaded query={health} rows={2}>
         {(data) => <HealthCard health={data} isOutage={isOutage} />}
       </Loaded>
+      {!isOutage && health.data?.level !== 'critical' && <Checklist />}
       {isOutage ? (
         <OutageGuide />
       ) : (
