@@ -8,7 +8,7 @@ use crate::{
     spaces, times,
 };
 use holdfast_client_api::{Account, Api, Secret, fingerprint_of};
-use holdfast_client_daemon::home::Home;
+use holdfast_client_daemon::{accounts::Existing, home::Home};
 use holdfast_client_desktop::{
     browser,
     login::{self, ClientCertificate, Endpoint, GivenNetwork, LoggedIn, Network, Proxy},
@@ -45,8 +45,8 @@ pub fn with_network(home: &Home, account: Account, options: &LoginOptions) -> Re
     Ok(account.with_proxy(&proxy).with_certificate(certificate))
 }
 
-/// Returns the account's state directory. For `beside`, see [`login::log_in`].
-pub async fn login(home: &Home, server: &str, options: LoginOptions, beside: bool) -> Result<Home> {
+/// Returns the account's state directory.
+pub async fn login(home: &Home, server: &str, options: LoginOptions, existing: Existing) -> Result<Home> {
     let device = options.device.clone().unwrap_or_else(process::host_name);
     let network = given_network(&options)?.or_stored(home, server);
     let (mut endpoint, user, secret) = match (&options.user, login::is_sync_address(server)) {
@@ -75,7 +75,7 @@ pub async fn login(home: &Home, server: &str, options: LoginOptions, beside: boo
     };
     endpoint.fingerprint = options.fingerprint.or(endpoint.fingerprint);
     let LoggedIn { home, account, is_paused, earlier, notices } =
-        login::log_in(home, &endpoint, &user, secret, (&device, beside)).await?;
+        login::log_in(home, &endpoint, &user, secret, (&device, existing)).await?;
     notices.iter().for_each(|notice| confirm!("{notice}"));
     if is_paused {
         say!(

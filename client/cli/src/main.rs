@@ -29,7 +29,7 @@ mod trees;
 
 use args::{AnyCommand, Args, Command};
 use holdfast_client_api::Api;
-use holdfast_client_daemon::{database::Database, home::Home};
+use holdfast_client_daemon::{accounts::Existing, database::Database, home::Home};
 use holdfast_client_engine::error::{Result, at};
 use place::Remote;
 use std::{io::IsTerminal, path::PathBuf, process::ExitCode};
@@ -109,7 +109,7 @@ async fn run(home: &Home, command: Command) -> Result<ExitCode> {
     match command {
         Command::Status { json } => return status::overview(home, json).await,
         Command::Setup(options) => setup::run(home, *options).await,
-        Command::Login { server, login } => account::login(home, &server, login, false).await.map(drop),
+        Command::Login { server, login } => account::login(home, &server, login, Existing::Replace).await.map(drop),
         Command::Logout { offline } => account::logout(home, offline).await,
         Command::Whoami { json } => account::whoami(home, json).await,
         Command::Passwd => account::change_password(&remote()?.api).await,

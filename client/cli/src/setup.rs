@@ -45,7 +45,7 @@ pub async fn run(home: &Home, options: SetupOptions) -> Result<()> {
     };
     let home = &match working_login(home, server, &options).await? {
         Some(home) => home,
-        None => account::login(home, server, options.login.clone(), true).await?,
+        None => account::login(home, server, options.login.clone(), accounts::Existing::KeepIfUsed).await?,
     };
     let has_folders = !Database::open(home)?.roots()?.is_empty();
     if !has_folders || options.space.is_some() || options.folder.is_some() {

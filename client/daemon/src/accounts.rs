@@ -69,12 +69,21 @@ pub fn of_path(home: &Home, path: &Path) -> Option<Home> {
     homes.iter().filter(|_| homes.len() > 1).find(has).map(Home::alone)
 }
 
-/// The state directory for a new login. It is the one that this user has had on this server. Otherwise it is `home`, or with
-/// `beside` a new one if another account is at work there.
+/// What a new login does with the account that the computer has already.
+#[derive(Clone, Copy)]
+pub enum Existing {
+    Replace,
+    /// It stays if it has a synced folder or a mount.
+    KeepIfUsed,
+    Keep,
+}
+
+/// The state directory for a new login. It is the one that this user has had on this server. Otherwise it is `home`, or a new
+/// one if the account there is kept.
 ///
 /// # Errors
 /// If a database cannot be read, or the directory cannot be created.
-pub fn home_for(home: &Home, account: &Account, beside: bool) -> Result<Home> {
+pub fn home_for(home: &Home, account: &Account, existing: Existing) -> Result<Home> {
     let is_same = |last: Account| {
         last.user == account.user
             && (last.server == account.server || last.fingerprint().ok() == account.fingerprint().ok())
@@ -85,9 +94,14 @@ pub fn home_for(home: &Home, account: &Account, beside: bool) -> Result<Home> {
         return Ok(known);
     }
     let is_used = !Database::open(home)?.roots()?.is_empty() || !mounts::list(home)?.is_empty();
+    let is_kept = match existing {
+        Existing::Replace => false,
+        Existing::KeepIfUsed => is_used,
+        Existing::Keep => is_used || home.account().is_ok(),
+    };
     // The only account is replaced after its logout, as when a user moves to another server.
     let stays = home.account().is_ok() || home.all().len() > 1;
-    if beside && is_used && stays && !home.is_alone() { home.add_account() } else { Ok(home.clone()) }
+    if is_kept && stays && !home.is_alone() { home.add_account() } else { Ok(home.clone()) }
 }
 
 pub(crate) async fn start_daemons(home: &Home) {

@@ -217,8 +217,7 @@ pub struct LoggedIn {
     pub notices: Vec<String>,
 }
 
-/// Registers this computer as a device of `user`, and stores its key. With `beside`, another account that is at work keeps
-/// working. Otherwise the login replaces it.
+/// Registers this computer as a device of `user`, and stores its key.
 ///
 /// # Errors
 /// If the server cannot be reached, is another one than expected, or refuses the secret.
@@ -227,14 +226,14 @@ pub async fn log_in(
     endpoint: &Endpoint,
     user: &str,
     secret: Secret,
-    (device, beside): (&str, bool),
+    (device, existing): (&str, accounts::Existing),
 ) -> Result<LoggedIn> {
     let mut account =
         match pair(&endpoint.route(), user, secret, device, expected_fingerprint(home, endpoint)?).await {
             Err(error) if error.is_broken_link() => return plain(unreachable(&error, endpoint)),
             paired => paired?,
         };
-    let home = &accounts::home_for(home, &account, beside)?;
+    let home = &accounts::home_for(home, &account, existing)?;
     let last = home.last_account().ok().flatten();
     let last = last.filter(|last| last.fingerprint().ok() == account.fingerprint().ok());
     account.web = endpoint.web.clone().or_else(|| last.as_ref()?.web.clone());

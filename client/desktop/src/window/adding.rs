@@ -8,7 +8,8 @@ use crate::{
 };
 use holdfast_client_api::{Api, Secret};
 use holdfast_client_daemon::{
-    accounts, control,
+    accounts::{self, Existing},
+    control,
     database::Database,
     folders::{self, NewFolder, without_pin},
     home::Home,
@@ -66,7 +67,8 @@ pub fn take_cancellation(window: &Window, query: &str) -> bool {
 /// Returns the account's name.
 pub async fn finish_sign_in(window: &Window, Grant { mut endpoint, user, code }: Grant) -> Result<String> {
     endpoint.network = network(window, endpoint.web.as_deref().unwrap_or(&endpoint.address));
-    let device = (window.options.device.as_str(), true);
+    let existing = if window.options.is_setup { Existing::KeepIfUsed } else { Existing::Keep };
+    let device = (window.options.device.as_str(), existing);
     let logged_in = login::log_in(&window.home, &endpoint, &user, Secret::Code(code), device).await?;
     window.notify(logged_in.notices);
     window.notify(logged_in.earlier.map(|_| {
