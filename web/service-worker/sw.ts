@@ -1,6 +1,6 @@
 // The service worker. It keeps the app shell for use without a network, and receives files from
 // the share sheet. Every other request (the API, WebDAV, link pages, the manual) goes straight to the network.
-import { storeSharedFiles } from '../src/features/uploads/shared-files';
+import { UploadStore } from '../src/features/uploads/store';
 
 declare const self: ServiceWorkerGlobalScope;
 /** Filled in by build/service-worker.ts. */
@@ -87,7 +87,7 @@ async function asset(request: Request): Promise<Response> {
 async function receiveShare(request: Request): Promise<Response> {
   try {
     const form = await request.formData();
-    await storeSharedFiles(form.getAll('files').filter((value) => value instanceof File));
+    await new UploadStore(BASE).addShared(form.getAll('files').filter((value) => value instanceof File));
     return Response.redirect(`${BASE}/share-target`, 303);
   } catch {
     return Response.redirect(`${BASE}/share-target?failed`, 303);

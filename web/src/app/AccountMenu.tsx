@@ -5,8 +5,8 @@ import { helpUrl } from '../lib/manual';
 import { usePreference } from '../lib/preference';
 import { routes, useLocation } from '../lib/router';
 import { theme } from '../lib/theme';
-import { Button, displayName, Menu, MenuChoice, MenuItem, MenuSeparator, toastError } from '../ui';
-import { signOut } from './sign-out';
+import { Button, displayName, Menu, MenuChoice, MenuItem, MenuSeparator } from '../ui';
+import { useSignOut } from './sign-out';
 
 const THEMES = [
   { value: 'system', label: t('System'), icon: Monitor },
@@ -17,6 +17,7 @@ const THEMES = [
 export function AccountMenu({ user }: { user: Profile }) {
   const name = displayName(user.display_name || user.name);
   const { pathname } = useLocation();
+  const signOut = useSignOut(() => location.assign(routes.home));
   const trigger = (
     <Button variant="ghost" className="account-button" aria-label={t('Account menu: {name}', { name })}>
       <span className="avatar tone-accent" data-initial={Array.from(name)[0]?.toUpperCase()} aria-hidden />
@@ -24,22 +25,22 @@ export function AccountMenu({ user }: { user: Profile }) {
     </Button>
   );
   return (
-    <Menu trigger={trigger}>
-      <MenuItem icon={UserRound} href={routes.account}>
-        {t('Account')}
-      </MenuItem>
-      <MenuItem icon={CircleQuestionMark} href={helpUrl(pathname)} target="_blank">
-        {t('Help')}
-      </MenuItem>
-      <MenuSeparator />
-      <MenuChoice label={t('Theme')} value={usePreference(theme)} options={THEMES} onChange={theme.set} />
-      <MenuSeparator />
-      <MenuItem
-        icon={LogOut}
-        onAction={() => void signOut(() => location.assign(routes.home)).catch(toastError)}
-      >
-        {t('Sign out')}
-      </MenuItem>
-    </Menu>
+    <>
+      <Menu trigger={trigger}>
+        <MenuItem icon={UserRound} href={routes.account}>
+          {t('Account')}
+        </MenuItem>
+        <MenuItem icon={CircleQuestionMark} href={helpUrl(pathname)} target="_blank">
+          {t('Help')}
+        </MenuItem>
+        <MenuSeparator />
+        <MenuChoice label={t('Theme')} value={usePreference(theme)} options={THEMES} onChange={theme.set} />
+        <MenuSeparator />
+        <MenuItem icon={LogOut} onAction={signOut.start}>
+          {t('Sign out')}
+        </MenuItem>
+      </Menu>
+      {signOut.question}
+    </>
   );
 }

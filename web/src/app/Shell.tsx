@@ -87,8 +87,8 @@ export function Shell({ user }: { user: Profile }) {
             </Suspense>
           </ErrorBoundary>
         </main>
+        <UploadPanel />
       </div>
-      <UploadPanel />
       <Suspense>{question && <AccessChangeDialog {...question} />}</Suspense>
     </div>
   );

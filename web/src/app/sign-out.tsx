@@ -1,19 +1,60 @@
+import { useQuery } from '@tanstack/react-query';
+import { useState } from 'react';
 import { api, unwrap } from '../api';
+import { countUnsent, discardUnsentAfter } from '../features/uploads/unsent';
 import { t } from '../lib/i18n';
-import { Button, toastError } from '../ui';
+import { Button, ConfirmDialog, Notice, toastError } from '../ui';
 
-export async function signOut(leave: () => void) {
+const endThisSession = () => unwrap(api.DELETE('/api/v1/session'));
+
+/** Ends the session, and removes what this browser holds for the user. */
+export async function signOut(leave: () => void, endSession: () => Promise<unknown> = endThisSession) {
   // Offline copies go first: they must not outlive a sign-out that fails halfway.
   await (await import('../features/offline')).clearOfflineData();
-  await unwrap(api.DELETE('/api/v1/session'));
+  await discardUnsentAfter(endSession);
   leave();
+}
+
+export function UnsentNotice() {
+  const count = useQuery({ queryKey: ['unsent'], queryFn: countUnsent, gcTime: 0 }).data;
+  if (!count) return null;
+  return (
+    <Notice tone="warning">
+      {t('{count, plural, one {# file has} other {# files have}} not been uploaded.', { count })}{' '}
+      {t('Signing out cancels all uploads and deletes the app’s copies.')}{' '}
+      {t('Photos that you took in this app may exist nowhere else.')}
+    </Notice>
+  );
+}
+
+/** `start` signs out, but asks first if files are unsent. The caller renders `question`. */
+export function useSignOut(leave: () => void) {
+  const [isAsking, setAsking] = useState(false);
+  const start = () =>
+    void countUnsent()
+      .then((count) => (count > 0 ? setAsking(true) : signOut(leave)))
+      .catch(toastError);
+  const question = isAsking && (
+    <ConfirmDialog
+      title={t('Sign out before everything is uploaded?')}
+      confirmLabel={t('Delete and sign out')}
+      danger
+      onConfirm={() => signOut(leave)}
+      onClose={() => setAsking(false)}
+    >
+      <UnsentNotice />
+    </ConfirmDialog>
+  );
+  return { start, question };
 }
 
 /** Signs out, and returns to this address after the next sign-in. */
 export function SwitchAccount() {
+  const { start, question } = useSignOut(() => location.reload());
   return (
-    <Button onPress={() => void signOut(() => location.reload()).catch(toastError)}>
-      {t('Use another account')}
-    </Button>
+    <>
+      <Button onPress={start}>{t('Use another account')}</Button>
+      {question}
+    </>
   );
 }

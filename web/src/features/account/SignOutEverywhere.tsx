@@ -1,16 +1,16 @@
 import { useState } from 'react';
 import { api, unwrap } from '../../api';
+import { signOut, UnsentNotice } from '../../app/sign-out';
 import { t } from '../../lib/i18n';
 import { routes } from '../../lib/router';
 import { Button, FormDialog, Notice } from '../../ui';
 import { Section } from './parts';
 
-async function signOut() {
-  // Offline copies go first: they must not outlive a sign-out that fails halfway.
-  await (await import('../offline')).clearOfflineData();
-  await unwrap(api.POST('/api/v1/account/sign-out-everywhere'));
-  location.assign(routes.home);
-}
+const signOutEverywhere = () =>
+  signOut(
+    () => location.assign(routes.home),
+    () => unwrap(api.POST('/api/v1/account/sign-out-everywhere')),
+  );
 
 export function SignOutEverywhere() {
   const [confirming, setConfirming] = useState(false);
@@ -29,7 +29,7 @@ export function SignOutEverywhere() {
           title={t('Sign out everywhere?')}
           submitLabel={t('Sign out')}
           danger
-          onSubmit={signOut}
+          onSubmit={signOutEverywhere}
           onClose={() => setConfirming(false)}
         >
           <p>
@@ -42,6 +42,7 @@ export function SignOutEverywhere() {
               'Your app passwords and S3 keys are deleted, also those of your IAM users. Backups and other programs that use them stop until you give them new ones.',
             )}
           </Notice>
+          <UnsentNotice />
         </FormDialog>
       )}
     </Section>

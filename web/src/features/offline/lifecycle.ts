@@ -2,8 +2,6 @@
 import { QueryObserver } from '@tanstack/react-query';
 import { queryClient, sessionQuery, type Session } from '../../api';
 import { withBase } from '../../lib/base';
-import { forgetAllUploads } from '../uploads/resume';
-import { discardSharedFiles } from '../uploads/shared-files';
 import { offlineFilesChanged, refreshQuery } from './queries';
 import { forgetUser } from './remembered';
 import { claimOfflineFiles, deleteOfflineFiles, lockOfflineFiles, offlineSupported } from './store';
@@ -43,6 +41,5 @@ export function registerServiceWorker(): void {
 /** Removes every file that this browser holds for the user. */
 export async function clearOfflineData(): Promise<void> {
   forgetUser();
-  forgetAllUploads();
-  await Promise.all([deleteOfflineFiles(), discardSharedFiles()]);
+  await deleteOfflineFiles();
 }

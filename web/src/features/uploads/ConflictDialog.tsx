@@ -9,8 +9,8 @@ import { uploadQueue } from './queue';
 const describe = (bytes: number, modifiedMs: number | undefined) =>
   formatBytes(bytes) + (modifiedMs === undefined ? '' : `, ${formatDateTime(modifiedMs)}`);
 
-/** Asks what to do with an upload whose name is taken. Closing it skips the file. */
-export function ConflictDialog({ item }: { item: Item }) {
+/** Asks what to do with an upload whose name is taken. Closing it leaves the question open. */
+export function ConflictDialog({ item, onClose }: { item: Item; onClose: () => void }) {
   const [applyToAll, setApplyToAll] = useState(false);
   const choose = (resolution: Resolution) => () => uploadQueue.resolve(item, resolution, applyToAll);
   const { existing, file } = item;
@@ -19,7 +19,7 @@ export function ConflictDialog({ item }: { item: Item }) {
   return (
     <Dialog
       title={t('This name is already in use')}
-      onClose={choose('skip')}
+      onClose={onClose}
       footer={
         <>
           <Button onPress={choose('skip')}>{t('Skip')}</Button>

@@ -1,50 +1,113 @@
 import { useInfiniteQuery, useQuery } from '@tanstack/react-query';
 import { ArrowUp, ChevronRight, Share, Upload } from 'lucide-react';
-import { useState } from 'react';
-import { api, canWrite, spaceLabel, spaceName, spacesQuery, useUser, unwrap, type Space } from '../../api';
+import { useEffect, useState } from 'react';
+import {
+  api,
+  canWrite,
+  isApiError,
+  spaceLabel,
+  spaceName,
+  spacesQuery,
+  useUser,
+  unwrap,
+  type Space,
+} from '../../api';
 import { formatBytes } from '../../lib/format';
 import { t } from '../../lib/i18n';
 import { joinPath, parentPath } from '../../lib/paths';
 import { navigate, routes, useLocation } from '../../lib/router';
-import { Button, EmptyState, ErrorState, FileIcon, IconButton, Name, Page, Select, Skeleton } from '../../ui';
-import { fromFileList } from './pick';
-import { uploadQueue } from './queue';
-import { discardSharedFiles, readSharedFiles } from './shared-files';
+import {
+  Button,
+  EmptyState,
+  ErrorState,
+  FileIcon,
+  IconButton,
+  LinkButton,
+  Name,
+  Page,
+  Select,
+  Skeleton,
+  toastError,
+} from '../../ui';
+import { acceptShared, askForPersistence, discardShared } from './accept';
+import { sharedFilesQuery } from './queue';
+import type { StoredUpload } from './store';
 import './uploads.css';
 
 const NAMES_SHOWN = 3;
 
-/** Asks where to put the files that arrived from the share sheet. */
+/** Asks where to put the files that arrived from the share sheet. They stay on the device until then. */
 export function ShareTargetPage() {
   const failed = useLocation().searchParams.has('failed');
-  const files = useQuery({ queryKey: ['shared-files'], queryFn: readSharedFiles, gcTime: 0 });
+  const files = useQuery(sharedFilesQuery(useUser()?.name)).data;
   const spaces = useQuery(spacesQuery);
-  const error = files.error ?? spaces.error;
+  useEffect(askForPersistence, []);
 
   let content = <Skeleton />;
   if (failed) {
     content = (
       <ErrorState
         title={t('The files did not arrive')}
-        error={new Error(t('This device may be out of storage.'))}
+        error={
+          new Error(
+            t(
+              'This device may be out of storage. Make room and share them again, or choose them with Upload.',
+            ),
+          )
+        }
+        actions={<LinkButton href={routes.home}>{t('Go to your files')}</LinkButton>}
       />
     );
-  } else if (error) {
-    content = <ErrorState error={error} onRetry={() => Promise.all([files.refetch(), spaces.refetch()])} />;
-  } else if (files.data?.length === 0) {
+  } else if (files?.length === 0) {
     content = (
       <EmptyState icon={Share} title={t('Nothing to upload')}>
         {t('Choose Share in another app, then pick Holdfast.')}
       </EmptyState>
     );
-  } else if (files.data && spaces.data) {
-    const writable = spaces.data.filter((space) => canWrite(space) && space.kind === 'folder');
-    content = <Destination files={files.data} spaces={writable} />;
+  } else if (files) {
+    const writable = spaces.data?.filter((space) => canWrite(space) && space.kind === 'folder');
+    content = (
+      <div className="stack upload-destination">
+        <SharedFiles files={files} />
+        {writable && <Destination files={files} spaces={writable} />}
+        {!writable && spaces.error && <ErrorState error={spaces.error} onRetry={spaces.refetch} />}
+      </div>
+    );
   }
   return <Page title={t('Upload shared files')}>{content}</Page>;
 }
 
-function Destination({ files, spaces }: { files: File[]; spaces: Space[] }) {
+function SharedFiles({ files }: { files: StoredUpload[] }) {
+  const discard = () => discardShared(files).then(() => navigate(routes.home, { replace: true }), toastError);
+  return (
+    <>
+      <ul className="list">
+        {files.slice(-NAMES_SHOWN).map(({ key, path, file }) => (
+          <li key={key} className="list-row">
+            <FileIcon name={path} />
+            <Name className="grow">{path}</Name>
+            <span className="muted small">{formatBytes(file?.size ?? 0)}</span>
+          </li>
+        ))}
+      </ul>
+      {files.length > NAMES_SHOWN && (
+        <p className="muted">
+          {t('and {count, plural, one {# more file} other {# more files}}', {
+            count: files.length - NAMES_SHOWN,
+          })}
+        </p>
+      )}
+      <div className="row">
+        <p className="grow muted small">
+          {t('Saved on this device. You can choose the folder now or later.')}
+        </p>
+        <Button onPress={() => void discard()}>{t('Discard')}</Button>
+      </div>
+    </>
+  );
+}
+
+function Destination({ files, spaces }: { files: StoredUpload[]; spaces: Space[] }) {
   const [place, setPlace] = useState({ id: '', path: '' });
   const isGuest = useUser()?.guest !== undefined;
   const space = spaces.find(({ id }) => id === place.id) ?? spaces[0];
@@ -58,28 +121,13 @@ function Destination({ files, spaces }: { files: File[]; spaces: Space[] }) {
     );
   }
   const open = (path: string) => setPlace({ id: space.id, path });
-  const leave = (url: string) => {
-    void discardSharedFiles();
-    navigate(url, { replace: true });
-  };
+  const upload = () =>
+    acceptShared(space.id, place.path, files).then(
+      () => navigate(routes.files(space, place.path), { replace: true }),
+      toastError,
+    );
   return (
-    <div className="stack upload-destination">
-      <ul className="list">
-        {files.slice(0, NAMES_SHOWN).map((file, index) => (
-          <li key={index} className="list-row">
-            <FileIcon name={file.name} />
-            <Name className="grow">{file.name}</Name>
-            <span className="muted small">{formatBytes(file.size)}</span>
-          </li>
-        ))}
-      </ul>
-      {files.length > NAMES_SHOWN && (
-        <p className="muted">
-          {t('and {count, plural, one {# more file} other {# more files}}', {
-            count: files.length - NAMES_SHOWN,
-          })}
-        </p>
-      )}
+    <>
       <Select
         label={t('Space')}
         value={space.id}
@@ -99,19 +147,11 @@ function Destination({ files, spaces }: { files: File[]; spaces: Space[] }) {
         <Subfolders space={space} path={place.path} onOpen={open} />
       </div>
       <div className="row">
-        <Button
-          variant="primary"
-          icon={Upload}
-          onPress={() => {
-            uploadQueue.add(space.id, place.path, fromFileList(files));
-            leave(routes.files(space, place.path));
-          }}
-        >
+        <Button variant="primary" icon={Upload} onPress={() => void upload()}>
           {t('Upload here')}
         </Button>
-        <Button onPress={() => leave(routes.home)}>{t('Discard')}</Button>
       </div>
-    </div>
+    </>
   );
 }
 
@@ -123,6 +163,9 @@ function Subfolders({ space, path, onOpen }: { space: Space; path: string; onOpe
       unwrap(api.GET('/api/v1/files', { params: { query: { space: space.id, path, after } } })),
     getNextPageParam: (page) => page.next,
   });
+  if (isApiError(listing.error, 'offline')) {
+    return <p className="muted small">{t('Subfolders are shown when the server can be reached.')}</p>;
+  }
   if (listing.error) return <ErrorState error={listing.error} onRetry={listing.refetch} />;
   if (!listing.data) return <Skeleton rows={2} />;
   const folders = listing.data.pages.flatMap((page) => page.entries).filter(({ kind }) => kind === 'folder');

@@ -4,8 +4,8 @@ import { spaceName, type Space } from '../../api';
 import { t } from '../../lib/i18n';
 import { baseName } from '../../lib/paths';
 import { Name, toast } from '../../ui';
+import { acceptFiles } from './accept';
 import { fromDrop } from './pick';
-import { uploadQueue } from './queue';
 import { unreadableText } from './texts';
 import './uploads.css';
 
@@ -45,7 +45,7 @@ export function UploadDropZone({ space, path, disabled, children }: Props) {
   async function drop(data: DataTransfer) {
     setDepth(0);
     const { picked, unreadable } = await fromDrop(data);
-    uploadQueue.add(space.id, path, picked);
+    void acceptFiles(space.id, path, picked);
     if (unreadable.length > 0) toast(unreadableText(unreadable), { isError: true });
   }
 

@@ -1,4 +1,4 @@
-import { CircleCheck, RotateCw, X } from 'lucide-react';
+import { CircleCheck, Download, RotateCw, X } from 'lucide-react';
 import { useState } from 'react';
 import { formatBytes } from '../../lib/format';
 import { t } from '../../lib/i18n';
@@ -12,12 +12,14 @@ import './uploads.css';
 const ROWS_PER_PAGE = 50;
 
 const STATE_TEXT: Record<ItemState, string> = {
+  storing: t('Saving on this device'),
   queued: t('Waiting'),
   sending: t('Uploading'),
   reconnecting: t('Waiting for the server'),
   conflict: t('The name is in use'),
   failed: t('Failed'),
   done: t('Uploaded'),
+  present: t('Already there'),
   skipped: t('Skipped'),
   cancelled: t('Cancelled'),
 };
@@ -49,6 +51,7 @@ function Row({ queue, item }: { queue: UploadQueue; item: Item }) {
   let status = item.error ?? STATE_TEXT[state];
   if (file && state === 'sending') status = amountText(sent, file.size);
   else if (file && state !== 'failed') status += ` · ${formatBytes(file.size)}`;
+  if (item.hasNoRoom && !isFinished(item)) status += ` · ${t('Not saved on this device')}`;
   return (
     <li className="list-row">
       <FileIcon name={name} kind={file ? 'file' : 'folder'} />
@@ -57,7 +60,16 @@ function Row({ queue, item }: { queue: UploadQueue; item: Item }) {
         <p className={state === 'failed' ? 'small upload-error' : 'small muted'}>{status}</p>
         {file && isRunning(item) && <ProgressBar label={displayName(name)} value={sent / file.size} />}
       </div>
-      {state === 'done' && <CircleCheck className="upload-done" size={18} aria-hidden />}
+      {(state === 'done' || state === 'present') && (
+        <CircleCheck className="upload-done" size={18} aria-hidden />
+      )}
+      {state === 'failed' && file && item.key !== undefined && (
+        <IconButton
+          label={t('Download {name}', { name: displayName(name) })}
+          icon={Download}
+          onPress={() => download(file)}
+        />
+      )}
       {state === 'failed' && (
         <IconButton
           label={t('Retry {name}', { name: displayName(name) })}
@@ -74,6 +86,13 @@ function Row({ queue, item }: { queue: UploadQueue; item: Item }) {
       )}
     </li>
   );
+}
+
+/** The stored copy of a file that the server refuses may be the only one. */
+function download(file: File) {
+  const href = URL.createObjectURL(file);
+  Object.assign(document.createElement('a'), { href, download: file.name }).click();
+  setTimeout(() => URL.revokeObjectURL(href), 60_000);
 }
 
 function byUrgency(items: readonly Item[]): Item[] {

@@ -3,8 +3,8 @@ import { useRef, type ChangeEvent } from 'react';
 import type { Space } from '../../api';
 import { t } from '../../lib/i18n';
 import { Button, Menu, MenuItem } from '../../ui';
+import { acceptFiles, isTouchDevice } from './accept';
 import { fromFileList } from './pick';
-import { uploadQueue } from './queue';
 
 const FOLDER_PICKER = { webkitdirectory: '' };
 
@@ -14,7 +14,7 @@ export function UploadMenu({ space, path }: { space: Space; path: string }) {
   const camera = useRef<HTMLInputElement>(null);
 
   function add({ target }: ChangeEvent<HTMLInputElement>) {
-    uploadQueue.add(space.id, path, fromFileList(target.files ?? []));
+    void acceptFiles(space.id, path, fromFileList(target.files ?? []));
     // Otherwise picking the same file again fires no event.
     target.value = '';
   }
@@ -34,7 +34,7 @@ export function UploadMenu({ space, path }: { space: Space; path: string }) {
         <MenuItem icon={FolderUp} onAction={() => folder.current?.click()}>
           {t('Folder')}
         </MenuItem>
-        {matchMedia('(pointer: coarse)').matches && (
+        {isTouchDevice() && (
           <MenuItem icon={Camera} onAction={() => camera.current?.click()}>
             {t('Take a photo')}
           </MenuItem>

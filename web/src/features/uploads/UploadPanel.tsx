@@ -1,10 +1,14 @@
+import { useQuery } from '@tanstack/react-query';
 import { ChevronDown, ChevronUp, Pause, Play, RotateCw, X } from 'lucide-react';
 import { useState, useSyncExternalStore } from 'react';
+import { useUser } from '../../api';
 import { useIsPhone } from '../../lib/hooks';
 import { t } from '../../lib/i18n';
-import { Button, ConfirmDialog, IconButton, Notice, ProgressBar } from '../../ui';
+import { routes, useLocation } from '../../lib/router';
+import { Button, ConfirmDialog, IconButton, LinkButton, Notice, ProgressBar } from '../../ui';
 import { ConflictDialog } from './ConflictDialog';
-import { uploadQueue } from './queue';
+import { isFinished } from './item';
+import { sharedFilesQuery, uploadQueue } from './queue';
 import type { Snapshot } from './scheduler';
 import { progressText } from './texts';
 import { UploadList } from './UploadList';
@@ -12,7 +16,46 @@ import './uploads.css';
 
 export function UploadPanel() {
   const queue = useSyncExternalStore(uploadQueue.subscribe, uploadQueue.getSnapshot);
-  return queue.items.length > 0 ? <Panel queue={queue} /> : null;
+  const shared = useQuery(sharedFilesQuery(useUser()?.name)).data?.length ?? 0;
+  const showsShared = useLocation().pathname !== routes.shareTarget && shared > 0;
+  if (queue.items.length === 0 && !showsShared) return null;
+  return (
+    <section className="upload-panel" aria-label={t('Uploads')}>
+      {showsShared && (
+        <div className="upload-header">
+          <p className="grow">
+            {t('{count, plural, one {# shared file is} other {# shared files are}} not uploaded yet.', {
+              count: shared,
+            })}
+          </p>
+          <LinkButton href={routes.shareTarget}>{t('Choose a folder')}</LinkButton>
+        </div>
+      )}
+      {queue.items.length > 0 && <Panel queue={queue} />}
+    </section>
+  );
+}
+
+/** Says whether the remaining files survive the end of the app. */
+function StorageNotice({ queue: { items, unstored } }: { queue: Snapshot }) {
+  const count = items.filter((item) => item.hasNoRoom && !isFinished(item)).length;
+  if (count > 0) {
+    return (
+      <Notice tone="danger">
+        {t(
+          'This device has no room to save {count, plural, one {# file} other {# files}}, or the browser does not allow it. Keep the app open until the upload has finished.',
+          { count },
+        )}
+      </Notice>
+    );
+  }
+  return (
+    <p className="muted small">
+      {unstored > 0
+        ? t('Keep this page open until the upload has finished.')
+        : t('Saved on this device. If you close the app, uploads continue when you open it again.')}
+    </p>
+  );
 }
 
 function Panel({ queue }: { queue: Snapshot }) {
@@ -21,10 +64,12 @@ function Panel({ queue }: { queue: Snapshot }) {
   const [expandedByUser, setExpanded] = useState<boolean>();
   const expanded = expandedByUser ?? (!isPhone || counts.failed > 0);
   const [confirming, setConfirming] = useState(false);
+  const [isPostponed, setPostponed] = useState(false);
+  const unsent = remaining + counts.failed;
   const conflict = items.find(({ state }) => state === 'conflict');
 
   return (
-    <section className="upload-panel" aria-label={t('Uploads')}>
+    <>
       <div className="upload-header">
         <div className="grow">
           <h2 className="truncate" aria-live="polite">
@@ -45,9 +90,9 @@ function Panel({ queue }: { queue: Snapshot }) {
           onPress={() => setExpanded(!expanded)}
         />
         <IconButton
-          label={remaining > 0 ? t('Cancel all uploads') : t('Close uploads')}
+          label={unsent > 0 ? t('Cancel all uploads') : t('Close uploads')}
           icon={X}
-          onPress={() => (remaining > 0 ? setConfirming(true) : uploadQueue.clear())}
+          onPress={() => (unsent > 0 ? setConfirming(true) : uploadQueue.clear())}
         />
       </div>
       {remaining > 0 && (
@@ -57,6 +102,7 @@ function Panel({ queue }: { queue: Snapshot }) {
             value={queue.sentBytes / queue.totalBytes}
             danger={stop === 'quota'}
           />
+          <StorageNotice queue={queue} />
           {stop === 'quota' && (
             <Notice tone="danger">
               {t(
@@ -71,8 +117,17 @@ function Panel({ queue }: { queue: Snapshot }) {
           )}
           {!stop && counts.reconnecting > 0 && (
             <Notice tone="warning">
-              {t('The server cannot be reached. Uploads continue when it is back.')}
+              {queue.unstored > 0
+                ? t('The server cannot be reached. The app keeps trying while it is open.')
+                : t('The server cannot be reached. Uploads continue when it is back.')}
             </Notice>
+          )}
+          {conflict && isPostponed && (
+            <Button onPress={() => setPostponed(false)}>
+              {t('Decide on {count, plural, one {# name that is} other {# names that are}} in use', {
+                count: counts.conflict,
+              })}
+            </Button>
           )}
         </div>
       )}
@@ -86,7 +141,9 @@ function Panel({ queue }: { queue: Snapshot }) {
           </Button>
         </div>
       )}
-      {conflict && <ConflictDialog key={conflict.id} item={conflict} />}
+      {conflict && !isPostponed && (
+        <ConflictDialog key={conflict.id} item={conflict} onClose={() => setPostponed(true)} />
+      )}
       {confirming && (
         <ConfirmDialog
           title={t('Cancel the remaining uploads?')}
@@ -98,20 +155,22 @@ function Panel({ queue }: { queue: Snapshot }) {
             return Promise.resolve();
           }}
         >
-          {t('Files that are already uploaded stay on the server.')}
+          {t('Files that are already uploaded stay on the server.')}{' '}
+          {t('Photos that you took in this app may exist nowhere else.')}
         </ConfirmDialog>
       )}
-    </section>
+    </>
   );
 }
 
 /** Screen readers announce this, so it has no running figures. */
 function headline({ items, counts, remaining, stop }: Snapshot): string {
+  if (counts.storing > 0) return t('Saving on this device');
   if (remaining > 0 && stop) return stop === 'quota' ? t('Storage is full') : t('Uploads paused');
   if (remaining > 0)
     return t('Uploading {count, plural, one {# item} other {# items}}', { count: items.length });
   if (counts.failed > 0)
     return t('{count, plural, one {# upload} other {# uploads}} failed', { count: counts.failed });
-  if (counts.done === 0) return t('Nothing was uploaded');
+  if (counts.done === 0) return counts.present > 0 ? t('Nothing new to upload') : t('Nothing was uploaded');
   return t('{count, plural, one {# item} other {# items}} uploaded', { count: counts.done });
 }

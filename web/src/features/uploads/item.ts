@@ -1,5 +1,6 @@
 // One file or empty folder in the upload queue.
 import type { Entry } from '../../api/types';
+import type { Destination } from './store';
 
 /** What the user picked. `path` is relative to the destination. Without `file` it is an empty folder. */
 export interface Picked {
@@ -10,7 +11,16 @@ export interface Picked {
 export type Resolution = 'replace' | 'keep_both' | 'skip';
 
 export type ItemState =
-  'queued' | 'sending' | 'reconnecting' | 'conflict' | 'failed' | 'done' | 'skipped' | 'cancelled';
+  | 'storing'
+  | 'queued'
+  | 'sending'
+  | 'reconnecting'
+  | 'conflict'
+  | 'failed'
+  | 'done'
+  | 'present'
+  | 'skipped'
+  | 'cancelled';
 
 /** Items that were picked together. "Apply to all" covers one batch. */
 export interface Batch {
@@ -25,7 +35,13 @@ export interface Item {
   readonly user: string;
   readonly space: string;
   readonly path: string;
-  readonly file: File | undefined;
+  file: File | undefined;
+  /** Its name says nothing: it is left out if its folder has its content, and otherwise gets a free name. */
+  readonly byContent?: boolean;
+  /** Its key in the device's store. Without one, it is lost when the page closes. */
+  key?: number;
+  /** Storing it failed. */
+  hasNoRoom?: boolean;
   readonly batch: Batch;
   state: ItemState;
   sent: number;
@@ -36,10 +52,12 @@ export interface Item {
   existing?: Entry;
   resolution?: Resolution;
   /** The last write that may have been committed, and the version that was at its path before. */
-  unconfirmed?: { path: string; previousVersion: string | undefined };
+  unconfirmed?: Destination;
 }
 
+export type NewItem = Picked & Pick<Item, 'space' | 'byContent' | 'key'>;
+
 export const isFinished = ({ state }: Item) =>
-  state === 'done' || state === 'skipped' || state === 'cancelled';
+  state === 'done' || state === 'present' || state === 'skipped' || state === 'cancelled';
 
 export const isRunning = ({ state }: Item) => state === 'sending' || state === 'reconnecting';

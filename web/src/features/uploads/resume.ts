@@ -15,10 +15,11 @@ export interface Resumable {
 /** Serves retries in this tab where localStorage is full or blocked. */
 const inMemory = new Map<string, Resumable>();
 
-type Key = Pick<Item, 'user' | 'space' | 'path' | 'file'>;
+type Key = Pick<Item, 'user' | 'space' | 'path' | 'file' | 'key'>;
 
-const keyOf = ({ user, space, path, file }: Key) =>
-  PREFIX + JSON.stringify([user, space, path, file?.size, file?.lastModified]);
+/** Two stored files may have one name, size and time. They must not share their pieces. */
+const keyOf = ({ user, space, path, file, key }: Key) =>
+  PREFIX + JSON.stringify([user, space, path, file?.size, file?.lastModified]) + String(key ?? '');
 
 function withStorage<T>(action: (storage: Storage) => T): T | undefined {
   try {

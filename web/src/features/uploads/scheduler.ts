@@ -1,9 +1,10 @@
 // Schedules and retries uploads, for the app and for upload links. It lives outside React.
 import { ApiError, errorMessage } from '../../api';
 import { t } from '../../lib/i18n';
+import { joinPath } from '../../lib/paths';
 import { CONNECTIONS } from './connections';
 import { isFinished, isRunning } from './item';
-import type { Batch, Item, ItemState, Picked, Resolution } from './item';
+import type { Batch, Item, ItemState, NewItem, Picked, Resolution } from './item';
 import { forgetExpired } from './resume';
 import type { Attempt, Outcome } from './transfer';
 import { isThrottled } from './transport';
@@ -21,8 +22,10 @@ export type Stop = 'paused' | 'quota' | 'signed_out';
 export interface Snapshot {
   items: readonly Item[];
   counts: Record<ItemState, number>;
-  /** Items that are queued, running or waiting for an answer. */
+  /** Items that are being stored, queued, running or waiting for an answer. */
   remaining: number;
+  /** The remaining items that would be lost with the page. */
+  unstored: number;
   sentBytes: number;
   totalBytes: number;
   bytesPerSecond: number;
@@ -33,7 +36,7 @@ export interface Snapshot {
 /** How a queue's items reach the server. */
 export interface Protocol {
   transfer: (attempt: Attempt) => Promise<Outcome>;
-  /** Frees what the server holds of a cancelled item. */
+  /** Frees what the server and the device hold of a cancelled or skipped item. */
   abandon: (item: Item) => void;
   onDone?: (item: Item) => void;
 }
@@ -80,22 +83,28 @@ export class UploadQueue {
   }
 
   add(space: string, folder: string, picked: readonly Picked[]) {
+    const placed = picked.map(({ path, file }) => ({ space, path: joinPath(folder, path), file }));
+    this.addItems(placed, 'queued');
+  }
+
+  /** Items in the state `storing` wait for `release`. */
+  addItems(added: readonly NewItem[], state: 'storing' | 'queued'): Item[] {
     if (this.items.every(isFinished)) this.clear();
-    const batch: Batch = { size: picked.length, sawConflict: false };
-    for (const { path, file } of picked) {
-      this.items.push({
-        id: this.nextId++,
-        user: this.user,
-        space,
-        path: folder ? `${folder}/${path}` : path,
-        file,
-        batch,
-        state: 'queued',
-        sent: 0,
-        failures: 0,
-      });
-    }
+    const batch: Batch = { size: added.length, sawConflict: false };
+    const start = { user: this.user, file: undefined, batch, state, sent: 0, failures: 0 };
+    const items = added.map((one) => ({ ...start, ...one, id: this.nextId++ }));
+    this.items = [...this.items, ...items];
     this.reschedule();
+    return items;
+  }
+
+  release(item: Item) {
+    if (item.state === 'storing') item.state = 'queued';
+    // The user learns that a file is not stored before it starts.
+    if (item.hasNoRoom) this.publish();
+    this.next = 0;
+    this.startItems();
+    this.publishSoon();
   }
 
   pause() {
@@ -130,9 +139,9 @@ export class UploadQueue {
     item.resolution = resolution;
     if (applyToAll) item.batch.resolution = resolution;
     for (const other of applyToAll ? this.items : [item]) {
-      if (other.state === 'conflict' && other.batch === item.batch) {
-        other.state = resolution === 'skip' ? 'skipped' : 'queued';
-      }
+      if (other.state !== 'conflict' || other.batch !== item.batch) continue;
+      other.state = resolution === 'skip' ? 'skipped' : 'queued';
+      if (resolution === 'skip') this.protocol.abandon(other);
     }
     this.reschedule();
   }
@@ -188,7 +197,8 @@ export class UploadQueue {
       item.state = 'sending';
       try {
         const outcome = await this.protocol.transfer({ item, signal, onSent });
-        if (outcome === 'done' || !signal.aborted) item.state = outcome;
+        if (outcome === 'gone') this.items = this.items.filter((other) => other !== item);
+        else if (outcome === 'done' || !signal.aborted) item.state = outcome;
         if (outcome === 'done') this.protocol.onDone?.(item);
         return;
       } catch (error) {
@@ -233,7 +243,7 @@ export class UploadQueue {
     clearTimeout(this.timer);
     this.timer = undefined;
     this.snapshot = this.summarize();
-    if (this.snapshot.remaining > 0) addEventListener('beforeunload', warnBeforeUnload);
+    if (this.snapshot.unstored > 0) addEventListener('beforeunload', warnBeforeUnload);
     else removeEventListener('beforeunload', warnBeforeUnload);
     for (const listener of this.listeners) listener();
     if (this.running.size > 0) this.publishSoon();
@@ -241,27 +251,34 @@ export class UploadQueue {
 
   private summarize(): Snapshot {
     const counts: Snapshot['counts'] = {
+      storing: 0,
       queued: 0,
       sending: 0,
       reconnecting: 0,
       conflict: 0,
       failed: 0,
       done: 0,
+      present: 0,
       skipped: 0,
       cancelled: 0,
     };
     let sentBytes = 0;
     let totalBytes = 0;
-    for (const { state, file, sent } of this.items) {
+    let unstored = 0;
+    for (const item of this.items) {
+      const { state, file, sent } = item;
       counts[state] += 1;
-      if (!file || state === 'skipped' || state === 'cancelled' || state === 'failed') continue;
+      const isRemaining = !isFinished(item) && state !== 'failed';
+      if (isRemaining && item.key === undefined) unstored += 1;
+      if (!file || !(isRemaining || state === 'done')) continue;
       totalBytes += file.size;
       sentBytes += state === 'done' ? file.size : sent;
     }
     return {
       items: this.items,
       counts,
-      remaining: counts.queued + counts.sending + counts.reconnecting + counts.conflict,
+      remaining: counts.storing + counts.queued + counts.sending + counts.reconnecting + counts.conflict,
+      unstored,
       sentBytes,
       totalBytes,
       bytesPerSecond: this.measureRate(),

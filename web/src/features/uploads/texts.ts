@@ -18,6 +18,7 @@ export function progressText(snapshot: Snapshot): string {
   const { counts, remaining, stop, sentBytes, totalBytes, bytesPerSecond } = snapshot;
   if (remaining === 0) {
     const parts = [formatBytes(sentBytes)];
+    if (counts.present > 0) parts.push(t('{count, number} already there', { count: counts.present }));
     if (counts.skipped > 0) parts.push(t('{count, number} skipped', { count: counts.skipped }));
     if (counts.cancelled > 0) parts.push(t('{count, number} cancelled', { count: counts.cancelled }));
     return parts.join(' · ');

@@ -1,8 +1,12 @@
 // One attempt to upload an item. Repeating an attempt is safe: it first looks at what the server has.
-import { isApiError } from '../../api';
+import { isApiError, type Entry } from '../../api';
+import { joinPath, parentPath } from '../../lib/paths';
 import { CONNECTIONS, withConnection } from './connections';
+import { hasContent } from './content';
+import { folderOf, noteUploaded } from './folders';
 import type { Item } from './item';
 import { forget, recall, remember } from './resume';
+import type { Destination } from './store';
 import * as server from './transport';
 import type { OnProgress, Target, Upload } from './transport';
 
@@ -16,45 +20,44 @@ const SINGLE_REQUEST_BYTES = 8 * 1024 * 1024;
 export const needsPieces = (item: Item, file: File) =>
   file.size > SINGLE_REQUEST_BYTES || (item.failures >= 2 && file.size > 0);
 
-export type Outcome = 'done' | 'skipped' | 'conflict';
+/** `present`: the server had the content before. `gone`: another tab has sent or cancelled the item. */
+export type Outcome = 'done' | 'present' | 'skipped' | 'conflict' | 'gone';
 
 export interface Attempt {
   item: Item;
   signal: AbortSignal;
   /** Reports bytes that have just left the browser. */
   onSent: (bytes: number) => void;
-}
-
-interface Destination {
-  path: string;
-  /** The version that the upload replaces. */
-  previousVersion: string | undefined;
+  /** Records where the file is about to go, so that an attempt after a restart knows where to look. */
+  beforeWrite?: (destination: Destination) => Promise<void>;
 }
 
 export async function transfer(attempt: Attempt): Promise<Outcome> {
   const { item, signal } = attempt;
-  if (!item.file) return createFolder(attempt);
-  try {
-    return await sendFile(attempt, item.file);
-  } catch (error) {
-    if (!isApiError(error, 'exists')) throw error;
-    // The name is taken: by an earlier attempt whose reply was lost, or by another file.
-    if (item.failures === 0) item.unconfirmed = undefined;
-    if (await wasCommitted(attempt, item.file)) return 'done';
-    if (!(await server.getEntry(item.space, item.path, signal))) throw error;
-    item.unconfirmed = undefined;
-    item.batch.sawConflict = true;
-    abandon(item);
-    return sendFile(attempt, item.file);
+  const { file } = item;
+  if (!file) return createFolder(attempt);
+  for (;;) {
+    try {
+      return await sendFile(attempt, file);
+    } catch (error) {
+      const tried = item.unconfirmed;
+      if (!isApiError(error, 'exists') || !tried || tried.previousVersion !== undefined) throw error;
+      if (!(await server.getEntry(item.space, tried.path, signal))) throw error;
+      // The name is taken: by an earlier attempt whose reply was lost, or by another file. The next round finds out.
+      if (item.failures === 0 && tried.path === item.path && !item.byContent) item.unconfirmed = undefined;
+      item.batch.sawConflict = true;
+      item.sent = 0;
+      void abandon(item);
+    }
   }
 }
 
 /** Frees the pieces of an unfinished upload. If the request fails, the server expires them. */
-export function abandon(item: Item) {
+export async function abandon(item: Item) {
   const saved = recall(item);
   if (!saved) return;
   forget(item);
-  server.deleteUpload(saved.id).catch(() => undefined);
+  await server.deleteUpload(saved.id).catch(() => undefined);
 }
 
 async function createFolder({ item, signal }: Attempt): Promise<Outcome> {
@@ -71,24 +74,31 @@ async function sendFile(attempt: Attempt, file: File): Promise<Outcome> {
   const { item, signal } = attempt;
   const saved = recall(item);
   item.unconfirmed ??= saved;
-  if (await wasCommitted(attempt, file)) return 'done';
+  const found = await findOnServer(attempt, file);
+  if (found) {
+    void abandon(item);
+    return found;
+  }
 
-  let upload = saved && (await server.getUpload(saved.id, signal));
+  let upload = saved && item.unconfirmed && (await server.getUpload(saved.id, signal));
   if (!upload) {
-    forget(item);
+    void abandon(item);
     const inPieces = needsPieces(item, file);
-    const destination = await chooseDestination(attempt, inPieces);
+    // A retry keeps its name. If the earlier write is still on its way, only one of the two can succeed.
+    const destination = item.unconfirmed ?? (await chooseDestination(attempt, file, inPieces));
     if (typeof destination === 'string') return destination;
     const target: Target = {
       space: item.space,
       path: destination.path,
-      modified_ms: modifiedMs(file),
+      modified_ms: Math.max(0, Math.floor(file.lastModified)),
       on_conflict: destination.previousVersion === undefined ? 'fail' : 'replace',
     };
     item.sent = 0;
     item.unconfirmed = destination;
+    await attempt.beforeWrite?.(destination);
     if (!inPieces) {
-      await withConnection(() => server.putFile(target, file, signal, progress(attempt)));
+      const { entry } = await withConnection(() => server.putFile(target, file, signal, progress(attempt)));
+      noteUploaded(item, entry);
       return 'done';
     }
     upload = await server.createUpload(target, file.size, signal);
@@ -98,58 +108,58 @@ async function sendFile(attempt: Attempt, file: File): Promise<Outcome> {
   await sendPieces(attempt, file, upload, (number, body, onProgress) =>
     server.putPiece(id, number, body, signal, onProgress),
   );
-  await server.completeUpload(upload.id, signal);
+  noteUploaded(item, (await server.completeUpload(id, signal)).entry);
   forget(item);
   return 'done';
 }
 
-const modifiedMs = (file: File) => Math.max(0, Math.floor(file.lastModified));
+const versionOf = (entry: Entry | undefined) => entry && (entry.version ?? '');
 
-/** Whether a write whose reply never arrived took effect. */
-async function wasCommitted({ item, signal }: Attempt, file: File): Promise<boolean> {
-  if (!item.unconfirmed) return false;
-  const entry = await server.getEntry(item.space, item.unconfirmed.path, signal);
-  const committed =
-    entry?.kind === 'file' &&
-    entry.version !== item.unconfirmed.previousVersion &&
-    entry.bytes === file.size &&
-    entry.modified_ms === modifiedMs(file);
-  if (committed) abandon(item);
-  return committed;
+/** Looks for the result of a write whose reply never arrived, and for an earlier copy of a photo. */
+async function findOnServer(attempt: Attempt, file: File): Promise<Outcome | undefined> {
+  const { item, signal } = attempt;
+  if (item.unconfirmed) {
+    const { path, previousVersion } = item.unconfirmed;
+    const entry = await server.getEntry(item.space, path, signal);
+    if (entry && versionOf(entry) !== previousVersion) {
+      noteUploaded(item, entry);
+      if (await hasContent(attempt, file, path, entry)) return 'done';
+      // Another file has taken the place.
+      item.unconfirmed = undefined;
+      item.batch.sawConflict = true;
+    }
+  }
+  if (!item.byContent) return undefined;
+  for (const entry of (await folderOf(item, signal)).withSize(file.size)) {
+    if (await hasContent(attempt, file, joinPath(parentPath(item.path), entry.name), entry)) return 'present';
+  }
+  return undefined;
 }
 
 async function chooseDestination(
-  { item, signal }: Attempt,
+  attempt: Attempt,
+  file: File,
   inPieces: boolean,
 ): Promise<Destination | Outcome> {
+  const { item, signal } = attempt;
+  if (item.byContent) return freeName(attempt);
   const check = inPieces || item.batch.sawConflict || item.failures > 0;
   item.existing = check ? await server.getEntry(item.space, item.path, signal) : undefined;
   if (!item.existing) return { path: item.path, previousVersion: undefined };
   item.batch.sawConflict = true;
-  switch (item.resolution ?? item.batch.resolution) {
-    case undefined:
-      return 'conflict';
-    case 'skip':
-      return 'skipped';
-    case 'replace':
-      if (item.existing.kind === 'folder') return 'conflict';
-      return { path: item.path, previousVersion: item.existing.version ?? '' };
-    case 'keep_both':
-      // The name is chosen here and not by the server, so that a retry knows where to look.
-      for (let number = 2; ; number++) {
-        const path = numbered(item.path, number);
-        if (!(await server.getEntry(item.space, path, signal))) {
-          return { path, previousVersion: undefined };
-        }
-      }
-  }
+  const resolution = item.resolution ?? item.batch.resolution;
+  if (resolution === 'skip') return 'skipped';
+  if (await hasContent(attempt, file, item.path, item.existing)) return 'present';
+  if (resolution === 'keep_both') return freeName(attempt, item.existing);
+  if (resolution === undefined || item.existing.kind === 'folder') return 'conflict';
+  return { path: item.path, previousVersion: versionOf(item.existing) };
 }
 
-/** "a/report.pdf" becomes "a/report (2).pdf". */
-function numbered(path: string, number: number): string {
-  const dot = path.lastIndexOf('.');
-  const end = dot > path.lastIndexOf('/') + 1 ? dot : path.length;
-  return `${path.slice(0, end)} (${number})${path.slice(end)}`;
+/** The name is chosen here and not by the server, so that a retry knows where to look. */
+async function freeName({ item, signal }: Attempt, existing?: Entry): Promise<Destination> {
+  const folder = await folderOf(item, signal);
+  if (existing) folder.add(existing);
+  return { path: folder.reserve(item.path), previousVersion: undefined };
 }
 
 /** Turns the running total of one request into increments. */

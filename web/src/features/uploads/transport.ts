@@ -8,6 +8,7 @@ import {
   throttleDelayMs,
   type Entry,
   type Schemas,
+  type Session,
 } from '../../api';
 import { withBase } from '../../lib/base';
 import { t } from '../../lib/i18n';
@@ -122,6 +123,16 @@ async function unlessMissing<T>(reply: Promise<T>): Promise<T | undefined> {
 
 export const getEntry = (space: string, path: string, signal: AbortSignal) =>
   unlessMissing(request<Entry>('GET', '/files/entry', { query: { space, path }, signal }));
+
+export const getSession = (signal: AbortSignal) => request<Session>('GET', '/session', { signal });
+
+export const getDigest = (space: string, path: string, signal: AbortSignal) =>
+  request<{ digest: string }>('GET', '/content/digest', { query: { space, path }, signal });
+
+export function listFolder(space: string, path: string, after: string | undefined, signal: AbortSignal) {
+  const query = { space, path, limit: 10_000, ...(after && { after }) };
+  return unlessMissing(request<{ entries: Entry[]; next?: string }>('GET', '/files', { query, signal }));
+}
 
 export const createFolder = (space: string, path: string, signal: AbortSignal) =>
   request<Entry>('POST', '/files/folder', { body: { space, path }, signal });
