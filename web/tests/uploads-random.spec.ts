@@ -1,6 +1,6 @@
 import { createHash, randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { button, expect, field, folderUrl, signIn, test } from './fixtures.ts';
+import { Api, button, expect, field, folderUrl, signIn, test } from './fixtures.ts';
 import { startLine } from './support/line.ts';
 import { expectAccepted, filesOf, photo, share, uploadPanel, waitForServiceWorker } from './support/phone.ts';
 
@@ -15,7 +15,12 @@ function randomNumbers(stream: string) {
   return () => sha256(`${SEED} ${stream} ${count++}`).readUInt32BE() / 2 ** 32;
 }
 
-test('every accepted file arrives exactly once, whatever fails @phone', async ({ context, server, user }) => {
+test('every accepted file arrives exactly once, whatever fails @phone', async ({
+  context,
+  request,
+  server,
+  user,
+}) => {
   test.setTimeout(240_000);
   console.log(`HOLDFAST_SEED=${SEED}`);
   const [random, randomReply] = [randomNumbers('steps'), randomNumbers('replies')];
@@ -23,7 +28,28 @@ test('every accepted file arrives exactly once, whatever fails @phone', async ({
   line.losesReply = () => line.commits === 1 || randomReply() < 0.25;
   // The user's first space, to which uploads also go after a start without a network.
   const space = user.name;
-  const accepted: string[] = [];
+  /** The hashes of all files that the space must have. */
+  const expected: string[] = [];
+  let added = 0;
+
+  // While a photo is lost on its way, another device gives its name to a file of the same size.
+  const laptop = new Api(request, server);
+  await laptop.signIn(user.name);
+  const rivals = new Map<string, Promise<unknown>>();
+  line.losesWrite = (path) => {
+    if (!path.endsWith('.jpg') || rivals.has(path) || (rivals.size > 0 && randomReply() > 0.15)) return false;
+    const data = Buffer.alloc(64, sha256(path));
+    const written = laptop.call('PUT', '/content', { params: { space, path }, data });
+    // It is refused if an earlier attempt has taken the name.
+    rivals.set(
+      path,
+      written.then(
+        () => expected.push(sha256(data).toString('hex')),
+        () => undefined,
+      ),
+    );
+    return true;
+  };
 
   let page = await context.newPage();
   await page.goto(line.url + folderUrl(space));
@@ -37,17 +63,16 @@ test('every accepted file arrives exactly once, whatever fails @phone', async ({
   }
 
   async function reconnect() {
+    await Promise.all(rivals.values());
     line.mend();
     await page.evaluate(() => dispatchEvent(new Event('online')));
   }
 
   /** Most files have one name and one size, so that only their bytes tell them apart. */
   function newFile(bytes = 64) {
-    const content = Buffer.alloc(bytes, sha256(`${SEED} file ${accepted.length}`));
-    accepted.push(sha256(content).toString('hex'));
-    return random() < 0.7
-      ? photo(content)
-      : { ...photo(content, `${accepted.length}.txt`), mimeType: 'text/plain' };
+    const content = Buffer.alloc(bytes, sha256(`${SEED} file ${++added}`));
+    expected.push(sha256(content).toString('hex'));
+    return random() < 0.7 ? photo(content) : { ...photo(content, `${added}.txt`), mimeType: 'text/plain' };
   }
 
   async function add(way: (typeof WAYS)[number] | undefined, isLarge: boolean) {
@@ -85,14 +110,14 @@ test('every accepted file arrives exactly once, whatever fails @phone', async ({
       }).toPass({ timeout: 30_000 });
     }
 
-    line.losesReply = () => false;
+    line.losesReply = line.losesWrite = () => false;
     await reconnect();
     await expect(button(uploadPanel(page), 'Cancel all uploads')).toBeHidden({ timeout: 60_000 });
     const arrived = async () =>
       [...(await filesOf(user.api, space)).values()].map((bytes) => sha256(bytes).toString('hex')).sort();
-    await expect.poll(arrived).toEqual(accepted.toSorted());
+    await expect.poll(arrived).toEqual(expected.toSorted());
     // A second write of the same file could hide as a new version.
-    expect(line.commits).toBeLessThanOrEqual(accepted.length);
+    expect(line.commits).toBeLessThanOrEqual(added);
   } finally {
     line.stop();
   }

@@ -7,9 +7,13 @@ export async function startLine(serverUrl: string) {
   const proxy = createServer((incoming, outgoing) => {
     const { method, url = '', headers } = incoming;
     if (!isUp) return void incoming.socket.destroy();
+    const isWrite = method === 'PUT' && url.startsWith('/api/v1/content?');
+    if (isWrite && line.losesWrite(new URL(url, serverUrl).searchParams.get('path') ?? '')) {
+      line.cut();
+      return;
+    }
     const forwarded = request(serverUrl + url, { method, headers, agent: false }, (reply) => {
-      const isCommit = /^(PUT \/api\/v1\/content\?|POST .*\/complete$)/.test(`${method ?? ''} ${url}`);
-      if (isCommit && reply.statusCode === 200) {
+      if ((isWrite || url.endsWith('/complete')) && reply.statusCode === 200) {
         line.commits += 1;
         if (line.losesReply()) line.cut();
       }
@@ -26,6 +30,8 @@ export async function startLine(serverUrl: string) {
     url: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`,
     /** The uploads that the server has confirmed. */
     commits: 0,
+    /** Decides whether the line is cut before the server gets a file. */
+    losesWrite: (() => false) as (path: string) => boolean,
     /** Decides whether the line is cut between a commit and its reply. */
     losesReply: (): boolean => false,
     cut() {
