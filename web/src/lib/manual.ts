@@ -15,6 +15,7 @@ const HELP_PAGES = new Map([
   [routes.activityPath, 'user/web.html#activity'],
   [routes.rewindPath, 'user/versions.html#restore-to-a-point-in-time'],
   [routes.sharingPath, 'user/sharing.html'],
+  [routes.offline, 'user/offline.html'],
   [routes.account, 'user/account.html'],
   [routes.console, 'operations/console.html'],
   [routes.topology, 'operations/disks-and-hosts.html'],

@@ -1,4 +1,4 @@
-import { CloudDownload, CloudOff, Eye, FolderOpen, SquareCheck } from 'lucide-react';
+import { Eye, FolderOpen, SquareCheck } from 'lucide-react';
 import { useRef } from 'react';
 import { Menu, MenuSection, Popover } from 'react-aria-components';
 import type { Entry } from '../../api';
@@ -7,23 +7,13 @@ import { useIsPhone } from '../../lib/hooks';
 import { t } from '../../lib/i18n';
 import { joinPath } from '../../lib/paths';
 import { Dialog, displayName, MenuItem } from '../../ui';
-import { useOfflineFile } from '../offline';
+import { OfflineItem } from '../offline/OfflineItem';
 import { useMayShare } from '../sharing/rule';
 import { commandsFor, type CommandId } from './commands';
 import type { MenuRequest } from './EntryGrid';
 import type { Marks } from './marks';
 import { describe, type Place } from './operations';
 import './entry-menu.css';
-
-function OfflineItem({ place, entry }: { place: Place; entry: Entry }) {
-  const { supported, saved, toggle } = useOfflineFile(place.space, joinPath(place.path, entry.name), entry);
-  if (!supported) return null;
-  return (
-    <MenuItem icon={saved ? CloudOff : CloudDownload} onAction={toggle}>
-      {saved ? t('Remove offline copy') : t('Make available offline')}
-    </MenuItem>
-  );
-}
 
 interface EntryMenuProps {
   place: Place;
@@ -85,7 +75,7 @@ export function EntryMenu({ place, request, marks, onOpen, onSelect, onCommand, 
       <MenuSection className="entry-menu-tiles">{items(GROUPS.change)}</MenuSection>
       <MenuSection className="entry-menu-list">
         {items(GROUPS.inspect)}
-        {one?.kind === 'file' && <OfflineItem place={place} entry={one} />}
+        {one && <OfflineItem space={place.space} path={joinPath(place.path, one.name)} entry={one} />}
         {onSelect && (
           <MenuItem icon={SquareCheck} onAction={onSelect}>
             {t('Select')}

@@ -2,6 +2,7 @@ import {
   ArrowDown,
   ArrowDownUp,
   ArrowUp,
+  CloudDownload,
   Download,
   Ellipsis,
   Eye,
@@ -29,7 +30,16 @@ import { useIsPhone } from '../../lib/hooks';
 import { t } from '../../lib/i18n';
 import { navigate, routes } from '../../lib/router';
 import { usePreference } from '../../lib/preference';
-import { Button, Checkbox, IconButton, Menu, MenuChoice, MenuItem, MenuSeparator } from '../../ui';
+import {
+  Button,
+  Checkbox,
+  IconButton,
+  Menu,
+  MenuChoice,
+  MenuItem,
+  MenuSeparator,
+  toastError,
+} from '../../ui';
 import { copyAddress } from '../sharing/copy';
 import { useMayShare } from '../sharing/rule';
 import { UploadMenu } from '../uploads';
@@ -174,6 +184,19 @@ export function FolderToolbar({ place, id, onDialog, ...details }: FolderToolbar
             {isFolder && (
               <MenuItem icon={Download} onAction={() => startDownload(zipUrl(space, path))}>
                 {t('Download as ZIP')}
+              </MenuItem>
+            )}
+            {isFolder && 'serviceWorker' in navigator && (
+              <MenuItem
+                icon={CloudDownload}
+                onAction={() =>
+                  void import('../offline/actions').then(
+                    ({ keepOffline }) => keepOffline(space, path),
+                    toastError,
+                  )
+                }
+              >
+                {t('Make available offline')}
               </MenuItem>
             )}
             {isFolder && canWrite(space) && (

@@ -1,3 +1,2 @@
 export { clearOfflineData, registerServiceWorker } from './lifecycle';
 export { OfflinePage } from './OfflinePage';
-export { useOfflineFile } from './useOfflineFile';

@@ -1,12 +1,14 @@
 // Starts the service worker, and ties the offline files to the signed-in user.
 import { QueryObserver } from '@tanstack/react-query';
-import { queryClient, sessionQuery, type Session } from '../../api';
+import { queryClient, sessionQuery, SPACE_CHANGED_EVENT, type Session } from '../../api';
 import { withBase } from '../../lib/base';
-import { offlineFilesChanged, refreshQuery } from './queries';
 import { forgetUser } from './remembered';
 import { claimOfflineFiles, deleteOfflineFiles, lockOfflineFiles, offlineSupported } from './store';
+import { keptChanged, refreshQuery } from './sync';
 
 const REFRESH_MS = 5 * 60_000;
+/** An upload of many files reports each one. */
+const AFTER_CHANGE_MS = 2000;
 
 /** Does nothing over plain HTTP, where browsers have no service workers. */
 export function registerServiceWorker(): void {
@@ -21,9 +23,15 @@ export function registerServiceWorker(): void {
     stopRefreshing?.();
     if (user) await claimOfflineFiles(user.name);
     else lockOfflineFiles();
-    await offlineFilesChanged();
+    await keptChanged();
     if (user) stopRefreshing = refresher.subscribe(() => undefined);
   }
+
+  let timer: number | undefined;
+  addEventListener(SPACE_CHANGED_EVENT, () => {
+    clearTimeout(timer);
+    timer = window.setTimeout(() => void queryClient.invalidateQueries(refreshQuery), AFTER_CHANGE_MS);
+  });
 
   const session = new QueryObserver(queryClient, {
     ...sessionQuery,

@@ -1,48 +1,53 @@
-// Copies of files for use without a network. They are kept in Cache Storage, for one user at a time.
-import { apiFetch, contentUrl, type Entry } from '../../api';
+// Copies for use without a network. They are in Cache Storage, for one user at a time.
+//
+// Each kept file or folder has a cache, named after the user and its key, with its tree and the parts of its files.
+// Earlier releases had one cache for the user, with a response for each file. Such a response is read where it is,
+// and its URL serves as the key.
+import type { Entry } from '../../api';
 import { t } from '../../lib/i18n';
+import { filesOf, partKey, partPath, PARTS, readable, type Kept, type Part, type Tree } from './kept';
+import { recall } from './remembered';
 
 const CACHE_PREFIX = 'holdfast-offline:';
 const OWNER_KEY = 'holdfast.offline-owner';
-const RECORD_HEADER = 'X-Holdfast-Record';
+const TREE_URL = '/offline/tree';
+const LEGACY_PATH = '/offline-files';
+const LEGACY_HEADER = 'X-Holdfast-Record';
 
 /** Browsers offer both only over HTTPS and on localhost. */
 export const offlineSupported = 'serviceWorker' in navigator && 'caches' in globalThis;
 
-export interface FileRef {
-  space: string;
-  path: string;
-}
-
-export interface OfflineFile extends FileRef {
-  spaceName: string;
-  entry: Entry;
-  savedMs: number;
-}
-
 function offlineOwner(): string | undefined {
   try {
-    return localStorage.getItem(OWNER_KEY) ?? undefined;
+    const owner = localStorage.getItem(OWNER_KEY) ?? undefined;
+    // Somebody else can be signed in a moment before `claimOfflineFiles` runs.
+    return (recall()?.user.name ?? owner) === owner ? owner : undefined;
   } catch {
     return undefined;
   }
 }
 
-async function deleteCaches(except?: string) {
+async function deleteCaches(exceptUser?: string) {
+  const own = exceptUser && `${CACHE_PREFIX}${exceptUser}/`;
   const names = (await caches.keys()).filter((name) => name.startsWith(CACHE_PREFIX));
-  await Promise.all(names.filter((name) => name !== except).map((name) => caches.delete(name)));
+  const others = names.filter((name) => !own || !`${name}/`.startsWith(own));
+  await Promise.all(others.map((name) => caches.delete(name)));
 }
 
 /** Records who is signed in, and removes the copies of anybody else. */
 export async function claimOfflineFiles(user: string) {
   if (!offlineSupported) return;
   localStorage.setItem(OWNER_KEY, user);
-  await deleteCaches(CACHE_PREFIX + user);
+  await deleteCaches(user);
 }
 
 /** Hides the copies until their owner signs in again. */
 export function lockOfflineFiles() {
-  if (offlineOwner() !== undefined) localStorage.removeItem(OWNER_KEY);
+  try {
+    localStorage.removeItem(OWNER_KEY);
+  } catch {
+    // Storage is blocked, so there are no copies.
+  }
 }
 
 export async function deleteOfflineFiles() {
@@ -51,49 +56,80 @@ export async function deleteOfflineFiles() {
   await deleteCaches();
 }
 
-async function openCache(): Promise<Cache | undefined> {
-  const owner = offlineSupported ? offlineOwner() : undefined;
-  return owner === undefined ? undefined : caches.open(CACHE_PREFIX + owner);
+/** Without a key, it names the cache of earlier releases. */
+export function cacheName(key = ''): string {
+  const owner = offlineOwner();
+  if (owner === undefined) throw new Error(t('This browser does not allow offline files.'));
+  return CACHE_PREFIX + owner + key;
 }
 
-export const keyOf = ({ space, path }: FileRef) =>
-  `/offline-files?${new URLSearchParams({ space, path }).toString()}`;
+const legacyCache = async () => ((await caches.has(cacheName())) ? caches.open(cacheName()) : undefined);
 
-export async function listOfflineFiles(): Promise<OfflineFile[]> {
-  const responses = (await (await openCache())?.matchAll()) ?? [];
-  return responses
-    .map(({ headers }) => decodeURIComponent(headers.get(RECORD_HEADER) ?? ''))
-    .map((record) => JSON.parse(record) as OfflineFile)
-    .sort((a, b) => a.entry.name.localeCompare(b.entry.name));
+async function legacyCopy(key: string) {
+  const response = await caches.match(key, { cacheName: cacheName() });
+  if (!response) return undefined;
+  const record = decodeURIComponent(response.headers.get(LEGACY_HEADER) ?? '');
+  const { entry, ...place } = JSON.parse(record) as Omit<Tree, 'root'> & { entry: Entry };
+  return { response, part: partKey(entry, 'original'), tree: { ...place, root: { entry } } };
 }
 
-/** The blob is backed by the disk. */
-export async function readOfflineFile(file: FileRef): Promise<Blob> {
-  const response = await (await openCache())?.match(keyOf(file));
-  if (!response) throw new Error(t('This file is no longer saved on this device.'));
-  return response.blob();
+async function keysOf(cache: Cache | undefined, path: string): Promise<string[]> {
+  return ((await cache?.keys(path, { ignoreSearch: true })) ?? []).map(({ url }) =>
+    url.slice(location.origin.length),
+  );
 }
 
-export async function removeOfflineFile(file: FileRef) {
-  await (await openCache())?.delete(keyOf(file));
+export async function loadKept(key: string): Promise<Kept | undefined> {
+  const legacy = await legacyCopy(key);
+  const saved = await caches.match(TREE_URL, { cacheName: cacheName(key) });
+  const tree = saved ? ((await saved.json()) as Tree) : legacy?.tree;
+  if (!tree) return undefined;
+  const cache = saved && (await caches.open(cacheName(key)));
+  // One kind of part at a time, because Chromium limits the number of keys in one answer.
+  const stored = new Set((await Promise.all(PARTS.map((part) => keysOf(cache, partPath(part))))).flat());
+  if (legacy) stored.add(legacy.part);
+  return { ...tree, key, stored };
 }
 
-/** Streams the file to disk. An earlier copy is replaced only by a complete one. */
-export async function saveOfflineFile(file: Omit<OfflineFile, 'savedMs'>) {
-  const cache = await openCache();
-  if (!cache) throw new Error(t('This browser does not allow offline files.'));
-  const record = encodeURIComponent(JSON.stringify({ ...file, savedMs: Date.now() }));
-  const headers = { [RECORD_HEADER]: record, 'Content-Type': 'application/octet-stream' };
-  try {
-    const response = await apiFetch(contentUrl({ id: file.space }, file.path), { cache: 'no-store' });
-    await cache.put(keyOf(file), new Response(response.body, { headers }));
-  } catch (error) {
-    if (error instanceof DOMException && error.name === 'QuotaExceededError') {
-      throw new Error(t('This device has no room for the file.'), { cause: error });
-    }
-    if (error instanceof TypeError || error instanceof DOMException) {
-      throw new Error(t('The download was interrupted. Try again.'), { cause: error });
-    }
-    throw error;
-  }
+export async function listKept(): Promise<Kept[]> {
+  if (!offlineSupported || offlineOwner() === undefined) return [];
+  const prefix = cacheName();
+  const names = (await caches.keys()).filter((name) => name.startsWith(`${prefix}/`));
+  const keys = new Set([
+    ...names.map((name) => name.slice(prefix.length)),
+    ...(await keysOf(await legacyCache(), LEGACY_PATH)),
+  ]);
+  return (await Promise.all([...keys].map(loadKept))).filter((kept) => kept !== undefined);
+}
+
+export function saveTree(cache: Cache, { space, spaceName, path, root }: Tree) {
+  return cache.put(TREE_URL, new Response(JSON.stringify({ space, spaceName, path, root })));
+}
+
+/** The blob is backed by the disk. A preview that the server refused is stored with the status 204. */
+export async function readPart(key: string, entry: Entry, part: Part): Promise<Blob | undefined> {
+  const url = partKey(entry, part);
+  const response = await caches.match(url, { cacheName: cacheName(key) });
+  if (response) return response.status === 204 ? undefined : response.blob();
+  const legacy = await legacyCopy(key);
+  return legacy?.part === url ? legacy.response.blob() : undefined;
+}
+
+/** Deletes the copies of files that have left the tree, or that a complete newer copy has replaced. */
+export async function prune(cache: Cache, kept: Kept) {
+  const entries = filesOf(kept.root).flatMap(({ node }) => [node.entry, readable(kept, node) ?? node.entry]);
+  const used = new Set(entries.flatMap((entry) => PARTS.map((part) => partKey(entry, part))));
+  for (const url of kept.stored) if (!used.has(url)) await deletePart(cache, kept, url);
+}
+
+export async function deletePart(cache: Cache, kept: Kept, url: string) {
+  kept.stored.delete(url);
+  await cache.delete(url);
+  if ((await legacyCopy(kept.key))?.part === url) await (await legacyCache())?.delete(kept.key);
+}
+
+/** A download that has the cache open cannot bring it back. */
+export async function deleteKept(key: string) {
+  await (await legacyCache())?.delete(key);
+  await caches.delete(cacheName(key));
 }

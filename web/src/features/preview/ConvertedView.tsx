@@ -6,7 +6,7 @@ import { fileType } from '../../lib/file-types';
 import { t } from '../../lib/i18n';
 import { Button } from '../../ui';
 import { fetchConverted, fetchData, isRefused } from './converted';
-import type { Source } from './source';
+import type { Converted, Source } from './source';
 import { Loading, NoPreview, Omission, Region } from './states';
 import { useLoad } from './useLoad';
 
@@ -15,7 +15,7 @@ const CONVERTED_PAGES_MAX = 500;
 
 interface Props {
   source: Source;
-  url: string;
+  url: Converted;
   /** Another view, for a file that the server cannot convert. */
   fallback?: ReactNode;
 }

@@ -4,14 +4,11 @@ import { extension } from '../../lib/paths';
 import { displayName, ErrorState, FileIcon } from '../../ui';
 import { AsMail, AsPdf, AsSheets } from './ConvertedView';
 import { ImageView } from './ImageView';
-import { previewKind } from './kind';
+import { MAIL, previewKind, SHEETS } from './kind';
 import type { Source } from './source';
 import { DownloadButton, Loading, NoPreview, Region } from './states';
 import { TextView } from './TextView';
 import { useLoad } from './useLoad';
-
-const SHEETS = ['xlsx', 'xlsm', 'xltx', 'xltm', 'xls', 'xlt', 'xlsb', 'ods', 'ots'];
-const MAIL = ['eml', 'mbox', 'msg'];
 
 /** Shows one file, and fills a flex column. Give it a new `key` for another file. */
 export function Viewer({ source }: { source: Source }) {

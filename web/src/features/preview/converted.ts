@@ -2,6 +2,7 @@
 import { ApiError, offlineError, replyError } from '../../api/client';
 import { fetchWithRetry } from '../../api/throttling';
 import type { Schemas } from '../../api/types';
+import type { Converted } from './source';
 
 export type PreviewData = Schemas['PreviewData'];
 
@@ -16,7 +17,8 @@ async function failure(response: Response): Promise<ApiError> {
   return replyError(response.status, await response.json().catch(() => undefined));
 }
 
-export async function fetchConverted(url: string, signal?: AbortSignal): Promise<Blob> {
+export async function fetchConverted(url: Converted, signal?: AbortSignal): Promise<Blob> {
+  if (url instanceof Blob) return url;
   try {
     const response = await fetchWithRetry(new Request(url, { signal }));
     if (!response.ok) throw await failure(response);
@@ -26,13 +28,13 @@ export async function fetchConverted(url: string, signal?: AbortSignal): Promise
   }
 }
 
-export async function fetchData(url: string, signal?: AbortSignal): Promise<PreviewData> {
+export async function fetchData(url: Converted, signal?: AbortSignal): Promise<PreviewData> {
   return JSON.parse(await (await fetchConverted(url, signal)).text()) as PreviewData;
 }
 
 /** The server's guess of a text's encoding, if it has one. */
 export async function fetchEncoding(
-  url: string | undefined,
+  url: Converted | undefined,
   signal?: AbortSignal,
 ): Promise<string | undefined> {
   const data = url === undefined ? undefined : await fetchData(url, signal).catch(() => undefined);

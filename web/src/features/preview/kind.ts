@@ -27,6 +27,12 @@ export function previewKind(name: string): PreviewKind {
   }
 }
 
+export const SHEETS = ['xlsx', 'xlsm', 'xltx', 'xltm', 'xls', 'xlt', 'xlsb', 'ods', 'ots'];
+export const MAIL = ['eml', 'mbox', 'msg'];
+
+/** Whether the viewer shows the file from the server's `dataUrl`. */
+export const hasDataView = (name: string) => [...SHEETS, ...MAIL].includes(extension(name));
+
 /** A text area gets slow with more. */
 export const EDITABLE_BYTES = 1_000_000;
 /** Rendering more Markdown than this would freeze the page for seconds, so it is shown as text. */

@@ -21,6 +21,9 @@ export interface FileTree {
   navigate?: (url: string) => void;
 }
 
+/** The URL of what the server makes of a file, or its copy on this device. */
+export type Converted = string | Blob;
+
 export interface Source {
   name: string;
   bytes: number;
@@ -31,9 +34,9 @@ export interface Source {
   /** A reduced picture, which is shown until the user zooms in or plays the video. See `prefersThumbnail`. */
   thumbnailUrl?: string;
   /** An Office file or a TIFF as a PDF. */
-  pdfUrl?: string;
+  pdfUrl?: Converted;
   /** A spreadsheet's cells, a mail file's messages, or a text's encoding. */
-  dataUrl?: string;
+  dataUrl?: Converted;
   /** A mail's attachment, by the positions in its data. */
   attachmentUrl?: (message: number, attachment: number) => string;
   /** Set for a copy on this device. The Content-Security-Policy does not allow fetching its URL. */
