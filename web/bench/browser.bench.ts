@@ -1,18 +1,11 @@
-import { once } from 'node:events';
-import { Agent, request, type IncomingMessage } from 'node:http';
 import { gzipSync } from 'node:zlib';
 import { expect, folderUrl, test } from '../tests/fixtures.ts';
+import { putFiles, scrollFrames, summary } from './support.ts';
 
 const ENTRIES = Number(process.env.HOLDFAST_BENCH_ENTRIES ?? 100_000);
 const NAMES = Number(process.env.HOLDFAST_BENCH_NAMES ?? 1_000_000);
 const SMALL_FOLDER = 1000;
 const FIRST_PAGE_BYTES_MAX = 250_000;
-
-function summary(times: number[]): string {
-  const sorted = times.toSorted((a, b) => a - b);
-  const at = (share: number) => sorted[Math.ceil(share * sorted.length) - 1]?.toFixed(1) ?? '?';
-  return `median ${at(0.5)} ms, p95 ${at(0.95)} ms, max ${at(1)} ms (${sorted.length} samples)`;
-}
 
 for (const locale of ['en-US', 'de-DE']) {
   test.describe(locale, () => {
@@ -38,22 +31,10 @@ for (const locale of ['en-US', 'de-DE']) {
   });
 }
 
-test('large folder, and search', async ({ page, user, server }) => {
-  const app = await user.api.call('POST', '/account/app-passwords', { data: { name: 'benchmark' } });
-  const auth = `${user.name}:${((await app.json()) as { password: string }).password}`;
-  const agent = new Agent({ keepAlive: true });
-  let created = 0;
-  const fill = async () => {
-    while (created < ENTRIES + SMALL_FOLDER) {
-      const path = `${created < ENTRIES ? 'large' : 'more/0'}/file ${created++}.txt`;
-      const query = new URLSearchParams({ space: user.space, path }).toString();
-      const sent = request(`${server.url}/api/v1/content?${query}`, { method: 'PUT', agent, auth }).end();
-      const [response] = (await once(sent, 'response')) as [IncomingMessage];
-      if (response.resume().statusCode !== 200) throw new Error(`${path}: ${response.statusCode}`);
-    }
-  };
-  await Promise.all(Array.from({ length: 64 }, fill));
-  agent.destroy();
+test('large folder, and search', async ({ page, user }) => {
+  await putFiles(user, ENTRIES + SMALL_FOLDER, (index) => ({
+    path: `${index < ENTRIES ? 'large' : 'more/0'}/file ${index}.txt`,
+  }));
   for (let copy = 1; ENTRIES + copy * SMALL_FOLDER < NAMES; copy++)
     await user.api.call('POST', '/files/copy', {
       data: { space: user.space, from: 'more/0', to: `more/${copy}` },
@@ -69,18 +50,7 @@ test('large folder, and search', async ({ page, user, server }) => {
   console.log(`first rows: ${Number(await shown('[role=row]')).toFixed(0)} ms after navigation`);
   console.log(`all ${ENTRIES} rows: ${Number(await shown(`[aria-rowcount="${ENTRIES}"]`)).toFixed(0)} ms`);
 
-  const frames = await page.getByRole('grid').evaluate(async (grid) => {
-    const times: number[] = [];
-    let last = await new Promise(requestAnimationFrame);
-    while (times.length < 300) {
-      grid.scrollTop += 120;
-      const now = await new Promise(requestAnimationFrame);
-      times.push(now - last);
-      last = now;
-    }
-    return times;
-  });
-  console.log(`frames while scrolling: ${summary(frames)}`);
+  console.log(`frames while scrolling: ${summary(await scrollFrames(page.getByRole('grid')))}`);
 
   for (const text of ['file', '4711', 'needle']) {
     await page.goto(folderUrl(user.space));

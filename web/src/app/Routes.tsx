@@ -17,6 +17,7 @@ import {
   ActivityPage,
   HomePage,
   OfflinePage,
+  PhotosPage,
   RewindPage,
   SearchPage,
   SharedByMePage,
@@ -177,6 +178,9 @@ export function Routes({ space }: { space?: Space }) {
       <Route path={routes.searchPath}>
         {space && <LiveUpdates space={space} />}
         <SearchPage />
+      </Route>
+      <Route path={routes.photosPath}>
+        <SpacePage space={space} page={PhotosPage} live />
       </Route>
       <Route path={routes.trashPath}>
         <SpacePage space={space} page={TrashPage} live />

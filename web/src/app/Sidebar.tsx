@@ -8,6 +8,7 @@ import {
   Gauge,
   HardDrive,
   House,
+  Images,
   Link2,
   Plus,
   Trash2,
@@ -115,6 +116,9 @@ export function Sidebar({
       .filter((space) => sectionOf(space) === section)
       .map((space) => <SpaceLinks key={space.id} space={space} isOpen={space.id === current?.id} />);
   const [own, team, shared] = [links('own'), links('team'), links('shared')];
+  const folders = spaces.data?.filter(({ kind }) => kind === 'folder') ?? [];
+  const photoSpace =
+    current?.kind === 'folder' ? current : (folders.find((space) => !space.shared) ?? folders[0]);
 
   return (
     <nav className="sidebar" aria-label={t('Main')}>
@@ -123,6 +127,11 @@ export function Sidebar({
         <NavLink href={routes.homePage} icon={House}>
           {t('Home')}
         </NavLink>
+        {photoSpace && (
+          <NavLink href={routes.photos(photoSpace)} icon={Images}>
+            {t('Photos')}
+          </NavLink>
+        )}
         {!user.guest && (
           <>
             <div className="nav-heading">

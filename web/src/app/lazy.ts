@@ -26,6 +26,9 @@ export const InvitationPage = lazy(async () => ({
 export const ActivityPage = lazy(async () => ({
   default: (await import('../features/history')).ActivityPage,
 }));
+export const PhotosPage = lazy(async () => ({
+  default: (await import('../features/photos/PhotosPage')).PhotosPage,
+}));
 export const RewindPage = lazy(async () => ({
   default: (await import('../features/rewind/RewindPage')).RewindPage,
 }));

@@ -11,6 +11,7 @@ const HELP_PAGES = new Map([
   [routes.filesPath, 'user/web.html'],
   [routes.homePage, 'user/teamwork.html#home'],
   [routes.searchPath, 'user/search.html'],
+  [routes.photosPath, 'user/photos.html'],
   [routes.trashPath, 'user/web.html#trash'],
   [routes.activityPath, 'user/web.html#activity'],
   [routes.rewindPath, 'user/versions.html#restore-to-a-point-in-time'],

@@ -22,6 +22,9 @@ export const routes = {
       : routes.files(space, parentPath(path), baseName(path), id),
   /** The parameters are listed in features/search/params.ts. */
   search: (params: Record<string, string | undefined>) => `${BASE}/search${queryString(params)}`,
+  /** The pictures and videos in a folder, at any depth. */
+  photos: (space: SpaceRef, path = '') =>
+    `${BASE}/photos${queryString({ space: space.id, path: path || undefined })}`,
   trash: (space: SpaceRef) => `${BASE}/trash${queryString({ space: space.id })}`,
   activity: (space: SpaceRef) => `${BASE}/activity${queryString({ space: space.id })}`,
   /** `at` is in milliseconds. The server's alert mail links here too. */
@@ -32,6 +35,7 @@ export const routes = {
   // The paths of the pages above, for `<Route>`.
   filesPath: withBase('/files'),
   searchPath: withBase('/search'),
+  photosPath: withBase('/photos'),
   trashPath: withBase('/trash'),
   activityPath: withBase('/activity'),
   rewindPath: withBase('/rewind'),

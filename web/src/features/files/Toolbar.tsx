@@ -12,6 +12,7 @@ import {
   FileText,
   FolderLock,
   FolderPlus,
+  Images,
   Info,
   LayoutGrid,
   Link2,
@@ -158,6 +159,11 @@ export function FolderToolbar({ place, id, onDialog, ...details }: FolderToolbar
             {isPhone && (
               <MenuItem icon={Info} onAction={details.onToggleDetails}>
                 {t('Details')}
+              </MenuItem>
+            )}
+            {isFolder && (
+              <MenuItem icon={Images} onAction={() => navigate(routes.photos(space, path))}>
+                {t('Show photos')}
               </MenuItem>
             )}
             {mayShare && (

@@ -39,7 +39,7 @@ const refreshViews = throttled((space) => {
     ['account'],
     ['spaces'],
     ['search'],
-    ...['trash', 'activity', 'versions', 'marks'].map((name) => [name, space]),
+    ...['trash', 'activity', 'versions', 'marks', 'photos'].map((name) => [name, space]),
   ];
   for (const queryKey of keys) void queryClient.invalidateQueries({ queryKey });
 });
