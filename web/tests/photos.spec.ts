@@ -8,6 +8,7 @@ import {
   field,
   folderUrl,
   goTo,
+  row,
   test,
 } from './fixtures.ts';
 import { jpeg, takenAt } from './support/photos.ts';
@@ -128,6 +129,19 @@ test('photos are shown by the date taken, from any month', async ({ page, user }
     await button(page, 'Close').click();
     await expect(tile(page, nameAt(first + 10))).toBeFocused();
     await expect(tile(page, nameAt(first + 10))).toBeInViewport();
+  });
+
+  await test.step('the viewer deletes a photo, and shows the next in its folder', async () => {
+    const index = firstIn(2019, 3) + 10;
+    await page.keyboard.press('Enter');
+    await choose(page, 'More actions', 'Delete');
+    await expect(page.getByRole('dialog', { name: nameAt(index + 1) })).toBeVisible();
+    await expect(page.locator(`.photo[title^="${nameAt(index)},"]`)).toHaveCount(0);
+    await choose(page, 'More actions', 'Show in folder');
+    await expect(row(page, nameAt(index + 1))).toHaveAttribute('aria-selected', 'true');
+    await expect(row(page, nameAt(index + 1))).toBeInViewport();
+    await page.goBack();
+    await expect(page.getByRole('dialog', { name: nameAt(index + 1) })).toBeVisible();
   });
 
   await test.step('a folder has its own photos', async () => {

@@ -1,14 +1,16 @@
 import { useQuery } from '@tanstack/react-query';
-import { Ellipsis } from 'lucide-react';
+import { Ellipsis, FolderOpen } from 'lucide-react';
 import { Suspense, useState } from 'react';
 import type { Entry, Space } from '../../api';
 import { t } from '../../lib/i18n';
 import { parentPath } from '../../lib/paths';
+import { routes, useLocation } from '../../lib/router';
 import { IconButton, Menu, MenuItem, toastError } from '../../ui';
 import { commandsFor, type CommandId } from './commands';
 import { FileDialogs, type OpenDialog } from './FileDialogs';
 import { NO_MARKS } from './marks';
 import { removeOrAsk } from './operations';
+import { showInFolder } from './position';
 import { folderAccessQuery, withAccess } from './restricted';
 
 const OFFERED: CommandId[] = ['address', 'send', 'rename', 'move', 'versions', 'delete'];
@@ -29,6 +31,7 @@ export function ViewerMenu({ space, path, entry, onCommand, onGone }: ViewerMenu
   const folder = parentPath(path);
   const access = useQuery({ ...folderAccessQuery(space.id, folder), enabled: space.role !== 'owner' }).data;
   const place = { space: withAccess(space, access), path: folder };
+  const isInFolder = useLocation().pathname === routes.filesPath;
   const [asked, setAsked] = useState<Omit<Parameters<typeof FileDialogs>[0], 'onClose'>>();
 
   function run(id: CommandId) {
@@ -48,6 +51,11 @@ export function ViewerMenu({ space, path, entry, onCommand, onGone }: ViewerMenu
   return (
     <>
       <Menu trigger={<IconButton label={t('More actions')} icon={Ellipsis} />}>
+        {!isInFolder && (
+          <MenuItem icon={FolderOpen} onAction={() => showInFolder(space, path)}>
+            {t('Show in folder')}
+          </MenuItem>
+        )}
         {commandsFor(place.space, [entry], NO_MARKS, false)
           .filter(({ id }) => OFFERED.includes(id))
           .map(({ id, label, icon }) => (

@@ -2,7 +2,8 @@
 import { useEffect, useLayoutEffect, useRef, useState, type RefObject } from 'react';
 import type { Entry } from '../../api';
 import { cameBack } from '../../lib/back';
-import { isWithin } from '../../lib/paths';
+import { isWithin, parentPath } from '../../lib/paths';
+import { navigate, routes } from '../../lib/router';
 import type { Place } from './operations';
 import type { Selection } from './selection';
 
@@ -17,7 +18,14 @@ interface Position {
 const positions = new Map<string, Position>();
 let lastPlace: Place | undefined;
 
-/** The name of the subfolder from which the user came up to `place`, if any. */
+/** Opens a file's folder, as if the user came up from the file. */
+export function showInFolder(space: Place['space'], path: string): void {
+  lastPlace = { space, path };
+  positions.delete(`${space.id}/${parentPath(path)}`);
+  navigate(routes.files(space, parentPath(path)));
+}
+
+/** The name of the subfolder or file from which the user came up to `place`, if any. */
 export function useCameFrom({ space, path }: Place): string | undefined {
   const [last] = useState(lastPlace);
   useEffect(() => {
@@ -58,7 +66,8 @@ export function usePosition(scroller: RefObject<HTMLElement | null>, list: List)
     const element = scroller.current;
     if (!element || restoring.current.isDone) return;
     const child = cameFrom === undefined ? -1 : entries.findIndex(({ name }) => name === cameFrom);
-    if (child >= 0 && child !== selection.focusIndex) selection.select(child, 'focus');
+    if (child >= 0 && child !== selection.focusIndex)
+      selection.select(child, entries[child]?.kind === 'file' ? 'only' : 'focus');
     let index = saved ? entries.findIndex(({ id }) => id === saved.id) : child;
     if (index < 0 && saved && isSettled) index = saved.index;
     if (index >= 0) element.scrollTo(0, Math.floor(index / columns) * lineHeight + (saved?.hidden ?? 0));

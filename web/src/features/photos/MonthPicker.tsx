@@ -2,6 +2,7 @@ import { useQuery } from '@tanstack/react-query';
 import { CalendarDays } from 'lucide-react';
 import { useState } from 'react';
 import { Dialog, DialogTrigger, Popover } from 'react-aria-components';
+import { useBack } from '../../lib/back';
 import { t } from '../../lib/i18n';
 import { Button, ErrorNotice, Select, Skeleton } from '../../ui';
 import { formatMonthName, formatShortMonth, yearOf } from './months';
@@ -61,6 +62,7 @@ function Months({ scope, month: current, onChoose }: MonthPickerProps) {
 /** Shows the month that is on screen, and jumps to another. */
 export function MonthPicker({ scope, month, onChoose }: MonthPickerProps) {
   const [isOpen, setIsOpen] = useState(false);
+  useBack(() => setIsOpen(false), isOpen);
   return (
     <DialogTrigger isOpen={isOpen} onOpenChange={setIsOpen}>
       <Button icon={CalendarDays}>

@@ -1,4 +1,5 @@
 // The address of Photos names the month at the top of the screen, and the photo in the viewer.
+import { goBack } from '../../lib/back';
 import { navigate } from '../../lib/router';
 import { monthParam, parseMonth } from './months';
 import type { Photo, Position } from './timeline';
@@ -36,6 +37,6 @@ export const showInViewer = (photo: Photo) =>
   change(viewerParams(photo), { replace: true, state: history.state });
 
 export function closeViewer(): void {
-  if (history.state === PUSHED) history.back();
+  if (history.state === PUSHED) goBack();
   else change(viewerParams(), { replace: true });
 }
