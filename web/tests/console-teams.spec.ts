@@ -12,8 +12,7 @@ test('a team space has an ordinary name, and takes many members at once', async 
   for (const [name, display_name] of [
     ['jd', 'Jane Doe'],
     ['jm', 'Jörg Müller'],
-    ['kl1', 'Kim Lee'],
-    ['kl2', 'Kim Lee'],
+    ['kl', 'Kim Lee'],
   ]) {
     await admin.callAdmin('POST', '/users', { data: { name, display_name, email: `${name}@example.org` } });
   }
@@ -27,14 +26,13 @@ test('a team space has an ordinary name, and takes many members at once', async 
 
   await button(operator, 'Add members').click();
   await field(operator, user.name).check();
-  await field(operator, 'Or paste names or addresses').fill(
-    'Doe, Jane <JD@example.org>; Nobody <nobody@example.org>\nJörg\tMüller\nKim Lee',
+  await field(operator, 'Or paste user names or addresses').fill(
+    'Doe, Jane <JD@example.org>; Nobody <nobody@example.org>\nJörg\tMüller\tjm@example.org\nKim Lee',
   );
   await checkScreen(operator, 'team-add');
   await confirm(operator, 'Add');
   await expect(operator.getByRole('status').locator('.notice p, .notice div:not(:has(p))')).toHaveText([
-    'Not found, and not added (1): nobody@example.org',
-    /^“Kim Lee” was not added: 2 users have this name/,
+    'Not found, and not added (2): nobody@example.org; Kim Lee',
     `Added (3): ${user.name}; Jane Doe (jd); Jörg Müller (jm)`,
   ]);
   await field(operator, 'Role of Jane Doe').selectOption('Manager');

@@ -376,3 +376,24 @@ test('an address opens the share dialog once, and only for those who may share @
   await expect(guest.getByRole('row', { name: 'summer.txt' })).toBeVisible();
   await expect(guest.getByRole('dialog')).toBeHidden();
 });
+
+test('a second account does not replace one that has no folder yet @desktop', async ({
+  user,
+  server,
+  admin,
+  computer,
+  otherPage,
+}) => {
+  const bob = `bob-of-${user.space}`;
+  await admin.createUser(bob);
+  const page = await otherPage();
+  await page.goto((await computer.open('window')).url);
+  await connect(page, server.url, bob);
+  await expect(page.getByRole('checkbox', { name: bob })).toBeVisible();
+  await page.context().clearCookies({ name: /holdfast/ });
+  await goTo(page, 'Settings');
+  await page.getByRole('link', { name: 'Add an account' }).click();
+  await connect(page, server.url, user.name);
+  await expect(page.getByRole('checkbox', { name: user.name })).toBeVisible();
+  for (const name of [bob, user.name]) expect(computer.hf('--account', name, 'status')).toContain(name);
+});

@@ -7,10 +7,7 @@ use holdfast_gateway_identity::{
 };
 use holdfast_meta_raft_machine::ask::BucketById;
 use serde::{Deserialize, Serialize};
-use std::{
-    cell::LazyCell,
-    collections::{BTreeMap, BTreeSet},
-};
+use std::collections::{BTreeMap, BTreeSet};
 use utoipa::ToSchema;
 
 #[derive(Serialize, Deserialize, ToSchema)]
@@ -47,7 +44,7 @@ impl MemberShown {
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewMembers {
-    /// Up to 1000 user names, addresses, full names, or groups as `group:NAME`.
+    /// Up to 1000 user names, addresses, or groups as `group:NAME`.
     pub users: Vec<String>,
     pub role: TeamRole,
 }
@@ -68,33 +65,17 @@ pub struct RefusedMember {
     pub reason: String,
 }
 
-/// The user or group that each entry means. The entries that mean nobody, or several users, go into `report`.
+/// The user or group that each entry means. The entries that mean nobody go into `report`.
+///
+/// Full names do not count: users choose their own, and could so take the place of somebody on a pasted list.
 fn resolve_entries<'a>(
     identities: &Identities,
     entries: &'a [String],
     report: &mut MembersAdded,
 ) -> BTreeMap<String, &'a str> {
-    // Full names have no index, so all users are read once, and only if an entry needs it.
-    let by_full_name = LazyCell::new(|| {
-        let mut logins = BTreeMap::<String, BTreeSet<String>>::new();
-        for user in identities.users_after(None).filter(|user| user.guest.is_none()) {
-            logins.entry(user.display_name.to_lowercase()).or_default().insert(user.name);
-        }
-        logins
-    });
-    let resolve = |entry: &str| {
+    let resolve = |entry: &str| -> Result<_, String> {
         let exact = identities.resolve_recipient(entry).map_err(|error| error.to_string())?;
-        if identities.is_subject(&exact) {
-            return Ok(Some(exact));
-        }
-        // A full name that looks like an address or a group must not stand in for one.
-        let named = (!entry.contains(['@', ':'])).then(|| by_full_name.get(&entry.to_lowercase()));
-        let mut logins = named.flatten().cloned().unwrap_or_default();
-        logins.extend(Some(identities.resolve_sign_in(entry)).filter(|login| identities.has_user(login)));
-        match logins.len() {
-            0 | 1 => Ok(logins.pop_first()),
-            count => Err(format!("{count} users have this name: enter the address or the user name")),
-        }
+        Ok([exact, identities.resolve_sign_in(entry)].into_iter().find(|name| identities.is_subject(name)))
     };
     let (mut subjects, mut seen) = (BTreeMap::new(), BTreeSet::new());
     for entry in

@@ -259,6 +259,7 @@ fn walk_all_routes(is_team: bool) {
     }
     let of_space: &[&str] = &[
         "GET /files",
+        "GET /photos",
         "GET /zip",
         "GET /search",
         "GET /content-search",

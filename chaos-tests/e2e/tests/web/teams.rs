@@ -179,6 +179,8 @@ fn a_team_keeps_a_manager_and_adopts_a_leavers_link() {
     refused(adopt(&alice), 403);
     ok(adopt(&bob));
     assert_eq!(visit(), 200);
+    // An upload link gives no access to what is below it.
+    ok(bob.json("POST", "/links", json!({ "space": "plans", "path": "", "kind": "upload" })));
     let access = ok(bob.get("/files/access", &[("space", "plans"), ("path", "open/harbour.txt")]));
     assert_eq!(
         (&access["linked_folders"], each(&access["grants"], "role")),

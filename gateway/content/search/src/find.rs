@@ -84,7 +84,7 @@ impl Search {
             results: Vec::new(),
             next: None,
         };
-        let (mut indexed, is_behind) = self.indexed_buckets(&finder.scope.roots).await?;
+        let (mut indexed, is_behind) = self.indexed_buckets(&finder.scope.roots, BEHIND_MAX).await?;
         finder.incomplete |= is_behind;
         let is_exact = cursor.exact_results.is_none();
         if is_exact && cursor.scan.is_none() && !finder.search_index(&indexed).await? {
@@ -111,8 +111,13 @@ impl Search {
         timeout(ENGINE_TIMEOUT, call).await.ok()?.inspect_err(|error| self.report(error)).ok()
     }
 
-    /// The buckets of `roots` that the index serves, and whether it lacks anything that it should have.
-    async fn indexed_buckets(&self, roots: &[SearchRoot]) -> Result<(BTreeSet<BucketId>, bool)> {
+    /// The buckets of `roots` that the index serves, and whether it lacks more than `behind_max` changes of one, or
+    /// anything else that it should have.
+    async fn indexed_buckets(
+        &self,
+        roots: &[SearchRoot],
+        behind_max: u64,
+    ) -> Result<(BTreeSet<BucketId>, bool)> {
         let views: BTreeMap<BucketId, Arc<BucketView>> = (roots.iter())
             .filter(|root| mode::of(&root.bucket) != Mode::Unindexed)
             .map(|root| (root.bucket.bucket.id, root.bucket.clone()))
@@ -137,7 +142,7 @@ impl Search {
                         || !state.walks.is_empty()
                         || !state.moved.is_empty()
                         || (self.is_failing() && head != Some(state.cursor))
-                        || head.unwrap_or(0).saturating_sub(state.cursor) > BEHIND_MAX;
+                        || head.unwrap_or(0).saturating_sub(state.cursor) > behind_max;
                 }
                 // A bucket that never had a file lacks nothing.
                 None => is_behind |= head.is_some_and(|head| head > 0),

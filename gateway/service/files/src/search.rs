@@ -88,12 +88,15 @@ impl Space {
         Some((path, self.is_allowed(Operation::Write, Some(key))))
     }
 
-    /// The outermost folders below `folder` that are restricted to others.
-    pub fn closed_folders_below(&self, folder: NodeId) -> Vec<NodeId> {
-        self.auth
-            .clearance()
-            .map(|clearance| clearance.view().closed_below(folder).to_vec())
-            .unwrap_or_default()
+    /// The outermost folders of the bucket that are restricted to others.
+    pub fn closed_folders(&self) -> Vec<NodeId> {
+        let view = self.auth.clearance().map(|clearance| clearance.view());
+        view.map(|view| view.closed_below(NodeId::ROOT).to_vec()).unwrap_or_default()
+    }
+
+    /// Whether `root` is inside a closed folder, so that the caller must not learn that it exists.
+    pub fn hides_root(&self, root: &SearchRoot) -> bool {
+        self.auth.clearance().is_some_and(|clearance| clearance.hides(&root.key))
     }
 
     /// Whether the caller may read the file or folder with this key. False if that cannot be told.

@@ -10,7 +10,8 @@ use holdfast_boxed::boxed;
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_bucket::settings::Ownership;
 use holdfast_gateway_files::{
-    Author, Caller, ErrorKind, Files, GatewayError, Result, Role, Space, UPLOAD_LINK_DEVICE, VisibleShare,
+    Author, Caller, ErrorKind, Files, GatewayError, LinkKind, Result, Role, Space, UPLOAD_LINK_DEVICE,
+    VisibleShare,
 };
 use holdfast_gateway_identity::{Identities, groups, guests::Guest};
 use holdfast_meta_raft_machine::records::AUTHOR;
@@ -95,13 +96,23 @@ fn child_name(folder: &[u8], key: &[u8]) -> Option<Vec<u8>> {
     (!name.is_empty() && !name.contains(&b'/')).then(|| name.to_vec())
 }
 
-/// The keys of the active links in the caller's bucket, or `None` for a guest.
-async fn link_keys(files: &Files, caller: &Caller, space: &Space) -> Result<Option<Vec<Vec<u8>>>> {
+/// The keys of the active links in the caller's bucket, or `None` for a guest. An upload link shows nobody what is below
+/// it, so those above `key` are left out.
+async fn link_keys(
+    files: &Files,
+    caller: &Caller,
+    space: &Space,
+    key: &[u8],
+) -> Result<Option<Vec<Vec<u8>>>> {
     if !space.may_share() {
         return Ok(None);
     }
     let links = files.open(caller, &space.bucket().bucket.name).await?.list_links().await?;
-    Ok(Some(links.into_iter().filter(|link| link.active).map(|link| link.path).collect()))
+    let is_above = |link: &[u8]| link != key && leads_to(link, key);
+    let counted = links
+        .into_iter()
+        .filter(|link| link.active && !(link.kind == LinkKind::Upload && is_above(&link.path)));
+    Ok(Some(counted.map(|link| link.path).collect()))
 }
 
 /// The name that the visitor of an upload link gave, if the file came through one.
@@ -176,7 +187,7 @@ pub async fn access(files: &Files, caller: &Caller, space: &Space, path: &[u8]) 
     grants[others..].sort_by_key(|grant| (!grant.includes_caller, grant.reason != Reason::Share));
     let has_more = grants.len() > GRANTS_MAX;
     grants.truncate(GRANTS_MAX);
-    let mut links = link_keys(files, caller, space).await?;
+    let mut links = link_keys(files, caller, space, &key).await?;
     // Only an upload link of a restricted folder itself leads into it.
     links.iter_mut().for_each(|links| links.retain(|link| restriction.is_none() || *link == key));
     let above = links.iter().flatten().filter(|link| **link != key && leads_to(link, &key));
@@ -221,7 +232,8 @@ pub async fn marks(
     let (mut shares, identities) =
         (space.visible_shares().await?, files.gateway().identities.directory.now());
     shares.retain(|share| is_in_force(&identities, share));
-    let links = link_keys(files, caller, space).await?.unwrap_or_default();
+    // The marks are those of the folder's entries, which an upload link of the folder itself does not show either.
+    let links = link_keys(files, caller, space, &[&folder[..], b"/"].concat()).await?.unwrap_or_default();
     let favourites = favourite_ids(files, caller).await?.into_iter().map(|(node, _)| node).collect();
     let mut comments = Vec::new();
     for some in names.chunks(LOOKUPS_AT_ONCE) {

@@ -56,8 +56,7 @@ async fn adding_members_accounts_for_every_entry() {
         ("ann", "Ann"),
         ("bob", "Bob"),
         ("carol", "Carol König"),
-        ("kim1", "Kim Lee"),
-        ("kim2", "Kim Lee"),
+        ("mallory", "Kim Lee"),
         ("eve", "boss@example.org"),
     ] {
         let user = json!({ "name": name, "display_name": full_name, "email": format!("{name}@example.org") });
@@ -66,8 +65,7 @@ async fn adding_members_accounts_for_every_entry() {
     call(&service, "POST /v1/team-spaces", json!({ "display_name": "Sales" })).await;
     let route = "POST /v1/buckets/sales/add-members";
     call(&service, route, json!({ "users": ["ann"], "role": "manager" })).await;
-    let users =
-        ["ANN", "bob", "Bob@Example.org", "carol könig", "Kim Lee", "boss@example.org", "group:none", ""];
+    let users = ["ANN", "bob", "Bob@Example.org", "carol", "Kim Lee", "boss@example.org", "group:none", ""];
     let report = call(&service, route, json!({ "users": users, "role": "viewer" })).await;
     let member = |name, full_name, role| json!({ "name": name, "display_name": full_name, "role": role });
     let members = [
@@ -75,12 +73,11 @@ async fn adding_members_accounts_for_every_entry() {
         member("bob", "Bob", "viewer"),
         member("carol", "Carol König", "viewer"),
     ];
-    let reason = "2 users have this name: enter the address or the user name";
     let expected = json!({
         "kept": members[..1],
         "added": members[1..],
-        "not_found": ["boss@example.org", "group:none"],
-        "refused": [{ "entry": "Kim Lee", "reason": reason }],
+        "not_found": ["Kim Lee", "boss@example.org", "group:none"],
+        "refused": [],
     });
     assert_eq!(report, expected);
     assert_eq!(call(&service, "GET /v1/team-spaces/sales", Value::Null).await["members"], json!(members));

@@ -205,8 +205,8 @@ impl Message<'_> {
     fn backup(&self) -> Text {
         let effect = match self.facts.backup.as_ref().and_then(|backup| backup.recovery_point_ms()) {
             Some(point_ms) => format!(
-                "This does not harm the files here. But the changes of the last {} are not in the backup, and could not be \
-                 restored after a disaster",
+                "This does not harm the files here. But the changes of the last {} are not in the backup, so a fire or \
+                 a theft here would lose them",
                 age(self.facts.now_ms, point_ms)
             ),
             None => "This does not harm the files here. But the first backup is not complete, so nothing could be restored \

@@ -3,6 +3,7 @@ import { useQuery } from '@tanstack/react-query';
 import { ArrowUp, CloudOff, RotateCw } from 'lucide-react';
 import { useMemo, useState } from 'react';
 import { canWrite, spaceName, spacesQuery, useUser } from '../../api';
+import { goBack } from '../../lib/back';
 import { formatBytes } from '../../lib/format';
 import { t } from '../../lib/i18n';
 import { baseName, joinPath, parentPath } from '../../lib/paths';
@@ -153,7 +154,7 @@ function Rows({ rows, folder }: { rows: Row[]; folder: Folder | undefined }) {
   const step = (file: (typeof files)[number] | undefined) =>
     file && (() => navigate(address(folder, file.id), { replace: true, state: history.state }));
   const close = () =>
-    history.state === 'opened' ? history.back() : navigate(address(folder), { replace: true });
+    history.state === 'opened' ? goBack() : navigate(address(folder), { replace: true });
   function opener({ kind, space, path, kept, node }: Row) {
     if (kind === 'folder') return () => navigate(address({ space, path }));
     return (

@@ -21,18 +21,7 @@ export const sharesQuery = (space: Space) =>
 export const accessQuery = (space: Space, path: string) =>
   queryOptions({
     queryKey: ['access', space.id, path],
-    queryFn: async () => {
-      const query = { space: space.id, path };
-      const access = await unwrap(api.GET('/api/v1/files/access', { params: { query } }));
-      if (access.linked_folders.length === 0) return access;
-      // The server also counts the upload links of folders above, which show nobody the item.
-      const links = await unwrap(api.GET('/api/v1/links', { params: { query: { space: space.id } } }));
-      const linked_folders = access.linked_folders.filter((folder) => {
-        const own = links.filter((link) => link.path === folder && link.active);
-        return own.length === 0 || own.some(({ kind }) => kind === 'download');
-      });
-      return { ...access, linked_folders, links_above: linked_folders.length > 0 ? access.links_above : 0 };
-    },
+    queryFn: () => unwrap(api.GET('/api/v1/files/access', { params: { query: { space: space.id, path } } })),
   });
 
 export const membersQuery = (space: Space) =>

@@ -40,7 +40,9 @@ pub fn run(engine: &Engine) {
     {
         alice.put("docs", path, &jpeg(day));
     }
-    for (path, day) in [("trip/private/f.jpg", 7), ("trip/denied.jpg", 6), ("._a.jpg", 1), ("notes.txt", 1)] {
+    for (path, day) in
+        [("trip/private/2020/f.jpg", 7), ("trip/denied.jpg", 6), ("._a.jpg", 1), ("notes.txt", 1)]
+    {
         alice.put("docs", path, &jpeg(day));
     }
     let modified_ms = ((NEW_YEAR + DAY) * 1000).to_string();
@@ -48,17 +50,17 @@ pub fn run(engine: &Engine) {
     ok(alice.send("PUT", &url("/content", &undated), b"no picture"));
 
     let whole = [("space", "docs"), ("path", "")];
-    let is_complete = |page: &Value| page["state"] == "complete" && each(&page["photos"], "path").len() == 8;
+    let is_complete = |page: &Value| page["state"] == "complete";
     let page = until("all dates are read", || ok(alice.get("/photos", &whole)), is_complete);
     assert_eq!(page["photos"][0]["taken_ms"], (NEW_YEAR + 8 * DAY) * 1000);
-    let newest = "trip/b.JPG trip/private/f.jpg trip/denied.jpg trip/e.jpg trip/d.jpg trip/c.jpg a.jpg trip/undated.png";
+    let newest = "trip/b.JPG trip/private/2020/f.jpg trip/denied.jpg trip/e.jpg trip/d.jpg trip/c.jpg a.jpg trip/undated.png";
     let newest: Vec<&str> = newest.split(' ').collect();
     assert_eq!(listed(&alice, &whole), newest);
     let fifth = ((NEW_YEAR + 4 * DAY) * 1000).to_string();
     let from = |order| listed(&alice, &[whole[0], whole[1], ("order", order), ("from_ms", &fifth)]);
     assert_eq!(from("newest"), newest[6..]);
     assert_eq!(from("oldest"), Vec::from_iter(newest[..6].iter().rev().copied()));
-    assert_eq!(listed(&alice, &[whole[0], ("path", "trip/private")]), ["trip/private/f.jpg"]);
+    assert_eq!(listed(&alice, &[whole[0], ("path", "trip/private")]), ["trip/private/2020/f.jpg"]);
     refused(alice.get("/photos", &[whole[0], whole[1], ("after", "x")]), 400);
     refused(bob.get("/photos", &whole), 404);
 
@@ -77,6 +79,11 @@ pub fn run(engine: &Engine) {
     let spaces = each(&ok(bob.get("/spaces", &[])), "id");
     let share = spaces.iter().find(|id| id.starts_with("docs")).expect("the share");
     assert_eq!(listed(&bob, &[("space", share), ("path", "")]), ["b.JPG", "e.jpg", "c.jpg", "undated.png"]);
+    for folder in ["private/2020", "private/missing"] {
+        refused(bob.get("/photos", &[("space", share), ("path", folder)]), 404);
+        refused(bob.get("/search/files", &[("q", "f"), ("space", share), ("folder", folder)]), 404);
+        refused(bob.get("/search/files", &[("q", &format!("f in:{folder}"))]), 400);
+    }
     check_gallery(&App::new(&bob, "bob"));
 }
 

@@ -115,13 +115,13 @@ impl Search {
         if mode::of(&root.bucket) == Mode::Unindexed || matches!(self.0.settings, EngineSettings::Off) {
             return Ok(page);
         }
-        let (indexed, is_behind) = self.indexed_buckets(std::slice::from_ref(&root)).await?;
+        // Any lag counts, so that the page asks again for a photo that has just been uploaded.
+        let (indexed, is_behind) = self.indexed_buckets(std::slice::from_ref(&root), 0).await?;
         page.index = if is_behind { PhotoIndex::Behind } else { PhotoIndex::Complete };
         let Some(engine) = self.engine().filter(|_| !indexed.is_empty()) else { return Ok(page) };
 
         // Leaving out closed folders only saves time: each photo is authorized below.
-        let closed: Vec<String> =
-            space.closed_folders_below(root.node).into_iter().map(keyword::folder).collect();
+        let closed: Vec<String> = space.closed_folders().into_iter().map(keyword::folder).collect();
         let photos_with = |condition| Query::All {
             must: Vec::new(),
             should: Vec::new(),

@@ -83,9 +83,9 @@ impl Scope {
             }
             self.roots.extend(try_join_all(lookups).await?.into_iter().flatten());
         }
-        // The error must not tell whether a folder exists in a space that the caller cannot open.
-        for root in 0..self.roots.len() {
-            if self.space(root).await?.is_some() {
+        // The error must not tell whether a folder exists in a space or a folder that the caller cannot open.
+        for (number, root) in self.roots.clone().iter().enumerate() {
+            if self.space(number).await?.is_some_and(|space| !space.hides_root(root)) {
                 return Ok(());
             }
         }

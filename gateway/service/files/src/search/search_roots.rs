@@ -162,7 +162,9 @@ impl Space {
         if let Some(node) = node {
             let root = SearchRoot::new(self.bucket.clone(), self.name.clone(), key, node, self.is_file());
             let folder = folder.strip_suffix(b"/").unwrap_or(folder);
-            if let Some(root) = self.files.search_root_below(&root, folder).await? {
+            if let Some(root) = self.files.search_root_below(&root, folder).await?
+                && !self.hides_root(&root)
+            {
                 return Ok(root);
             }
         }

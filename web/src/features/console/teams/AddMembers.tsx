@@ -108,7 +108,7 @@ export function AddMembersDialog({ space, onAdded, onClose }: AddMembersProps) {
       wide
     >
       <Picker space={space} picked={picked} onChange={setPicked} />
-      <CodeField label={t('Or paste names or addresses')} rows={3} value={pasted} onChange={setPasted}>
+      <CodeField label={t('Or paste user names or addresses')} rows={3} value={pasted} onChange={setPasted}>
         {t('Copy them from a mail program or a spreadsheet, or type one on each line.')}
       </CodeField>
       {users.length > 0 && (
