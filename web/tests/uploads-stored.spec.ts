@@ -138,14 +138,54 @@ test('unsent files wait for their user, until that user signs out @phone', async
   await signIn(page, user.name);
   // Closing the question does not delete the file.
   await confirm(page, 'Close');
-  await expect(uploadPanel(page)).toContainText('2 shared files are not uploaded yet');
+  await expect(uploadPanel(page)).toContainText('2 files need a folder');
   await checkScreen(page, 'upload-questions');
   await choose(page, /^Account menu/, 'Sign out');
   await expect(page.getByRole('dialog')).toContainText('3 files have not been uploaded');
   await checkScreen(page, 'sign-out-unsent');
   await Promise.all([page.waitForEvent('load'), button(page, 'Delete and sign out').click()]);
   await expect(button(page, 'Sign in')).toBeVisible();
-  expect(await page.evaluate(storedRecords)).toBe(0);
+  // Only the number of the database's first key stays.
+  expect(await page.evaluate(storedRecords)).toBe(1);
+});
+
+test('a waiting photo survives a stray tap, a renamed folder and dropped storage @phone', async ({
+  page,
+  context,
+  server,
+  user,
+}) => {
+  await user.api.put(user.space, 'HR/note.txt', 'text');
+  await openOffline(page, folderUrl(user.space, 'HR'));
+  await takePhoto(page, photo('first'));
+  await expectAccepted(page);
+  await button(page, 'Show the list').click();
+  await button(page, 'Cancel image.jpg').click();
+  await confirm(page, 'Close');
+
+  await user.api.call('POST', '/files/move', { data: { space: user.space, from: 'HR', to: 'People' } });
+  await context.setOffline(false);
+  await page.getByRole('link', { name: 'Choose a folder' }).click();
+  await page.getByRole('combobox', { name: 'Space' }).selectOption(user.space);
+  await button(page, 'People').click();
+  await button(page, 'Upload here').click();
+  await expect(uploadPanel(page)).toContainText('1 item uploaded');
+
+  await context.setOffline(true);
+  await takePhoto(page, photo('second', 'second.jpg'));
+  await expect(uploadPanel(page)).toContainText('If you close the app, uploads continue');
+  const session = await context.newCDPSession(page);
+  await session.send('Storage.clearDataForOrigin', { origin: server.url, storageTypes: 'indexeddb' });
+  await context.setOffline(false);
+  await expect(uploadPanel(page)).toContainText('1 item uploaded');
+  const names = async (path: string) => {
+    const listing = await user.api.call('GET', '/files', { params: { space: user.space, path } });
+    return ((await listing.json()) as { entries: { name: string }[] }).entries.map(({ name }) => name);
+  };
+  expect([await names(''), await names('People')]).toEqual([
+    ['People'],
+    ['image.jpg', 'note.txt', 'second.jpg'],
+  ]);
 });
 
 for (const evidence of ['digests', 'downloads']) {

@@ -5,15 +5,10 @@
 use super::{Code, Health, Level};
 use std::collections::{BTreeMap, BTreeSet};
 
-const USUAL_CONSEQUENCES: [Code; 8] = [
-    Code::PartitionDegraded,
-    Code::GroupsDegraded,
-    Code::GroupsMoving,
-    Code::PacksDegraded,
-    Code::NoRebuildRoom,
-    Code::BackupBehind,
-    Code::BackupDrillOverdue,
-    Code::BackupNotPruned,
+/// Codes that follow from others as time passes, without any new fault. They would only repeat the first mail.
+const FOLLOW_UPS: [(&[Code], &[Code]); 2] = [
+    (&[Code::PacksDegraded], &[Code::GroupsDegraded, Code::GroupsAtRisk]),
+    (&[Code::BackupBehind, Code::BackupDrillOverdue, Code::BackupNotPruned], &[Code::BackupFailing]),
 ];
 
 /// One host's recent assessments.
@@ -30,7 +25,7 @@ pub struct Settled {
     /// Names, so that the codes of a newer release are kept.
     pub codes: BTreeSet<String>,
     pub level: Level,
-    /// There is a new code, or the level has changed.
+    /// There is a new code that is no follow-up, or the level has changed.
     pub is_news: bool,
 }
 
@@ -44,16 +39,11 @@ impl History {
         Self { started_ms: now_ms, now_ms, codes: BTreeMap::new() }
     }
 
-    /// Adds an assessment. Advice is left out, and so is the warning about mail, which would add to the queue. The usual
-    /// consequences of a fault are left out too, because they would repeat its message.
+    /// Adds an assessment. Advice is left out, and so is the warning about mail, which would add to the queue.
     pub fn observe(&mut self, health: &Health, now_ms: u64) {
-        let mut present = BTreeSet::new();
-        for fault in &health.faults {
-            let mut codes = fault.reasons.iter().map(|at| health.reasons[*at].code);
-            present.extend(codes.next());
-            present.extend(codes.filter(|code| !USUAL_CONSEQUENCES.contains(code)));
-        }
-        present.remove(&Code::MailFailing);
+        let reasons =
+            health.reasons.iter().filter(|reason| !reason.advisory && reason.code != Code::MailFailing);
+        let present: BTreeSet<Code> = reasons.map(|reason| reason.code).collect();
         for code in Code::ALL {
             let is_present = present.contains(code);
             if is_present != self.state(*code).0 {
@@ -86,7 +76,14 @@ impl History {
             codes.clone_from(announced);
         }
         let level = level_of(&codes);
-        let is_news = level != level_of(announced) || !codes.is_subset(announced);
+        // Follow-ups are recorded all the same, because hosts of earlier releases share the record.
+        let is_follow_up = |name: &String| {
+            FOLLOW_UPS.iter().any(|(later, causes)| {
+                later.iter().any(|code| code.name() == name)
+                    && causes.iter().any(|code| announced.contains(code.name()))
+            })
+        };
+        let is_news = level != level_of(announced) || !codes.difference(announced).all(is_follow_up);
         Settled { codes, level, is_news }
     }
 }
@@ -129,6 +126,8 @@ mod tests {
             announcements(&["device_down"], &[LOST, LOST, LOST, DOWN, DOWN, DOWN]),
             [Level::Critical, Level::Warning]
         );
+        const STORAGE_HOST: &[Code] = &[Code::HostDown, Code::GroupsDegraded];
+        assert_eq!(announcements(&["host_down"], &[STORAGE_HOST; 4]), [Level::Warning], "a second host");
         assert!(announcements(&["of_a_newer_release"], &[OK; 4]).is_empty());
     }
 }

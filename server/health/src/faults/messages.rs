@@ -7,6 +7,15 @@ use std::collections::BTreeSet;
 const ADD_OR_DELETE: &str = "add a disk with `holdfast device add HOST DIR`, or delete files and empty the trash. Deleted files \
                              free their space after a delay, by default of one hour";
 
+/// Warnings under which some reads or uploads fail, as they do under the critical reasons.
+const FAILING_REQUESTS: [Code; 5] = [
+    Code::BackupHandOver,
+    Code::BackupPacksLost,
+    Code::KeyServiceFailing,
+    Code::SettingsDamaged,
+    Code::SpoolFull,
+];
+
 struct Message<'a> {
     group: &'a Group<'a>,
     /// The group's reasons, with the cause first.
@@ -69,10 +78,12 @@ impl Message<'_> {
         self.group.parts.iter().any(|part| matches!(part, Part::Disk(id) if is_missing(*id) && is_used(*id)))
     }
 
-    /// What works and what does not. It reassures only if no other critical reason contradicts that.
+    /// What works and what does not. It reassures only if no other reason contradicts that.
     fn effect(&self) -> String {
-        let is_only_critical = |codes: &[Code]| {
-            self.all.iter().all(|reason| reason.level < Level::Critical || codes.contains(&reason.code))
+        let fails_only_by = |codes: &[Code]| {
+            let fails =
+                |reason: &&Reason| reason.level == Level::Critical || FAILING_REQUESTS.contains(&reason.code);
+            self.all.iter().filter(fails).all(|reason| codes.contains(&reason.code))
         };
         let mut said = Vec::new();
         if self.has(Code::NoGateway) {
@@ -83,9 +94,9 @@ impl Message<'_> {
                 false => "Uploads fail.",
             });
             said.extend(
-                is_only_critical(&[Code::WritesRefused]).then_some("All stored files can still be read."),
+                fails_only_by(&[Code::WritesRefused]).then_some("All stored files can still be read."),
             );
-        } else if is_only_critical(&[]) {
+        } else if fails_only_by(&[]) {
             said.push("All files can still be read, and uploads work.");
         }
         let is_exposed = self.holds_data()

@@ -211,6 +211,19 @@ fn unrelated_faults_and_graver_consequences_have_their_own_messages() {
 }
 
 #[test]
+fn no_message_reassures_while_another_reason_makes_requests_fail() {
+    let mut facts = one_host();
+    lose_disks(&mut facts, 0..1);
+    for code in [Code::BackupHandOver, Code::KeyServiceFailing, Code::BackupPacksLost, Code::SettingsDamaged]
+    {
+        let mut reasons = assess(&facts).reasons;
+        reasons.push(crate::Reason::new(code, "", ""));
+        let faults = super::group(&reasons, &facts);
+        assert!(!faults.iter().any(|fault| fault.effect.contains("can still be read")), "{faults:?}");
+    }
+}
+
+#[test]
 fn a_later_consequence_of_a_fault_is_not_mailed_again() {
     let mut facts = one_host();
     facts.heartbeats.devices[0].silent_ms = 60_000;
@@ -220,7 +233,8 @@ fn a_later_consequence_of_a_fault_is_not_mailed_again() {
     lose_disks(&mut facts, 0..1);
     assert!(assess(&facts).find(Code::PacksDegraded).is_some());
     history.observe(&assess(&facts), 1);
-    assert!(!history.settle(&announced, 0).is_news);
+    let settled = history.settle(&announced, 0);
+    assert!(!settled.is_news && settled.codes.contains("packs_degraded"));
     facts.packs.lost = 1;
     history.observe(&assess(&facts), 2);
     assert!(history.settle(&announced, 0).is_news);

@@ -153,8 +153,7 @@ function Rows({ rows, folder }: { rows: Row[]; folder: Folder | undefined }) {
   // An open file has an address, so that Back closes it, and so that it stays open when the network returns.
   const step = (file: (typeof files)[number] | undefined) =>
     file && (() => navigate(address(folder, file.id), { replace: true, state: history.state }));
-  const close = () =>
-    history.state === 'opened' ? goBack() : navigate(address(folder), { replace: true });
+  const close = () => (history.state === 'opened' ? goBack() : navigate(address(folder), { replace: true }));
   function opener({ kind, space, path, kept, node }: Row) {
     if (kind === 'folder') return () => navigate(address({ space, path }));
     return (

@@ -14,7 +14,6 @@ import { formatBytes } from '../../lib/format';
 import { t } from '../../lib/i18n';
 import { displayName } from '../../ui';
 import { slots } from '../files/slots';
-import { isRefused } from '../preview/converted';
 import { bytesOf, filesOf, incomplete, missingParts, partKey, PARTS, type Kept, type Part } from './kept';
 import { deletePart } from './store';
 
@@ -29,6 +28,9 @@ const URLS = {
   data: previewDataUrl,
   thumbnail: (space: { id: string }, path: string) => thumbnailUrl(space, path, undefined, 1600),
 };
+
+/** After any other refusal, a later attempt can bring the preview. */
+const LASTING_REFUSALS = new Set(['unsupported', 'too_large', 'protected', 'damaged']);
 
 class NoRoom extends Error {}
 
@@ -124,7 +126,7 @@ export async function download(
       await store(cache, key, { url, signal, bytes: entry.bytes, onBytes: advance });
     } else {
       await store(cache, key, { url, signal, onBytes: () => undefined }).catch((error: unknown) => {
-        if (!isRefused(error)) throw error;
+        if (!(error instanceof ApiError && LASTING_REFUSALS.has(error.code))) throw error;
         // The file has no such preview online either.
         return cache.put(key, new Response(null, { status: 204 }));
       });

@@ -74,7 +74,7 @@ export function ShareTargetPage() {
       </div>
     );
   }
-  return <Page title={t('Upload shared files')}>{content}</Page>;
+  return <Page title={t('Files to upload')}>{content}</Page>;
 }
 
 function SharedFiles({ files }: { files: StoredUpload[] }) {

@@ -3,7 +3,7 @@ import { useState } from 'react';
 import { formatBytes } from '../../lib/format';
 import { t } from '../../lib/i18n';
 import { baseName } from '../../lib/paths';
-import { Button, displayName, FileIcon, IconButton, Name, ProgressBar } from '../../ui';
+import { ConfirmDialog, Button, displayName, FileIcon, IconButton, Name, ProgressBar } from '../../ui';
 import { isFinished, isRunning, type Item, type ItemState } from './item';
 import type { UploadQueue } from './scheduler';
 import { amountText } from './texts';
@@ -48,6 +48,7 @@ export function UploadList({ queue, items }: { queue: UploadQueue; items: readon
 function Row({ queue, item }: { queue: UploadQueue; item: Item }) {
   const { file, state, sent } = item;
   const name = baseName(item.path);
+  const [isConfirming, setConfirming] = useState(false);
   let status = item.error ?? STATE_TEXT[state];
   if (file && state === 'sending') status = amountText(sent, file.size);
   else if (file && state !== 'failed') status += ` · ${formatBytes(file.size)}`;
@@ -81,8 +82,20 @@ function Row({ queue, item }: { queue: UploadQueue; item: Item }) {
         <IconButton
           label={t('Cancel {name}', { name: displayName(name) })}
           icon={X}
-          onPress={() => queue.cancel([item])}
+          // Only a photo from the camera has no original, and the browser does not say which those are.
+          onPress={() => (item.byContent ? setConfirming(true) : queue.cancel([item]))}
         />
+      )}
+      {isConfirming && !isFinished(item) && (
+        <ConfirmDialog
+          title={t('Cancel the upload of “{name}”?', { name: displayName(name) })}
+          confirmLabel={t('Cancel upload')}
+          danger
+          onConfirm={() => Promise.resolve(queue.cancel([item]))}
+          onClose={() => setConfirming(false)}
+        >
+          {t('Photos that you took in this app may exist nowhere else.')}
+        </ConfirmDialog>
       )}
     </li>
   );

@@ -24,7 +24,7 @@ export function UploadPanel() {
       {showsShared && (
         <div className="upload-header">
           <p className="grow">
-            {t('{count, plural, one {# shared file is} other {# shared files are}} not uploaded yet.', {
+            {t('{count, plural, one {# file needs} other {# files need}} a folder to be uploaded to.', {
               count: shared,
             })}
           </p>

@@ -25,7 +25,7 @@ function place<T extends Picked>(space: string, folder: string, picked: readonly
   return picked.map((one) => {
     const isPhonePhoto = isTouch && /^(image|video)\//.test(one.file?.type ?? '') && !one.path.includes('/');
     const byContent = isPhonePhoto || counts.get(one.path) !== 1;
-    return { ...one, space, path: joinPath(folder, one.path), byContent };
+    return { ...one, space, folder, path: joinPath(folder, one.path), byContent };
   });
 }
 
@@ -42,13 +42,13 @@ export async function acceptFiles(space: string, folder: string, picked: readonl
   const items = uploadQueue.addItems(place(space, folder, picked), state);
   if (state !== 'storing') return;
   askForPersistence();
-  for (const item of items) if (item.state === 'storing') await storeItem(item);
+  for (const item of items) if (item.state === 'storing') await storeItem(item, folder);
 }
 
-async function storeItem(item: Item) {
+async function storeItem(item: Item, folder: string) {
   const { user, space, path, file, byContent } = item;
   try {
-    item.key = await store.add({ user, space, path, file, byContent });
+    item.key = await store.add({ user, space, folder, path, file, byContent });
     if (item.state === 'cancelled') await store.remove([item.key]);
   } catch {
     item.hasNoRoom = true;
@@ -61,7 +61,7 @@ export async function acceptShared(space: string, folder: string, shared: readon
   const placed = place(space, folder, shared);
   await store.update(
     undefined,
-    placed.map(({ key, path, byContent }) => ({ key, space, path, byContent })),
+    placed.map(({ key, path, byContent }) => ({ key, space, folder, path, byContent })),
   );
   await restoreUploads();
 }

@@ -11,9 +11,10 @@ export const uploadQueue = new UploadQueue({
   transfer: transferStored,
   abandon: abandonStored,
   onDone: (item) => spaceChanged({ id: item.space }),
+  onGone: () => void restoreUploads(),
 });
 
-/** Files from the share sheet that have no folder yet. `restoreUploads` fills it. */
+/** Files without a folder: those from the share sheet, and those whose folder is gone. `restoreUploads` fills it. */
 export const sharedFilesQuery = (user: string | undefined) =>
   queryOptions<StoredUpload[]>({
     queryKey: ['shared-files', user],

@@ -7,12 +7,14 @@ export interface Destination {
 }
 
 interface Row {
-  /** Never used twice. */
+  /** Never used twice, also after the browser has dropped the database. */
   key: number;
   /** Absent for a share that arrived after a sign-out. The next user who signs in gets it. */
   user?: string;
-  /** Absent for a share whose folder has not been chosen. */
+  /** Absent while the user has yet to choose a folder. */
   space?: string;
+  /** The folder that the user chose, with which `path` begins. */
+  folder?: string;
   path: string;
   byContent?: boolean;
   unconfirmed?: Destination;
@@ -93,6 +95,14 @@ export class UploadStore {
     });
   }
 
+  /** Whether the browser has dropped the database that had this key. */
+  wasLost(key: number): Promise<boolean> {
+    return this.transact(
+      'readonly',
+      async ({ settings }) => key < (await result<number>(settings.get('first-key'))),
+    );
+  }
+
   /** Leaves out rows that another tab has removed, or whose space is no longer `space`. */
   update(space: string | undefined, changes: (Partial<Row> & Pick<Row, 'key'>)[]): Promise<void> {
     return this.transact('readwrite', async ({ rows }) => {
@@ -122,9 +132,13 @@ export class UploadStore {
   private async open(): Promise<IDBDatabase> {
     const request = indexedDB.open(this.name);
     request.onupgradeneeded = () => {
-      request.result.createObjectStore('rows', { keyPath: 'key', autoIncrement: true });
+      const rows = request.result.createObjectStore('rows', { keyPath: 'key', autoIncrement: true });
       request.result.createObjectStore('files');
-      request.result.createObjectStore('settings');
+      // Keys count on from the time, and so are above those of a database that the browser has dropped.
+      const key = Date.now();
+      rows.add({ key });
+      rows.delete(key);
+      request.result.createObjectStore('settings').put(key, 'first-key');
     };
     return result(request);
   }

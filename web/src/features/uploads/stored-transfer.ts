@@ -4,7 +4,7 @@ import { BASE } from '../../lib/base';
 import type { Item } from './item';
 import { UploadStore } from './store';
 import { abandon, transfer, type Attempt, type Outcome } from './transfer';
-import { getSession } from './transport';
+import { getEntry, getSession } from './transport';
 
 export const store = new UploadStore(BASE);
 
@@ -22,17 +22,31 @@ export async function transferStored(attempt: Attempt): Promise<Outcome> {
   return navigator.locks.request(`holdfast-upload:${lock}`, { signal }, send);
 }
 
+/** The files as they were picked, while their items stand for the stored copies. */
+const picked = new WeakMap<Item, File | undefined>();
+
 async function sendStored(attempt: Attempt, key: number): Promise<Outcome> {
   const { item, signal } = attempt;
   const stored = await store.get(key);
-  if (!stored) return 'gone';
+  if (!picked.has(item)) picked.set(item, item.file);
   // The picked file may be a temporary one, which the camera or the picker deletes.
-  const picked = item.file;
-  item.file = stored.file;
-  item.unconfirmed = stored.unconfirmed ?? item.unconfirmed;
+  item.file = stored ? stored.file : picked.get(item);
   // Somebody else may have signed in through another tab.
   if ((await getSession(signal)).user?.name !== item.user) throw replyError(401, undefined);
+  if (!stored && (await store.wasLost(key))) {
+    [item.key, item.hasNoRoom] = [undefined, true];
+    return transfer(attempt);
+  }
+  if (stored?.space !== item.space || stored.path !== item.path) return 'gone';
+  // An upload would create the folder again, without the shares and restrictions that went with it.
+  if (stored.folder && (await getEntry(item.space, stored.folder, signal))?.kind !== 'folder') {
+    const path = stored.path.slice(stored.folder.length + 1);
+    await abandon(item);
+    await store.update(item.space, [{ key, space: undefined, path, unconfirmed: undefined }]);
+    return 'gone';
+  }
 
+  item.unconfirmed = stored.unconfirmed ?? item.unconfirmed;
   const outcome = await transfer({
     ...attempt,
     beforeWrite: (unconfirmed) => store.update(item.space, [{ key, unconfirmed }]).catch(ignore),
@@ -40,7 +54,7 @@ async function sendStored(attempt: Attempt, key: number): Promise<Outcome> {
   if (outcome === 'conflict') return outcome;
   await store.remove([key]).catch(ignore);
   // The browser frees the copy's room only when nothing refers to it.
-  item.file = picked;
+  item.file = picked.get(item);
   return outcome;
 }
 

@@ -44,7 +44,18 @@ impl NumberFormat {
         let text = self
             .apply(&self.code, nudged)
             .filter(|text| number.abs() < 1e21 && !(self.is_date && text.is_empty()));
+        let text = text.map(|text| if self.lacks_sign(&text, nudged) { format!("-{text}") } else { text });
         text.or_else(|| self.apply(GENERAL, number)).unwrap_or_else(|| number.to_string())
+    }
+
+    /// Whether a negative number would be read as a positive one. The library drops the sign in a format with conditions,
+    /// and other formats show it only by a colour, which is lost here.
+    fn lacks_sign(&self, text: &str, number: f64) -> bool {
+        let has_conditions = || ["[<", "[>", "[="].iter().any(|start| self.code.contains(start));
+        number < 0.0
+            && text.contains(|digit| ('1'..='9').contains(&digit))
+            && !text.contains(['-', '−', '('])
+            && (has_conditions() || self.apply(&self.code, -number).as_deref() == Some(text))
     }
 
     /// The value without its format: a date as `2024-03-15`, and another number with the 15 digits that Excel keeps.
@@ -107,6 +118,10 @@ mod tests {
             (r"#,##0.00\ [$€-407];[Red]\-#,##0.00\ [$€-407]", -1234.5, "-1,234.50 €"),
             (accounting, -1234.5, "$(1,234.50)"),
             (accounting, 0.0, "$-"),
+            (r#"[>=1000000]0.0,,"M";[>=1000]0.0,"K";0"#, -2_500_000.0, "-2500000"),
+            ("[Red][<=100]0;[Blue][>100]0", -5.0, "-5"),
+            ("0.00;[Red]0.00", -5.0, "-5.00"),
+            (r#"0" Dr";0" Cr""#, -5.0, "5 Cr"),
             ("0;-0;;@", 0.0, ""),
             ("General", 3701.5 / 3.0, "1233.833333"),
             ("General", 0.1 + 0.2, "0.3"),
