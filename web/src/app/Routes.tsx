@@ -1,13 +1,12 @@
 import { useQuery } from '@tanstack/react-query';
 import { Compass, FolderInput, HardDrive, Plus } from 'lucide-react';
-import { useState, type ComponentType, type ReactNode } from 'react';
+import { Suspense, useState, type ComponentType, type ReactNode } from 'react';
 import { Redirect, Route, Switch } from 'wouter';
 import { spacesQuery, useUser, type Space } from '../api';
 import { isUnknownId, useAddress } from '../features/files/address';
 import { FilesPage } from '../features/files/FilesPage';
 import { useSpaceEvents } from '../features/files/live';
 import { useStartedOffline } from '../features/offline/offline-start';
-import { NewSpaceDialog } from '../features/spaces/SpaceDialogs';
 import { usePageTitle } from '../lib/hooks';
 import { t } from '../lib/i18n';
 import { CONSOLE_PATHS, routes, useLocation } from '../lib/router';
@@ -16,6 +15,7 @@ import {
   AccountPage,
   ActivityPage,
   HomePage,
+  NewSpaceDialog,
   OfflinePage,
   PhotosPage,
   RewindPage,
@@ -81,7 +81,7 @@ function FirstSpace({ spaces }: { spaces: Space[] }) {
       <EmptyState icon={HardDrive} title={t('Create your first space')} actions={create}>
         {t('A space is a top-level folder. You can sync it to your computers and share what is in it.')}
       </EmptyState>
-      {creating && <NewSpaceDialog onClose={() => setCreating(false)} />}
+      <Suspense>{creating && <NewSpaceDialog onClose={() => setCreating(false)} />}</Suspense>
     </>
   );
 }

@@ -13,9 +13,8 @@ import { t } from '../lib/i18n';
 import { isConsolePath, useLocation } from '../lib/router';
 import { IconButton } from '../ui';
 import { AccountMenu } from './AccountMenu';
-import { ConsoleSidebar } from './ConsoleSidebar';
 import { ErrorBoundary } from './ErrorBoundary';
-import { AccessChangeDialog, Console, HealthLink } from './lazy';
+import { AccessChangeDialog, Console, ConsoleSidebar, HealthLink } from './lazy';
 import { LoadingPage, Routes } from './Routes';
 import { Sidebar } from './Sidebar';
 
@@ -35,7 +34,9 @@ export function Shell({ user }: { user: Profile }) {
   useBack(closeDrawer, isPhone && drawerAt === address);
   const sidebar = (onClose?: () => void) =>
     inConsole ? (
-      <ConsoleSidebar onClose={onClose} />
+      <Suspense>
+        <ConsoleSidebar onClose={onClose} />
+      </Suspense>
     ) : (
       <Sidebar user={user} current={space} onClose={onClose} />
     );

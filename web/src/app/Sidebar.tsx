@@ -14,7 +14,7 @@ import {
   Trash2,
   UsersRound,
 } from 'lucide-react';
-import { useState } from 'react';
+import { Suspense, useState } from 'react';
 import {
   accountQuery,
   groupOf,
@@ -26,11 +26,11 @@ import {
   type Space,
 } from '../api';
 import { useMayShare } from '../features/sharing/rule';
-import { NewSpaceDialog } from '../features/spaces/SpaceDialogs';
 import { formatBytes } from '../lib/format';
 import { t } from '../lib/i18n';
 import { routes } from '../lib/router';
 import { IconButton, ProgressBar, Skeleton } from '../ui';
+import { NewSpaceDialog } from './lazy';
 import { NavLink, SidebarTop } from './navigation';
 
 type Section = 'own' | 'team' | 'shared';
@@ -162,7 +162,7 @@ export function Sidebar({
         )}
         {!user.guest && <Quota />}
       </div>
-      {creating && <NewSpaceDialog onClose={() => setCreating(false)} />}
+      <Suspense>{creating && <NewSpaceDialog onClose={() => setCreating(false)} />}</Suspense>
     </nav>
   );
 }

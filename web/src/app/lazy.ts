@@ -89,3 +89,30 @@ export const SetupPage = lazy(async () => ({
 export const ShareTargetPage = lazy(async () => ({
   default: (await import('../features/uploads/ShareTargetPage')).ShareTargetPage,
 }));
+export const ConsoleSidebar = lazy(async () => ({
+  default: (await import('./ConsoleSidebar')).ConsoleSidebar,
+}));
+export const LockDialog = lazy(async () => ({
+  default: (await import('../features/files/LockDialog')).LockDialog,
+}));
+export const NewSpaceDialog = lazy(async () => ({
+  default: (await import('../features/spaces/SpaceDialogs')).NewSpaceDialog,
+}));
+export const RenameSpaceDialog = lazy(async () => ({
+  default: (await import('../features/spaces/SpaceDialogs')).RenameSpaceDialog,
+}));
+export const RemoveSpaceDialog = lazy(async () => ({
+  default: (await import('../features/spaces/SpaceDialogs')).RemoveSpaceDialog,
+}));
+export const DeclineShareDialog = lazy(async () => ({
+  default: (await import('../features/spaces/SpaceDialogs')).DeclineShareDialog,
+}));
+export const CodeStep = lazy(async () => ({
+  default: (await import('../features/entry/SecondStep')).CodeStep,
+}));
+export const EnrollmentStep = lazy(async () => ({
+  default: (await import('../features/entry/SecondStep')).EnrollmentStep,
+}));
+export const RecoveryCodesStep = lazy(async () => ({
+  default: (await import('../features/entry/SecondStep')).RecoveryCodesStep,
+}));

@@ -2,12 +2,12 @@ import { useMutation, useQuery } from '@tanstack/react-query';
 import { LogIn } from 'lucide-react';
 import { useState } from 'react';
 import { api, queryClient, sessionQuery, unwrap, type Session } from '../../api';
+import { CodeStep, EnrollmentStep, RecoveryCodesStep } from '../../app/lazy';
 import { t } from '../../lib/i18n';
 import { routes } from '../../lib/router';
 import { Button, LinkButton, Notice, TextField } from '../../ui';
 import { EntryForm } from './EntryForm';
 import { EntryFrame } from './EntryFrame';
-import { CodeStep, EnrollmentStep, RecoveryCodesStep } from './SecondStep';
 import { ssoErrorMessage, startSso } from './sso';
 
 function enter(session: Session) {

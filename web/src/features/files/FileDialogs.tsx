@@ -2,7 +2,11 @@ import type { Entry, EntryKind } from '../../api';
 import {
   ConflictDialog,
   ContentSearchDialog,
+  DeclineShareDialog,
+  LockDialog,
   MembersDialog,
+  RemoveSpaceDialog,
+  RenameSpaceDialog,
   RestrictDialog,
   ShareDialog,
   TransferDialog,
@@ -10,8 +14,6 @@ import {
 } from '../../app/lazy';
 import { t } from '../../lib/i18n';
 import { ConfirmDialog } from '../../ui';
-import { DeclineShareDialog, RemoveSpaceDialog, RenameSpaceDialog } from '../spaces/SpaceDialogs';
-import { LockDialog } from './LockDialog';
 import { NameDialog } from './NameDialog';
 import { createFolder, describe, remove, removePermanently, rename, type Place } from './operations';
 

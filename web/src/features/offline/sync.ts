@@ -3,9 +3,7 @@ import { queryOptions } from '@tanstack/react-query';
 import { ApiError, errorMessage, queryClient } from '../../api';
 import { t } from '../../lib/i18n';
 import { displayName, toast } from '../../ui';
-import { download } from './download';
 import { keptName } from './kept';
-import { locate, scan } from './scan';
 import { setStatus } from './status';
 import { cacheName, deleteKept, listKept, loadKept, prune, saveTree } from './store';
 
@@ -28,6 +26,8 @@ export async function removeKept(key: string) {
 async function update(key: string, signal: AbortSignal) {
   const old = await loadKept(key);
   if (!old) return;
+  // Every page loads this module, but only those who keep files need the rest.
+  const [{ download }, { locate, scan }] = await Promise.all([import('./download'), import('./scan')]);
   const cache = await caches.open(cacheName(key));
   const found = await locate(old);
   if (!found) {
