@@ -2,6 +2,7 @@
 
 use super::{Cause, Fault, Group, Part, Text, meanings};
 use crate::{Code, Facts, Level, Liveness, Reason, backup::age, some_of};
+use holdfast_core::ids::DeviceId;
 use std::collections::BTreeSet;
 
 const ADD_OR_DELETE: &str = "add a disk with `holdfast device add HOST DIR`, or delete files and empty the trash. Deleted files \
@@ -202,7 +203,20 @@ impl Message<'_> {
                 "After the loss of a disk or a host, the others could lack the room to take over its data.";
             ("the storage is getting full".to_owned(), outlook)
         };
-        Text::new(title, format!("{} {outlook}", self.effect()).trim(), ADD_OR_DELETE)
+        let spaces = self.facts.spaces();
+        let tight = full.iter().chain(&nearly).filter_map(|reason| spaces.get(&DeviceId(reason.device?)));
+        let (stored, used) = tight.fold((0, 0), |(stored, used), space| {
+            (stored + space.stored, used + space.total.saturating_sub(space.free))
+        });
+        // Deleting the users' files would hardly help then.
+        let action = match stored < used / 2 {
+            true => format!(
+                "stored files take less than half of the used space, so first look for other programs' files there, \
+                 with `du`. Otherwise {ADD_OR_DELETE}"
+            ),
+            false => ADD_OR_DELETE.to_owned(),
+        };
+        Text::new(title, format!("{} {outlook}", self.effect()).trim(), action)
     }
 
     fn repair(&self) -> Text {

@@ -211,6 +211,16 @@ fn unrelated_faults_and_graver_consequences_have_their_own_messages() {
 }
 
 #[test]
+fn a_disk_that_other_programs_have_filled_gets_other_advice() {
+    let mut facts = one_host();
+    fill(&mut facts, 0..1);
+    let blames_others = |facts: &Facts| assess(facts).faults[0].action.contains("other programs");
+    assert!(!blames_others(&facts));
+    beat(&mut facts, 0).live = 10;
+    assert!(blames_others(&facts));
+}
+
+#[test]
 fn no_message_reassures_while_another_reason_makes_requests_fail() {
     let mut facts = one_host();
     lose_disks(&mut facts, 0..1);
