@@ -164,14 +164,11 @@ test('a waiting photo survives a stray tap, a renamed folder and dropped storage
   await confirm(page, 'Close');
 
   await user.api.call('POST', '/files/move', { data: { space: user.space, from: 'HR', to: 'People' } });
+  await user.api.put(user.space, 'HR/public.txt', 'text');
   await context.setOffline(false);
-  await page.getByRole('link', { name: 'Choose a folder' }).click();
-  await page.getByRole('combobox', { name: 'Space' }).selectOption(user.space);
-  await button(page, 'People').click();
-  await button(page, 'Upload here').click();
   await expect(uploadPanel(page)).toContainText('1 item uploaded');
 
-  await context.setOffline(true);
+  await openOffline(page, folderUrl(user.space, 'People'));
   await takePhoto(page, photo('second', 'second.jpg'));
   await expect(uploadPanel(page)).toContainText('If you close the app, uploads continue');
   const session = await context.newCDPSession(page);
@@ -182,10 +179,65 @@ test('a waiting photo survives a stray tap, a renamed folder and dropped storage
     const listing = await user.api.call('GET', '/files', { params: { space: user.space, path } });
     return ((await listing.json()) as { entries: { name: string }[] }).entries.map(({ name }) => name);
   };
-  expect([await names(''), await names('People')]).toEqual([
-    ['People'],
+  expect([await names('HR'), await names('People')]).toEqual([
+    ['public.txt'],
     ['image.jpg', 'note.txt', 'second.jpg'],
   ]);
+});
+
+test('a photo whose folder was deleted stays listed, also through a sign-out that fails @phone', async ({
+  page,
+  context,
+  user,
+}) => {
+  await user.api.put(user.space, 'HR/note.txt', 'text');
+  await openOffline(page, folderUrl(user.space, 'HR'));
+  await takePhoto(page, photo('first'));
+  await expectAccepted(page);
+  await choose(page, /^Account menu/, 'Sign out');
+  await button(page, 'Delete and sign out').click();
+  await expect(page.getByRole('dialog')).toContainText('You are still signed in');
+  expect(await page.evaluate(() => JSON.stringify(Object.values(localStorage)))).toContain(user.name);
+
+  await user.api.call('POST', '/files/delete', { data: { space: user.space, paths: ['HR'] } });
+  await user.api.put(user.space, 'HR/public.txt', 'text');
+  await share(page, photo('shared', 'scan.jpg'));
+  await context.setOffline(false);
+  await expect(uploadPanel(page)).toContainText('Its folder is no longer there');
+  await button(page, 'Hide the list').click();
+  await expect(page.getByRole('main').getByRole('listitem')).toHaveText([/scan/]);
+  await button(page, 'Discard').click();
+  await confirm(page, 'Discard');
+  await page.reload();
+  await expect(uploadPanel(page)).toContainText(/image\.jpg.*Its folder is no longer there/);
+  const listing = await user.api.call('GET', '/files', { params: { space: user.space, path: 'HR' } });
+  expect(await listing.json()).toMatchObject({ entries: [{ name: 'public.txt' }] });
+});
+
+test('a selection that the app had no time to save is reported at the next start @phone', async ({
+  page,
+  context,
+  user,
+}) => {
+  await openOffline(page, folderUrl(user.space));
+  await page.evaluate(() => {
+    IDBDatabase.prototype.transaction = () => {
+      throw new DOMException();
+    };
+    indexedDB.open = () => ({}) as IDBOpenDBRequest;
+  });
+  await takePhoto(page, photo('first'));
+  await expect(uploadPanel(page)).toContainText('Saving on this device');
+  await page.close();
+
+  await context.setOffline(false);
+  const next = await context.newPage();
+  await next.goto(folderUrl(user.space));
+  await expect(uploadPanel(next)).toContainText('closed before it had saved all files');
+  await button(uploadPanel(next), 'Close').click();
+  await next.reload();
+  await expect(button(next, 'Upload')).toBeVisible();
+  await expect(uploadPanel(next)).toBeHidden();
 });
 
 for (const evidence of ['digests', 'downloads']) {

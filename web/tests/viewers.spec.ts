@@ -136,6 +136,10 @@ test('sheets, mail and legacy text are shown in the app and behind a link @deskt
     expect([download.suggestedFilename(), readFileSync(await download.path())]).toEqual(['offer.pdf', OFFER]);
     await button(page, 'Back to the mail').click();
     await expect(attachment).toBeFocused();
+    await attachment.click();
+    await expect(button(page, 'Back to the mail')).toBeVisible();
+    await page.evaluate(() => history.back());
+    await expect(attachment).toBeVisible();
 
     await button(page, 'Next file').click();
     await expect(preview).toHaveText(CHINESE.text);

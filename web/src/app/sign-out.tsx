@@ -1,6 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
-import { api, unwrap } from '../api';
+import { api, isApiError, unwrap } from '../api';
 import { countUnsent, discardUnsentAfter } from '../features/uploads/unsent';
 import { t } from '../lib/i18n';
 import { Button, ConfirmDialog, Notice, toastError } from '../ui';
@@ -9,9 +9,14 @@ const endThisSession = () => unwrap(api.DELETE('/api/v1/session'));
 
 /** Ends the session, and removes what this browser holds for the user. */
 export async function signOut(leave: () => void, endSession: () => Promise<unknown> = endThisSession) {
-  // Offline copies go first: they must not outlive a sign-out that fails halfway.
-  await (await import('../features/offline')).clearOfflineData();
-  await discardUnsentAfter(endSession);
+  const { clearOfflineData } = await import('../features/offline');
+  await discardUnsentAfter(endSession).catch((error: unknown) => {
+    if (!isApiError(error, 'offline')) throw error;
+    throw new Error(
+      t('You are still signed in, because the server cannot be reached. Try again with a network.'),
+    );
+  });
+  await clearOfflineData();
   leave();
 }
 

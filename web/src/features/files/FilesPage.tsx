@@ -277,7 +277,7 @@ export function FilesPage({ space: whole, path }: { space: Space; path: string }
           </Notice>
         </div>
       )}
-      <UploadDropZone space={space} path={path} disabled={!canWrite(space) || !listing}>
+      <UploadDropZone space={space} path={path} id={listing?.folder} disabled={!canWrite(space) || !listing}>
         {content()}
       </UploadDropZone>
       {hiddenCount > 0 && (

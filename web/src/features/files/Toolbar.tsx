@@ -122,7 +122,7 @@ export function FolderToolbar({ place, id, onDialog, ...details }: FolderToolbar
   );
   return (
     <div className="files-toolbar">
-      {canWrite(space) && <UploadMenu space={space} path={path} />}
+      {canWrite(space) && <UploadMenu space={space} path={path} id={id} />}
       {canWrite(space) && isFolder && (
         <Button aria-label={t('New folder')} icon={FolderPlus} onPress={() => onDialog({ type: 'create' })}>
           <span className="desktop-only">{t('New folder')}</span>

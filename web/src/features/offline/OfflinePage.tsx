@@ -15,7 +15,7 @@ import { bytesOf, filesOf, readable, type Kept } from './kept';
 import { useStartedOffline } from './offline-start';
 import { OfflinePreview } from './OfflinePreview';
 import { OfflineRow } from './OfflineRow';
-import { folderRows, keptRows, type Row } from './rows';
+import { folderRows, keptFolderId, keptRows, type Row } from './rows';
 import { useStatuses } from './status';
 import { offlineSupported } from './store';
 import { keptQuery, refreshQuery } from './sync';
@@ -55,6 +55,9 @@ export function OfflinePage() {
   const isSaving = Object.values(useStatuses()).some((status) => status?.progress !== undefined);
   const { data: all, error, refetch } = useQuery({ ...keptQuery, refetchInterval: isSaving && POLL_MS });
   const rows = useRows(all, spaceId, path);
+  const keptId = useMemo(() => all && keptFolderId(all, spaceId, path), [all, spaceId, path]);
+  const folderId =
+    keptId ?? (searchParams.has('preview') ? undefined : (searchParams.get('id') ?? undefined));
   const summary = useMemo(() => (all?.length ? summarize(all) : undefined), [all]);
 
   const spaces = useQuery({ ...spacesQuery, enabled: signedIn }).data ?? [];
@@ -72,7 +75,7 @@ export function OfflinePage() {
       description={folder ? t('Only what is kept offline is listed.') : summary}
       actions={
         <>
-          {target && <UploadMenu space={target} path={path} />}
+          {target && <UploadMenu space={target} path={path} id={folderId} />}
           {folder && (
             <LinkButton
               icon={ArrowUp}

@@ -19,6 +19,15 @@ function keptRow(kept: Kept): Row {
 
 export const keptRows = (all: Kept[]) => all.map(keptRow).sort(compareByName);
 
+const findFolder = (kept: Kept, folder: string) =>
+  descend(kept.root, kept.path).find(({ node, path }) => node.children && path === folder)?.node;
+
+export const keptFolderId = (all: Kept[], space: string | null, folder: string) =>
+  all
+    .filter((kept) => kept.space === space && isWithin(folder, kept.path))
+    .map((kept) => findFolder(kept, folder)?.entry.id)
+    .find((id) => id !== undefined);
+
 export function folderRows(all: Kept[], space: string, folder: string): Row[] {
   const rows = all
     .filter((kept) => kept.space === space)
@@ -27,8 +36,7 @@ export function folderRows(all: Kept[], space: string, folder: string): Row[] {
         return { name, kind: node?.entry.kind ?? 'folder', space, path: joinPath(folder, name), kept, node };
       };
       if (isWithin(folder, kept.path)) {
-        const here = descend(kept.root, kept.path).find(({ node, path }) => node.children && path === folder);
-        return (here?.node.children ?? []).map((node) => row(node.entry.name, node));
+        return (findFolder(kept, folder)?.children ?? []).map((node) => row(node.entry.name, node));
       }
       if (!isWithin(kept.path, folder)) return [];
       const [name = '', ...deeper] = kept.path.slice(folder ? folder.length + 1 : 0).split('/');

@@ -3,6 +3,7 @@ import { ArrowLeft, Download, EyeOff } from 'lucide-react';
 import { useCallback } from 'react';
 import { errorMessage } from '../../api/client';
 import { startDownload } from '../../api/urls';
+import { useBack } from '../../lib/back';
 import { t } from '../../lib/i18n';
 import { Button, displayName, EmptyState, IconButton, Name } from '../../ui';
 import { fetchConverted, isRefused } from './converted';
@@ -40,6 +41,7 @@ export function AttachmentView({ name, url, onBack }: Attachment & { onBack: () 
       [name, url],
     ),
   );
+  useBack(onBack);
   return (
     <>
       <div className="preview-attachment">

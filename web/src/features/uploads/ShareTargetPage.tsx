@@ -18,6 +18,7 @@ import { joinPath, parentPath } from '../../lib/paths';
 import { navigate, routes, useLocation } from '../../lib/router';
 import {
   Button,
+  ConfirmDialog,
   EmptyState,
   ErrorState,
   FileIcon,
@@ -33,8 +34,6 @@ import { acceptShared, askForPersistence, discardShared } from './accept';
 import { sharedFilesQuery } from './queue';
 import type { StoredUpload } from './store';
 import './uploads.css';
-
-const NAMES_SHOWN = 3;
 
 /** Asks where to put the files that arrived from the share sheet. They stay on the device until then. */
 export function ShareTargetPage() {
@@ -78,11 +77,11 @@ export function ShareTargetPage() {
 }
 
 function SharedFiles({ files }: { files: StoredUpload[] }) {
-  const discard = () => discardShared(files).then(() => navigate(routes.home, { replace: true }), toastError);
+  const [isAsking, setAsking] = useState(false);
   return (
     <>
-      <ul className="list">
-        {files.slice(-NAMES_SHOWN).map(({ key, path, file }) => (
+      <ul className="list upload-shared" tabIndex={0} aria-label={t('Files to upload')}>
+        {files.map(({ key, path, file }) => (
           <li key={key} className="list-row">
             <FileIcon name={path} />
             <Name className="grow">{path}</Name>
@@ -90,19 +89,23 @@ function SharedFiles({ files }: { files: StoredUpload[] }) {
           </li>
         ))}
       </ul>
-      {files.length > NAMES_SHOWN && (
-        <p className="muted">
-          {t('and {count, plural, one {# more file} other {# more files}}', {
-            count: files.length - NAMES_SHOWN,
-          })}
-        </p>
-      )}
       <div className="row">
         <p className="grow muted small">
           {t('Saved on this device. You can choose the folder now or later.')}
         </p>
-        <Button onPress={() => void discard()}>{t('Discard')}</Button>
+        <Button onPress={() => setAsking(true)}>{t('Discard')}</Button>
       </div>
+      {isAsking && (
+        <ConfirmDialog
+          title={t('Discard {count, plural, one {# file} other {# files}}?', { count: files.length })}
+          confirmLabel={t('Discard')}
+          danger
+          onConfirm={() => discardShared(files).then(() => navigate(routes.home, { replace: true }))}
+          onClose={() => setAsking(false)}
+        >
+          {t('The app deletes its copies, and does not upload them.')}
+        </ConfirmDialog>
+      )}
     </>
   );
 }
@@ -111,6 +114,7 @@ function Destination({ files, spaces }: { files: StoredUpload[]; spaces: Space[]
   const [place, setPlace] = useState({ id: '', path: '' });
   const isGuest = useUser()?.guest !== undefined;
   const space = spaces.find(({ id }) => id === place.id) ?? spaces[0];
+  const listing = useSubfolders(space?.id ?? '', place.path);
   if (!space) {
     return (
       <EmptyState icon={Upload} title={t('You have no space to upload to')}>
@@ -122,10 +126,10 @@ function Destination({ files, spaces }: { files: StoredUpload[]; spaces: Space[]
   }
   const open = (path: string) => setPlace({ id: space.id, path });
   const upload = () =>
-    acceptShared(space.id, place.path, files).then(
-      () => navigate(routes.files(space, place.path), { replace: true }),
-      toastError,
-    );
+    acceptShared(
+      { space: space.id, folder: place.path, folderId: listing.data?.pages[0]?.folder },
+      files,
+    ).then(() => navigate(routes.files(space, place.path), { replace: true }), toastError);
   return (
     <>
       <Select
@@ -144,7 +148,7 @@ function Destination({ files, spaces }: { files: StoredUpload[]; spaces: Space[]
           />
           <Name>{joinPath(spaceName(space), place.path)}</Name>
         </div>
-        <Subfolders space={space} path={place.path} onOpen={open} />
+        <Subfolders listing={listing} path={place.path} onOpen={open} />
       </div>
       <div className="row">
         <Button variant="primary" icon={Upload} onPress={() => void upload()}>
@@ -155,14 +159,24 @@ function Destination({ files, spaces }: { files: StoredUpload[]; spaces: Space[]
   );
 }
 
-function Subfolders({ space, path, onOpen }: { space: Space; path: string; onOpen: (path: string) => void }) {
-  const listing = useInfiniteQuery({
-    queryKey: ['subfolders', space.id, path],
+function useSubfolders(space: string, path: string) {
+  return useInfiniteQuery({
+    queryKey: ['subfolders', space, path],
+    enabled: space !== '',
     initialPageParam: undefined as string | undefined,
     queryFn: ({ pageParam: after }) =>
-      unwrap(api.GET('/api/v1/files', { params: { query: { space: space.id, path, after } } })),
+      unwrap(api.GET('/api/v1/files', { params: { query: { space, path, after } } })),
     getNextPageParam: (page) => page.next,
   });
+}
+
+interface SubfoldersProps {
+  listing: ReturnType<typeof useSubfolders>;
+  path: string;
+  onOpen: (path: string) => void;
+}
+
+function Subfolders({ listing, path, onOpen }: SubfoldersProps) {
   if (isApiError(listing.error, 'offline')) {
     return <p className="muted small">{t('Subfolders are shown when the server can be reached.')}</p>;
   }

@@ -12,6 +12,7 @@ import './uploads.css';
 interface Props {
   space: Space;
   path: string;
+  id: string | undefined;
   disabled?: boolean;
   children: ReactNode;
 }
@@ -27,7 +28,7 @@ function refuseStrayDrop(event: globalThis.DragEvent) {
   event.dataTransfer.dropEffect = 'none';
 }
 
-export function UploadDropZone({ space, path, disabled, children }: Props) {
+export function UploadDropZone({ space, path, id, disabled, children }: Props) {
   // Entering a child fires before leaving its parent, so the events are counted.
   const [depth, setDepth] = useState(0);
 
@@ -45,7 +46,7 @@ export function UploadDropZone({ space, path, disabled, children }: Props) {
   async function drop(data: DataTransfer) {
     setDepth(0);
     const { picked, unreadable } = await fromDrop(data);
-    void acceptFiles(space.id, path, picked);
+    void acceptFiles({ space: space.id, folder: path, folderId: id }, picked);
     if (unreadable.length > 0) toast(unreadableText(unreadable), { isError: true });
   }
 

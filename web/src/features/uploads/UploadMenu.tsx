@@ -3,18 +3,19 @@ import { useRef, type ChangeEvent } from 'react';
 import type { Space } from '../../api';
 import { t } from '../../lib/i18n';
 import { Button, Menu, MenuItem } from '../../ui';
-import { acceptFiles, isTouchDevice } from './accept';
+import { acceptFiles } from './accept';
 import { fromFileList } from './pick';
+import { isTouchDevice } from './queue';
 
 const FOLDER_PICKER = { webkitdirectory: '' };
 
-export function UploadMenu({ space, path }: { space: Space; path: string }) {
+export function UploadMenu({ space, path, id }: { space: Space; path: string; id: string | undefined }) {
   const files = useRef<HTMLInputElement>(null);
   const folder = useRef<HTMLInputElement>(null);
   const camera = useRef<HTMLInputElement>(null);
 
   function add({ target }: ChangeEvent<HTMLInputElement>) {
-    void acceptFiles(space.id, path, fromFileList(target.files ?? []));
+    void acceptFiles({ space: space.id, folder: path, folderId: id }, fromFileList(target.files ?? []));
     // Otherwise picking the same file again fires no event.
     target.value = '';
   }

@@ -7,6 +7,7 @@ import { t } from '../../lib/i18n';
 import { routes, useLocation } from '../../lib/router';
 import { Button, ConfirmDialog, IconButton, LinkButton, Notice, ProgressBar } from '../../ui';
 import { ConflictDialog } from './ConflictDialog';
+import { dismissInterruption, wasInterrupted } from './interrupted';
 import { isFinished } from './item';
 import { sharedFilesQuery, uploadQueue } from './queue';
 import type { Snapshot } from './scheduler';
@@ -18,9 +19,27 @@ export function UploadPanel() {
   const queue = useSyncExternalStore(uploadQueue.subscribe, uploadQueue.getSnapshot);
   const shared = useQuery(sharedFilesQuery(useUser()?.name)).data?.length ?? 0;
   const showsShared = useLocation().pathname !== routes.shareTarget && shared > 0;
-  if (queue.items.length === 0 && !showsShared) return null;
+  const [showsInterruption, setShowsInterruption] = useState(wasInterrupted);
+  if (queue.items.length === 0 && !showsShared && !showsInterruption) return null;
   return (
     <section className="upload-panel" aria-label={t('Uploads')}>
+      {showsInterruption && (
+        <div className="upload-header" role="alert">
+          <p className="grow">
+            {t(
+              'The app was closed before it had saved all files. Pick them again: it uploads only those that are missing.',
+            )}
+          </p>
+          <IconButton
+            label={t('Close')}
+            icon={X}
+            onPress={() => {
+              dismissInterruption();
+              setShowsInterruption(false);
+            }}
+          />
+        </div>
+      )}
       {showsShared && (
         <div className="upload-header">
           <p className="grow">

@@ -2,7 +2,7 @@
 import { joinPath } from '../../lib/paths';
 import { forgetFolders } from './folders';
 import type { Item, Picked } from './item';
-import { restoreUploads, uploadQueue } from './queue';
+import { isTouchDevice, restoreUploads, uploadQueue } from './queue';
 import type { StoredUpload } from './store';
 import { store } from './stored-transfer';
 
@@ -10,7 +10,12 @@ import { store } from './stored-transfer';
 const COMPUTER_FILES_MAX = 50;
 const COMPUTER_BYTES_MAX = 50e6;
 
-export const isTouchDevice = () => matchMedia('(pointer: coarse)').matches;
+/** The folder that the user chose. */
+export interface Chosen {
+  space: string;
+  folder: string;
+  folderId: string | undefined;
+}
 
 function isWorthStoring(picked: readonly Picked[]): boolean {
   const bytes = picked.reduce((sum, { file }) => sum + (file?.size ?? 0), 0);
@@ -18,14 +23,14 @@ function isWorthStoring(picked: readonly Picked[]): boolean {
 }
 
 /** Gives each file its place, and marks those whose names do not tell them apart. */
-function place<T extends Picked>(space: string, folder: string, picked: readonly T[]) {
+function place<T extends Picked>({ space, folder }: Chosen, picked: readonly T[]) {
   const counts = new Map<string, number>();
   for (const { path } of picked) counts.set(path, (counts.get(path) ?? 0) + 1);
   const isTouch = isTouchDevice();
   return picked.map((one) => {
     const isPhonePhoto = isTouch && /^(image|video)\//.test(one.file?.type ?? '') && !one.path.includes('/');
     const byContent = isPhonePhoto || counts.get(one.path) !== 1;
-    return { ...one, space, folder, path: joinPath(folder, one.path), byContent };
+    return { ...one, space, path: joinPath(folder, one.path), byContent };
   });
 }
 
@@ -36,19 +41,19 @@ export function askForPersistence() {
   }
 }
 
-export async function acceptFiles(space: string, folder: string, picked: readonly Picked[]) {
+export async function acceptFiles(chosen: Chosen, picked: readonly Picked[]) {
   forgetFolders();
   const state = isWorthStoring(picked) ? 'storing' : 'queued';
-  const items = uploadQueue.addItems(place(space, folder, picked), state);
+  const items = uploadQueue.addItems(place(chosen, picked), state);
   if (state !== 'storing') return;
   askForPersistence();
-  for (const item of items) if (item.state === 'storing') await storeItem(item, folder);
+  for (const item of items) if (item.state === 'storing') await storeItem(item, chosen);
 }
 
-async function storeItem(item: Item, folder: string) {
-  const { user, space, path, file, byContent } = item;
+async function storeItem(item: Item, chosen: Chosen) {
+  const { user, path, file, byContent } = item;
   try {
-    item.key = await store.add({ user, space, folder, path, file, byContent });
+    item.key = await store.add({ ...chosen, user, path, file, byContent });
     if (item.state === 'cancelled') await store.remove([item.key]);
   } catch {
     item.hasNoRoom = true;
@@ -57,11 +62,11 @@ async function storeItem(item: Item, folder: string) {
 }
 
 /** Sends files from the share sheet to the folder that the user has chosen. */
-export async function acceptShared(space: string, folder: string, shared: readonly StoredUpload[]) {
-  const placed = place(space, folder, shared);
+export async function acceptShared(chosen: Chosen, shared: readonly StoredUpload[]) {
+  const placed = place(chosen, shared);
   await store.update(
     undefined,
-    placed.map(({ key, path, byContent }) => ({ key, space, folder, path, byContent })),
+    placed.map(({ key, path, byContent }) => ({ ...chosen, key, path, byContent })),
   );
   await restoreUploads();
 }

@@ -33,8 +33,9 @@ export interface Batch {
 export interface Item {
   readonly id: number;
   readonly user: string;
-  readonly space: string;
-  readonly path: string;
+  /** A stored item follows its folder to another space and path. */
+  space: string;
+  path: string;
   file: File | undefined;
   /** Its name says nothing: it is left out if its folder has its content, and otherwise gets a free name. */
   readonly byContent?: boolean;

@@ -2,6 +2,7 @@
 import { QueryObserver, queryOptions, skipToken } from '@tanstack/react-query';
 import { queryClient, sessionQuery, spaceChanged } from '../../api';
 import { forgetFolders } from './folders';
+import { noteUnsaved } from './interrupted';
 import { UploadQueue } from './scheduler';
 import { moveOlderShare } from './shared-files';
 import type { StoredUpload } from './store';
@@ -11,10 +12,14 @@ export const uploadQueue = new UploadQueue({
   transfer: transferStored,
   abandon: abandonStored,
   onDone: (item) => spaceChanged({ id: item.space }),
-  onGone: () => void restoreUploads(),
 });
 
-/** Files without a folder: those from the share sheet, and those whose folder is gone. `restoreUploads` fills it. */
+export const isTouchDevice = () => matchMedia('(pointer: coarse)').matches;
+
+// A computer asks before the page closes.
+uploadQueue.subscribe(() => noteUnsaved(uploadQueue.getSnapshot().unstored > 0 && isTouchDevice()));
+
+/** Files from the share sheet that have no folder yet. `restoreUploads` fills it. */
 export const sharedFilesQuery = (user: string | undefined) =>
   queryOptions<StoredUpload[]>({
     queryKey: ['shared-files', user],

@@ -21,7 +21,7 @@ type Key = Pick<Item, 'user' | 'space' | 'path' | 'file' | 'key'>;
 const keyOf = ({ user, space, path, file, key }: Key) =>
   PREFIX + JSON.stringify([user, space, path, file?.size, file?.lastModified]) + String(key ?? '');
 
-function withStorage<T>(action: (storage: Storage) => T): T | undefined {
+export function withStorage<T>(action: (storage: Storage) => T): T | undefined {
   try {
     return action(localStorage);
   } catch {

@@ -39,7 +39,6 @@ export interface Protocol {
   /** Frees what the server and the device hold of a cancelled or skipped item. */
   abandon: (item: Item) => void;
   onDone?: (item: Item) => void;
-  onGone?: () => void;
 }
 
 export class UploadQueue {
@@ -201,7 +200,6 @@ export class UploadQueue {
         if (outcome === 'gone') this.items = this.items.filter((other) => other !== item);
         else if (outcome === 'done' || !signal.aborted) item.state = outcome;
         if (outcome === 'done') this.protocol.onDone?.(item);
-        if (outcome === 'gone') this.protocol.onGone?.();
         return;
       } catch (error) {
         // An accepted piece resets `failures`, and with it this count.

@@ -15,6 +15,8 @@ interface Row {
   space?: string;
   /** The folder that the user chose, with which `path` begins. */
   folder?: string;
+  /** Absent if the folder was chosen without a network, and the app had never listed it. */
+  folderId?: string;
   path: string;
   byContent?: boolean;
   unconfirmed?: Destination;

@@ -1,10 +1,12 @@
 // Sends the files that are stored on the device. Every open tab lists them, and the first to get to a file sends it.
 import { replyError } from '../../api';
 import { BASE } from '../../lib/base';
+import { t } from '../../lib/i18n';
+import { joinPath } from '../../lib/paths';
 import type { Item } from './item';
-import { UploadStore } from './store';
+import { UploadStore, type StoredUpload } from './store';
 import { abandon, transfer, type Attempt, type Outcome } from './transfer';
-import { getEntry, getSession } from './transport';
+import { findById, getEntry, getSession } from './transport';
 
 export const store = new UploadStore(BASE);
 
@@ -37,25 +39,45 @@ async function sendStored(attempt: Attempt, key: number): Promise<Outcome> {
     [item.key, item.hasNoRoom] = [undefined, true];
     return transfer(attempt);
   }
-  if (stored?.space !== item.space || stored.path !== item.path) return 'gone';
-  // An upload would create the folder again, without the shares and restrictions that went with it.
-  if (stored.folder && (await getEntry(item.space, stored.folder, signal))?.kind !== 'folder') {
-    const path = stored.path.slice(stored.folder.length + 1);
-    await abandon(item);
-    await store.update(item.space, [{ key, space: undefined, path, unconfirmed: undefined }]);
-    return 'gone';
-  }
+  if (!stored) return 'gone';
+  const place = await followFolder(attempt, stored);
 
-  item.unconfirmed = stored.unconfirmed ?? item.unconfirmed;
   const outcome = await transfer({
     ...attempt,
-    beforeWrite: (unconfirmed) => store.update(item.space, [{ key, unconfirmed }]).catch(ignore),
+    beforeWrite: (unconfirmed) => store.update(stored.space, [{ key, ...place, unconfirmed }]).catch(ignore),
   });
   if (outcome === 'conflict') return outcome;
   await store.remove([key]).catch(ignore);
   // The browser frees the copy's room only when nothing refers to it.
   item.file = picked.get(item);
   return outcome;
+}
+
+/** Aims the item at the place that its folder has now. Another folder may have taken the old name, with other shares. */
+async function followFolder({ item, signal }: Attempt, stored: StoredUpload) {
+  const { space: oldSpace = item.space, folder: oldFolder = '', folderId } = stored;
+  const now = await findFolder(oldSpace, oldFolder, folderId, signal);
+  if (!now) {
+    // An upload would create the folder again, without the shares and restrictions that went with it.
+    throw new Error(t('Its folder is no longer there. Download the file, and upload it to another folder.'));
+  }
+  const follow = (path: string) => joinPath(now.path, path.slice(oldFolder ? oldFolder.length + 1 : 0));
+  const [space, path] = [now.space, follow(stored.path)];
+  const unconfirmed = stored.unconfirmed && { ...stored.unconfirmed, path: follow(stored.unconfirmed.path) };
+  if (space !== item.space || path !== item.path) {
+    await abandon(item);
+    Object.assign(item, { space, path, unconfirmed: undefined });
+  }
+  item.unconfirmed = unconfirmed ?? item.unconfirmed;
+  return { space, folder: now.path, path };
+}
+
+async function findFolder(space: string, path: string, id: string | undefined, signal: AbortSignal) {
+  if (path === '') return { space, path };
+  const named = await getEntry(space, path, signal);
+  if (named?.kind === 'folder' && (id === undefined || named.id === id)) return { space, path };
+  const found = id === undefined ? undefined : await findById(id, signal);
+  return found?.entry.kind === 'folder' ? found : undefined;
 }
 
 export function abandonStored(item: Item) {

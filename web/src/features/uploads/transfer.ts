@@ -20,7 +20,7 @@ const SINGLE_REQUEST_BYTES = 8 * 1024 * 1024;
 export const needsPieces = (item: Item, file: File) =>
   file.size > SINGLE_REQUEST_BYTES || (item.failures >= 2 && file.size > 0);
 
-/** `present`: the server had the content before. `gone`: another tab has sent or cancelled the item, or it needs a new folder. */
+/** `present`: the server had the content before. `gone`: another tab has sent or cancelled the item. */
 export type Outcome = 'done' | 'present' | 'skipped' | 'conflict' | 'gone';
 
 export interface Attempt {

@@ -124,6 +124,9 @@ async function unlessMissing<T>(reply: Promise<T>): Promise<T | undefined> {
 export const getEntry = (space: string, path: string, signal: AbortSignal) =>
   unlessMissing(request<Entry>('GET', '/files/entry', { query: { space, path }, signal }));
 
+export const findById = (id: string, signal: AbortSignal) =>
+  unlessMissing(request<Schemas['Located']>('GET', '/files/by-id', { query: { id }, signal }));
+
 export const getSession = (signal: AbortSignal) => request<Session>('GET', '/session', { signal });
 
 export const getDigest = (space: string, path: string, signal: AbortSignal) =>
