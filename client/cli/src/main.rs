@@ -109,7 +109,9 @@ async fn run(home: &Home, command: Command) -> Result<ExitCode> {
     match command {
         Command::Status { json } => return status::overview(home, json).await,
         Command::Setup(options) => setup::run(home, *options).await,
-        Command::Login { server, login } => account::login(home, &server, login, Existing::Replace).await.map(drop),
+        Command::Login { server, login } => {
+            account::login(home, &server, login, Existing::Replace).await.map(drop)
+        }
         Command::Logout { offline } => account::logout(home, offline).await,
         Command::Whoami { json } => account::whoami(home, json).await,
         Command::Passwd => account::change_password(&remote()?.api).await,

@@ -41,11 +41,20 @@ impl NumberFormat {
         // Excel rounds a half away from zero, also if the binary fraction is just below it, as that of 28.5% is.
         let has_decimals = number.fract() != 0.0 && number.abs() < 1e11;
         let nudged = if has_decimals { number * (1.0 + 2.0 * f64::EPSILON) } else { number };
+        let nudged = if self.is_date { self.rounded_time(number) } else { nudged };
         let text = self
             .apply(&self.code, nudged)
             .filter(|text| number.abs() < 1e21 && !(self.is_date && text.is_empty()));
         let text = text.map(|text| if self.lacks_sign(&text, nudged) { format!("-{text}") } else { text });
         text.or_else(|| self.apply(GENERAL, number)).unwrap_or_else(|| number.to_string())
+    }
+
+    /// Rounds to the second, or to the decimals that the format shows. The library would not carry into minutes, hours and days.
+    fn rounded_time(&self, days: f64) -> f64 {
+        let decimals = (1..=3).rev().find(|count| self.code.contains(&format!(".{}", "0".repeat(*count))));
+        let steps = 86_400.0 * 10f64.powi(decimals.unwrap_or(0) as i32);
+        // Stays above the step, which a binary fraction may not hit.
+        (days * steps).round() / steps + 1e-10
     }
 
     /// Whether a negative number would be read as a positive one. The library drops the sign in a format with conditions,
@@ -60,7 +69,9 @@ impl NumberFormat {
 
     /// The value without its format: a date as `2024-03-15`, and another number with the 15 digits that Excel keeps.
     pub fn plain(&self, number: f64) -> String {
-        let date = (self.is_date && DATES.contains(&number)).then(|| self.apply(ISO_DATE, number)).flatten();
+        let date = (self.is_date && DATES.contains(&number))
+            .then(|| self.apply(ISO_DATE, self.rounded_time(number)))
+            .flatten();
         date.unwrap_or_else(|| plain_number(number))
     }
 
@@ -127,6 +138,10 @@ mod tests {
             ("General", 0.1 + 0.2, "0.3"),
             ("dd.mm.yyyy", 45_366.0, "15.03.2024"),
             ("h:mm AM/PM", 0.75, "6:00 PM"),
+            ("h:mm:ss", 45_366.416_666_66, "10:00:00"),
+            ("h:mm", 0.999_999_99, "0:00"),
+            ("dd.mm.yyyy h:mm", 45_366.999_999_9, "16.03.2024 0:00"),
+            ("mm:ss.0", 59.97 / 86_400.0, "01:00.0"),
             ("[h]:mm:ss.0", 1.5, "36:00:00.0"),
             ("dd.mm.yyyy", -5.0, "-5"),
             ("0.00", 1e300, "1E+300"),
