@@ -181,6 +181,7 @@ fn a_team_keeps_a_manager_and_adopts_a_leavers_link() {
     assert_eq!(visit(), 200);
     // An upload link gives no access to what is below it.
     ok(bob.json("POST", "/links", json!({ "space": "plans", "path": "", "kind": "upload" })));
+    ok(bob.json("POST", "/links", json!({ "space": "plans", "path": "open", "kind": "download" })));
     let access = ok(bob.get("/files/access", &[("space", "plans"), ("path", "open/harbour.txt")]));
     assert_eq!(
         (&access["linked_folders"], each(&access["grants"], "role")),
