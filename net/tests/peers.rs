@@ -62,6 +62,7 @@ impl Handler for Echo {
                 Method::PutShard(_)
                 | Method::ListDevices(_)
                 | Method::ListShards(_)
+                | Method::PreloadShards(_)
                 | Method::WriteRoot(_)
                 | Method::ReadRoot(_)
                 | Method::AddDisk(_)

@@ -3,6 +3,7 @@
 pub mod device;
 pub mod model;
 pub mod nightly;
+pub mod rebuild;
 
 use crate::{
     load::{self, Limit, Load, Operation},
@@ -29,16 +30,16 @@ pub const METHOD: &str = "A simulated HDD has one head, 8 ms per seek and 200 MB
 /// Time for a server to finish the disk work of its start.
 const SETTLE: Duration = Duration::from_secs(3);
 
-/// The six disks of one system.
+/// The disks of one system.
 pub struct Disks {
     disks: Vec<Disk>,
     dir: TempDir,
 }
 
 impl Disks {
-    pub fn create(scratch: &Path, format: Format) -> io::Result<Self> {
+    pub fn create(scratch: &Path, format: Format, count: usize) -> io::Result<Self> {
         let mut this = Self { disks: Vec::new(), dir: tempfile::tempdir_in(scratch)? };
-        for name in (0..6).map(|index| format!("dev-{index}")) {
+        for name in (0..count).map(|index| format!("dev-{index}")) {
             this.disks.push(Disk::create(this.dir.path().join(&name), this.mounts().join(&name), format)?);
         }
         Ok(this)

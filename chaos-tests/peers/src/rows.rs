@@ -29,6 +29,9 @@ pub enum Work {
         format: Format,
     },
     HddNightly,
+    HddRebuild {
+        object_mib: u64,
+    },
     Sync(SyncWork),
     /// Sync over the emulated link.
     SlowSync(SyncWork),
@@ -69,7 +72,7 @@ const HDD_LOADS: [(Operation, u64); 5] = [
 ];
 
 /// The rows that run by default against the peers, with their targets.
-const PEER_ROWS: [(&str, Option<Target>); 33] = [
+const PEER_ROWS: [(&str, Option<Target>); 35] = [
     ("put-16m-x8", Some(Target { ratio: 1.5, no_more_cpu: true })),
     ("put-16m-x1", at_least(1.2)),
     ("get-16m-x8", at_least(1.2)),
@@ -101,6 +104,8 @@ const PEER_ROWS: [(&str, Option<Target>); 33] = [
     ("link-sync-files", at_least(10.0)),
     ("link-sync-1g", at_least(1.5)),
     ("hdd-nightly", None),
+    ("hdd-rebuild-2m", None),
+    ("hdd-rebuild-16m", None),
     ("zipf", None),
     ("disk", None),
 ];
@@ -127,7 +132,12 @@ impl Row {
             } => Some("weed"),
             Work::S3 { .. } | Work::Hdd { .. } | Work::BackupPuts | Work::BackupRestore => Some("minio"),
             Work::Sync(_) | Work::SlowSync(_) => Some("syncthing"),
-            Work::HddNightly | Work::Zipf | Work::Memory | Work::Disk | Work::BackupFolder => None,
+            Work::HddNightly
+            | Work::HddRebuild { .. }
+            | Work::Zipf
+            | Work::Memory
+            | Work::Disk
+            | Work::BackupFolder => None,
         }
     }
 
@@ -136,6 +146,7 @@ impl Row {
             Work::S3 { .. }
             | Work::Hdd { .. }
             | Work::HddNightly
+            | Work::HddRebuild { .. }
             | Work::Zipf
             | Work::Memory
             | Work::BackupPuts
@@ -147,7 +158,7 @@ impl Row {
     }
 
     pub fn uses_hdds(&self) -> bool {
-        matches!(self.work, Work::Hdd { .. } | Work::HddNightly)
+        matches!(self.work, Work::Hdd { .. } | Work::HddNightly | Work::HddRebuild { .. })
     }
 
     fn is_default(&self, against_baseline: bool) -> bool {
@@ -189,6 +200,16 @@ fn all(file_bytes: u64) -> Vec<Row> {
         ("link-sync-files", "Sync 10,000 files of 4 KiB, slow link", Work::SlowSync(SyncWork::ManyFiles)),
         ("link-sync-1g", slow_title.as_str(), Work::SlowSync(large_file)),
         ("hdd-nightly", "Nightly image, simulated HDDs, xfs", Work::HddNightly),
+        (
+            "hdd-rebuild-2m",
+            "Rebuild, objects of 2 MiB, simulated HDDs, xfs",
+            Work::HddRebuild { object_mib: 2 },
+        ),
+        (
+            "hdd-rebuild-16m",
+            "Rebuild, objects of 16 MiB, simulated HDDs, xfs",
+            Work::HddRebuild { object_mib: 16 },
+        ),
         ("zipf", "Read cache on a Zipf workload", Work::Zipf),
         ("memory", "Memory with 64 uploads of 1 GiB at once", Work::Memory),
         ("backup-put", "PUTs during a backup", Work::BackupPuts),

@@ -53,6 +53,8 @@ impl<'a> Runner<'a> {
             Work::HddNightly => {
                 self.note(Tuning::ShortGrace, |spec| hdd::nightly::measure(spec, scratch, config))
             }
+            Work::HddRebuild { object_mib } => self
+                .note(Tuning::SpareDrives, |spec| hdd::rebuild::measure(spec, scratch, config, object_mib)),
             Work::Sync(work) => self.sync(row, work).map(Outcome::Comparison),
             Work::SlowSync(work) => self.slow_sync(row, work).map(Outcome::Comparison),
             Work::Zipf => self.note(Tuning::ReadCacheMib(zipf::cache_mib(config)), |spec| {

@@ -4,7 +4,7 @@
 
 use crate::{
     data::{Content, MIB},
-    hdd::{Disks, device::Format},
+    hdd::{Disks, device::Format, rebuild},
     hosts,
     process::{self, Daemon},
     s3::{Connection, Endpoint},
@@ -21,6 +21,8 @@ use std::{
     time::Duration,
 };
 use tempfile::TempDir;
+
+const DRIVES: usize = 6;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Topology {
@@ -41,6 +43,8 @@ pub enum Tuning {
     FixedBudgets,
     /// No read cache, and garbage collection after one second.
     ShortGrace,
+    /// No read cache, and spare drives to rebuild onto.
+    SpareDrives,
 }
 
 /// A system to start, with the directory of its programs. Rows with equal specs share one running system.
@@ -107,6 +111,10 @@ impl Spec {
         }
     }
 
+    fn drives(&self) -> usize {
+        if let Self::Holdfast { tuning, .. } = self { tuning.drives() } else { DRIVES }
+    }
+
     /// Starts the system below `scratch`, and waits until it stores objects.
     pub fn start(&self, scratch: &Path) -> io::Result<System> {
         self.start_in(tempfile::tempdir_in(scratch)?, MIB)
@@ -114,7 +122,7 @@ impl Spec {
 
     /// Starts a single process on new simulated disks.
     pub fn start_on_hdds(&self, scratch: &Path, format: Format) -> io::Result<System> {
-        let (dir, disks) = (tempfile::tempdir_in(scratch)?, Disks::create(scratch, format)?);
+        let (dir, disks) = (tempfile::tempdir_in(scratch)?, Disks::create(scratch, format, self.drives())?);
         fs::create_dir(dir.path().join("data"))?;
         // Both servers have their drives here. With a link, removing `dir` never enters the disks.
         std::os::unix::fs::symlink(disks.mounts(), dir.path().join("data/devices"))?;
@@ -235,9 +243,15 @@ fn sum_series(page: &str, name: &str) -> f64 {
 }
 
 impl Tuning {
+    fn drives(self) -> usize {
+        if self == Self::SpareDrives { rebuild::DISKS } else { DRIVES }
+    }
+
     pub fn environment(self) -> Vec<(&'static str, String)> {
         match self {
-            Self::Uncached | Self::ShortGrace => vec![("HOLDFAST_READ_CACHE", "0".into())],
+            Self::Uncached | Self::ShortGrace | Self::SpareDrives => {
+                vec![("HOLDFAST_READ_CACHE", "0".into())]
+            }
             Self::ReadCacheMib(mib) => vec![("HOLDFAST_READ_CACHE", format!("{mib}MiB"))],
             Self::FixedBudgets => vec![
                 ("HOLDFAST_READ_CACHE", "0".into()),
@@ -251,7 +265,8 @@ impl Tuning {
 
 /// Starts `holdfast dev` from the directory `bin`, with its data in `dir/data`.
 pub fn dev_server(bin: &Path, tuning: Tuning, dir: &Path, arguments: &[&str]) -> Server {
-    spawn_dev(bin, tuning, dir, &[["--ec", "4+2", "--devices", "6"].as_slice(), arguments].concat())
+    let drives = tuning.drives().to_string();
+    spawn_dev(bin, tuning, dir, &[["--ec", "4+2", "--devices", &drives].as_slice(), arguments].concat())
 }
 
 /// Starts `holdfast dev` with the profile and devices in `layout`. `dir/data` may hold a restored server.

@@ -6,8 +6,10 @@
 mod archive;
 mod compact;
 mod devices;
+mod disk_order;
 mod loose;
 mod merge;
+mod move_batch;
 mod queues;
 mod rebuild_timer;
 mod reconcile;
@@ -32,6 +34,7 @@ use holdfast_gateway_pipeline::{
     engine::{Engine, EngineError},
 };
 use holdfast_meta_raft_machine::ask::SettingsNow;
+use holdfast_meta_raft_planner::schedule::WRITE_BYTES_MAX;
 use holdfast_meta_raft_server::{MetaError, in_background};
 use holdfast_net_timers::{Ticker, deadline, next_tick};
 use std::{
@@ -88,6 +91,8 @@ pub struct Maintenance {
     merge_cursor: Arc<Mutex<Option<PackId>>>,
     /// One permit for each pack that is being refilled from the backup.
     refill_slots: Arc<Semaphore>,
+    /// One permit for each byte that moves are writing.
+    move_writes: Arc<Semaphore>,
     /// The degraded packs that each partition showed last.
     degraded: Arc<Mutex<BTreeMap<PartitionId, usize>>>,
 }
@@ -107,6 +112,7 @@ impl Maintenance {
             out,
             merge_cursor,
             refill_slots,
+            move_writes: Arc::new(Semaphore::new(WRITE_BYTES_MAX as usize)),
             degraded,
         }
     }

@@ -4,23 +4,19 @@
 //! made anew; only then is the pack said to be in its new place. When no pack is left behind, the group is settled, and
 //! what lies in the old places belongs to nobody: its device removes it.
 
-use super::{Maintenance, PACE, refill};
-use bytes::Bytes;
-use holdfast_core::ids::{DeviceId, Epoch, PackId, PgId};
+use super::{Maintenance, PACE, disk_order::in_disk_order, refill};
+use futures::future::try_join_all;
+use holdfast_core::ids::{DeviceId, Epoch, PgId};
 use holdfast_gateway_pipeline::{BackupMode, REFILL_AT_ONCE, engine::EngineError};
 use holdfast_meta_raft_machine::{
-    ask::Packs,
-    cluster_version::EVEN_SPREAD,
+    ask::{PackOf, Packs},
+    cluster_version::{BATCHED_MOVES, EVEN_SPREAD},
     command::{Command, Outcome, Request},
     records::{Job, Pack, Pg},
 };
-use holdfast_meta_raft_planner::{
-    budget::Work,
-    schedule::{Moving, groups_to_run},
-};
+use holdfast_meta_raft_planner::schedule::{Moving, groups_to_run, packs_per_batch};
 use holdfast_net_timers::next_tick;
 use holdfast_storage_node_server::DeviceAccess;
-use holdfast_storage_node_store::{ShardError, ShardId};
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::{Duration, Instant},
@@ -29,6 +25,9 @@ use tokio::{sync::watch, task::JoinSet};
 
 /// Packs that are looked at together.
 const PAGE: u32 = 500;
+
+/// Packs of a group that are sorted together, which takes 24 MiB. A group on disks of 16 TB has up to half as many full ones.
+const SORTED_MAX: usize = 1 << 20;
 
 /// Packs that one command looks at, to settle a group.
 const SETTLE_STEPS: u32 = 2000;
@@ -115,30 +114,32 @@ impl Maintenance {
             Some(previous) if !compares_devices => pack.epoch < previous.since,
             _ => pg.is_behind(pack.epoch),
         };
+        let (shared, mut waiting) = (&self.engine.shared, Vec::new());
+        let mut holders = Vec::new();
+        let takes_batches = self.engine.meta().has_version(BATCHED_MOVES).await?;
+        let batch = shared
+            .placement
+            .pool_of(id)
+            .filter(|_| takes_batches)
+            .map_or(1, |pool| packs_per_batch(pool.profile()));
+        let paused = || [Job::Rebuild, Job::Rebalance].map(|job| self.upkeep.is_paused(job));
+        let was_paused = paused();
         loop {
             let page = self.engine.meta().ask(Packs { pg: Some(id), after, limit: PAGE }).await?;
-            let shared = &self.engine.shared;
             let is_refilling = shared.backup_mode().await? == BackupMode::Refilling;
             let (in_backup, on_devices): (Vec<_>, Vec<_>) =
                 page.iter().filter(|(_, pack)| is_behind(pack)).cloned().partition(|(_, pack)| {
                     is_refilling && shared.placement.are_removed(pg.devices_at(pack.epoch))
                 });
             for (pack_id, pack) in &on_devices {
-                if !self.wait_for_turn(id, pg, &mut turns).await {
-                    return Ok(false);
-                }
                 if self.upkeep.is_paused(self.job_of(pack, pg)) {
                     whole = false;
                     continue;
                 }
-                match self.move_pack(*pack_id, pack, pg).await {
-                    Ok(moved) => whole &= moved,
-                    Err(error @ (EngineError::Meta(_) | EngineError::Kv(_))) => return Err(error),
-                    Err(error) => {
-                        whole = false;
-                        tracing::warn!(pack = %pack_id, %error, "cannot move pack; will retry");
-                    }
+                if waiting.is_empty() {
+                    holders = pg.devices_at(pack.epoch).to_vec();
                 }
+                waiting.push(*pack_id);
             }
             for some in in_backup.chunks(refill::STEP) {
                 if !self.wait_for_turn(id, pg, &mut turns).await {
@@ -146,9 +147,26 @@ impl Maintenance {
                 }
                 whole &= self.refill(some, pg).await?;
             }
-            match page.last() {
-                Some((last, _)) if page.len() == PAGE as usize => after = Some(*last),
-                Some(_) | None => break,
+            after = page.get(PAGE as usize - 1).map(|(last, _)| *last);
+            if after.is_some() && waiting.len() < SORTED_MAX {
+                continue;
+            }
+            let mut packs = std::mem::take(&mut waiting);
+            if let Some(device) = self.nearest(&holders).filter(|_| packs.len() > batch) {
+                packs = in_disk_order(&device, packs).await;
+            }
+            for some in packs.chunks(batch) {
+                if !self.wait_for_turn(id, pg, &mut turns).await || paused() != was_paused {
+                    return Ok(false);
+                }
+                // Hours may have passed since the packs were listed.
+                let records = some.iter().map(|id| self.engine.meta().ask(PackOf { id: *id }));
+                let records = some.iter().zip(try_join_all(records.collect::<Vec<_>>()).await?);
+                let behind = records.filter_map(|(id, pack)| Some((*id, pack.filter(is_behind)?))).collect();
+                whole &= self.move_packs(id, pg, behind).await?;
+            }
+            if after.is_none() {
+                break;
             }
         }
         if whole {
@@ -157,128 +175,18 @@ impl Maintenance {
         Ok(true)
     }
 
+    /// One of `devices` that is in service, and on this host if there is one.
+    fn nearest(&self, devices: &[DeviceId]) -> Option<DeviceAccess> {
+        let in_service =
+            devices.iter().filter_map(|device| self.engine.shared.placement.devices.get(*device));
+        in_service.min_by_key(|device| matches!(device, DeviceAccess::Remote(_)))
+    }
+
     /// Waits until the group has a turn. Returns `false` if its record has changed.
     async fn wait_for_turn(&self, id: PgId, pg: &Pg, turns: &mut watch::Receiver<BTreeSet<PgId>>) -> bool {
         let is_outdated = || self.engine.shared.placement.pg(id).as_ref() != Some(pg);
         let has_ended = turns.wait_for(|turns| turns.contains(&id) || is_outdated()).await.is_err();
         !has_ended && !is_outdated()
-    }
-
-    /// What moving a pack is: where its old places are gone, its shards are made anew.
-    fn job_of(&self, pack: &Pack, pg: &Pg) -> Job {
-        let placement = &self.engine.shared.placement;
-        let places = pg.devices_at(pack.epoch).iter().zip(&pg.devices).enumerate();
-        let lost = |(index, (from, to)): (usize, (&DeviceId, &DeviceId))| {
-            from != to && (pack.missing >> index & 1 == 1 || placement.is_given_up(*from))
-        };
-        if places.into_iter().any(lost) { Job::Rebuild } else { Job::Rebalance }
-    }
-
-    /// Brings a pack's shards to where they belong; whether it is there now.
-    async fn move_pack(&self, id: PackId, pack: &Pack, pg: &Pg) -> Result<bool, EngineError> {
-        let (shared, began) = (&self.engine.shared, Instant::now());
-        let old = pg.devices_at(pack.epoch);
-        let mut missing = pack.missing;
-        let mut rebuild: Vec<(usize, DeviceAccess)> = Vec::new();
-        // Shards that are not in their new places.
-        let mut unwritten = 0u32;
-        let places = old.iter().copied().zip(pg.devices.iter().copied()).enumerate();
-        for (index, (from, to)) in places.filter(|(_, (from, to))| from != to) {
-            let Some(target) = shared.placement.devices.get(to) else {
-                unwritten |= 1 << index;
-                continue;
-            };
-            let shard = ShardId { pack: id, index: index as u8 };
-            let source = shared.placement.devices.get(from).filter(|_| missing >> index & 1 == 0);
-            if source.is_some() {
-                self.upkeep.admit(u64::from(pack.shard_len), Work::Other).await;
-                self.upkeep.count(Job::Rebalance, u64::from(pack.shard_len));
-            }
-            let copied = match copy(source, shard, pack.shard_len).await {
-                Some(bytes) => shared.rewrite(target.clone(), shard, pg.epoch, bytes).await,
-                None => false,
-            };
-            if copied {
-                missing &= !(1 << index);
-                self.engine.metrics().moved_shards.inc();
-            } else {
-                rebuild.push((index, target));
-            }
-        }
-        if !rebuild.is_empty() {
-            let wanted = rebuild.iter().fold(0u32, |mask, (index, _)| mask | 1 << index);
-            let bytes = u64::from(pack.shard_len) * (pack.profile.data() + rebuild.len()) as u64;
-            // Those that are at hand, wherever they are.
-            let left = pack.present() - (wanted & !pack.missing).count_ones() as usize;
-            self.upkeep.admit_rebuild(bytes, left.saturating_sub(pack.profile.data())).await;
-            let made = match shared.rebuild(id, pack, rebuild, pg.epoch).await {
-                Ok(made) => made,
-                // Too little of it can be read, wherever it is: what there is moves, so that the others can.
-                Err(EngineError::Unreadable(_)) if self.is_gone(id, pack, old).await => 0,
-                // Once it is recorded as lost, the next pass moves it.
-                Err(error @ EngineError::Unreadable(_)) => {
-                    self.record_loss(id, pack.epoch).await?;
-                    return Err(error);
-                }
-                Err(error) => return Err(error),
-            };
-            unwritten |= wanted & !made;
-            missing &= !made;
-            self.engine.metrics().repaired_shards.inc_by(u64::from(made.count_ones()));
-            self.upkeep.count_rebuild(u64::from(pack.shard_len) * u64::from(made.count_ones()), began);
-        }
-        // A shard that cannot be written in its new place still counts in the old one.
-        if self.may_wait(old, pg, unwritten & !pack.missing) {
-            return Ok(false);
-        }
-        missing |= unwritten;
-        let was = (pack.epoch, pack.missing);
-        let place = Command::PlacePack { pack: id, was, epoch: pg.epoch, missing };
-        match self.engine.meta().request(Request::idempotent(place)).await?.accepted() {
-            Ok(_) => Ok(true),
-            Err(rejection) => {
-                tracing::debug!(pack = %id, %rejection, "pack move rejected");
-                shared.placement.refresh().await?;
-                Ok(false)
-            }
-        }
-    }
-
-    /// Whether a pack is lost for good: what it lacks is not on the devices that should have it, or these never come back. One that
-    /// only fails now may have what the others need.
-    async fn is_gone(&self, id: PackId, pack: &Pack, places: &[DeviceId]) -> bool {
-        if !pack.is_lost() {
-            return false;
-        }
-        // A new metadata archive replaces it, so no device is worth waiting for.
-        if pack.domain == holdfast_meta_raft_archive::DOMAIN {
-            return true;
-        }
-        let placement = &self.engine.shared.placement;
-        let missing = places.iter().enumerate().filter(|(index, _)| pack.missing >> index & 1 == 1);
-        for (index, device) in missing.filter(|(_, device)| !placement.is_removed(**device)) {
-            let Some(device) = placement.devices.get(*device) else {
-                tracing::warn!(pack = %id, %device, "cannot move pack while a device is down: bring the device back, or run \"holdfast device \
-                 remove\" if it is lost");
-                return false;
-            };
-            let read = device.read(ShardId { pack: id, index: index as u8 }, 0, pack.shard_len).await;
-            if !matches!(read, Err(ShardError::NotFound | ShardError::Damaged)) {
-                return false;
-            }
-        }
-        true
-    }
-
-    /// Whether shards that are not in their new places still count in the old ones. A new place that was given up is
-    /// replaced by the leader; an old one that only cannot be reached now may come back.
-    fn may_wait(&self, before: &[DeviceId], pg: &Pg, unwritten: u32) -> bool {
-        let placement = &self.engine.shared.placement;
-        let counts = |index: usize| {
-            let (old, new) = (before[index], pg.devices[index]);
-            old != new && !placement.is_given_up(old)
-        };
-        (0..before.len()).any(|index| unwritten >> index & 1 == 1 && counts(index))
     }
 
     async fn settle(&self, id: PgId, pg: &Pg) -> Result<(), EngineError> {
@@ -299,9 +207,4 @@ impl Maintenance {
         }
         Ok(self.engine.shared.placement.refresh().await?)
     }
-}
-
-/// A whole shard, verified, from where it is.
-async fn copy(source: Option<DeviceAccess>, shard: ShardId, len: u32) -> Option<Bytes> {
-    source?.read(shard, 0, len).await.ok()
 }

@@ -331,3 +331,6 @@ pub const LISTENER_EVENTS: u32 = 30;
 
 /// `RenameObject` and `Condition::Unchanged`. Every member answers `EmptyFolder` and `RenameReceipt`.
 pub const APPEND_AND_RENAME: u32 = 30;
+
+/// Disks queue background writes apart from those of clients, so moves can send many at once.
+pub const BATCHED_MOVES: u32 = 30;

@@ -7,8 +7,9 @@ const RATE_PER_DISK: u64 = 80 << 20;
 const RATE_MIN: u64 = 200 << 20;
 
 /// The share of its rate that a job keeps while clients are served.
-const BUSY_SHARE: u64 = 8;
-const BUSY_SHARE_OF_REBUILD: u64 = 2;
+const BUSY_SHARE: f64 = 1.0 / 8.0;
+const BUSY_SHARE_OF_MOVES: f64 = 1.0 / 6.0;
+const BUSY_SHARE_OF_REBUILD: f64 = 2.0 / 3.0;
 
 /// A client was served within this time: the host is busy.
 const BUSY: Duration = Duration::from_millis(250);
@@ -62,14 +63,14 @@ impl Budget {
         }
         let default = RATE_MIN.max(RATE_PER_DISK * host.disks as u64);
         let (work, rate, busy_share) = match (work, host.limit) {
-            (Work::Urgent, 0) => (work, default, 1),
+            (Work::Urgent, 0) => (work, default, 1.0),
             (Work::Rebuild, 0) => (work, default, BUSY_SHARE_OF_REBUILD),
             (Work::Scrub(_), 0) => (work, RATE_MIN, BUSY_SHARE),
-            (Work::Other, 0) => (work, default, BUSY_SHARE),
-            (Work::Urgent, limit) => (work, limit, 1),
+            (Work::Other, 0) => (work, default, BUSY_SHARE_OF_MOVES),
+            (Work::Urgent, limit) => (work, limit, 1.0),
             (Work::Rebuild | Work::Scrub(_) | Work::Other, limit) => (Work::Other, limit, BUSY_SHARE),
         };
-        let rate = if now < self.busy_until { rate as f64 / busy_share as f64 } else { rate as f64 };
+        let rate = if now < self.busy_until { rate as f64 * busy_share } else { rate as f64 };
         let bucket = self.buckets.entry(work).or_default();
         let passed = now.saturating_sub(std::mem::replace(&mut bucket.filled, now));
         bucket.tokens = (bucket.tokens + passed.as_secs_f64() * rate).min(BURST.as_secs_f64() * rate);
@@ -105,7 +106,7 @@ mod tests {
         let all = [Work::Rebuild, Work::Other, Work::Scrub(1), Work::Scrub(2)];
         assert_eq!(rates(0, 1, false, all), [200; 4]);
         assert_eq!(rates(0, 12, false, all), [960, 960, 200, 200]);
-        assert_eq!(rates(0, 12, true, all), [480, 120, 25, 25]);
+        assert_eq!(rates(0, 12, true, all), [640, 160, 25, 25]);
     }
 
     #[test]

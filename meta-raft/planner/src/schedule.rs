@@ -2,16 +2,24 @@
 //! rebalances faster.
 
 use crate::Change;
-use holdfast_core::ids::{DeviceId, PgId};
+use holdfast_core::{
+    ids::{DeviceId, PgId},
+    profile::Profile,
+};
 use holdfast_meta_raft_machine::{ask::Topology, records::Pg};
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
-/// Moves for balance or draining that one device sends or receives at a time. Each moves one shard at a time, so four keep
-/// a hard disk about half busy.
+/// Moves for balance or draining that one device sends or receives at a time. Four keep a hard disk busy.
 pub(crate) const MOVES_PER_DEVICE: usize = 4;
 
 /// Groups that a host works on at a time, however few disks it has.
 const GROUPS_MIN: usize = 4;
+
+/// With this many, nearly all groups of a lost disk are rebuilt side by side, and no disk idles towards the end.
+const GROUPS_PER_DISK: usize = 2;
 
 /// The devices that send or receive a shard if a group goes from `old` to `new`.
 fn involved<'a>(old: &'a [DeviceId], new: &'a [DeviceId]) -> impl Iterator<Item = DeviceId> + 'a {
@@ -51,14 +59,44 @@ pub struct Moving {
     pub group: PgId,
 }
 
-/// The groups that a host with `disks` disks works on now, one pack at a time each. Only the most endangered groups run,
+/// The groups that a host with `disks` disks works on now, one batch at a time each. Only the most endangered groups run,
 /// and those that are `running` keep their turn.
 pub fn groups_to_run(moving: &[Moving], running: &BTreeSet<PgId>, disks: usize) -> BTreeSet<PgId> {
     let worst = moving.iter().map(|moving| moving.lost).max();
     let mut groups: Vec<PgId> =
         moving.iter().filter(|moving| Some(moving.lost) == worst).map(|moving| moving.group).collect();
     groups.sort_by_key(|group| !running.contains(group));
-    groups.into_iter().take(disks.max(GROUPS_MIN)).collect()
+    groups.into_iter().take((GROUPS_PER_DISK * disks).max(GROUPS_MIN)).collect()
+}
+
+/// A batch waits this long for the rate limit, and then goes with the packs that it has.
+pub const GATHER_MAX: Duration = Duration::from_secs(2);
+
+/// Bytes that a host's moves write at once. That is half of what a connection carries, which clients' requests share.
+pub const WRITE_BYTES_MAX: u32 = 32 << 20;
+
+/// Packs of one group that move together, and share their seeks, flushes and commit. That is up to 8 MiB for each disk.
+pub fn packs_per_batch(profile: Profile) -> usize {
+    (2 * profile.data()).min(16)
+}
+
+/// For each group that is being rebuilt, the devices that it should not read, so that all disks have about the same work.
+/// Every host computes the same answer from the table.
+///
+/// Each item is a group, its devices that can be read, and how many of them it needs.
+pub fn devices_to_spare(groups: Vec<(PgId, Vec<DeviceId>, usize)>) -> BTreeMap<PgId, Vec<DeviceId>> {
+    let mut load: BTreeMap<DeviceId, usize> = BTreeMap::new();
+    for device in groups.iter().flat_map(|(_, readable, _)| readable) {
+        *load.entry(*device).or_default() += 1;
+    }
+    let spare = |(group, mut readable, needed): (PgId, Vec<DeviceId>, usize)| {
+        // Between equal loads, it spares parity shards, which would have to be decoded.
+        readable.sort_by_key(|device| load[device]);
+        let spared = readable.split_off(needed.min(readable.len()));
+        spared.iter().for_each(|device| *load.entry(*device).or_default() -= 1);
+        (group, spared)
+    };
+    groups.into_iter().map(spare).collect()
 }
 
 #[cfg(test)]
@@ -98,11 +136,22 @@ mod tests {
     }
 
     #[test]
+    fn a_device_that_many_rebuilds_could_read_is_spared() {
+        let group = |id: u32| (PgId(id), [0, 10 + id, 20 + id].map(DeviceId).to_vec(), 2);
+        let too_few = (PgId(9), vec![DeviceId(0)], 2);
+        let spared = devices_to_spare((0..3).map(group).chain([too_few]).collect());
+        assert_eq!(
+            spared.into_values().collect::<Vec<_>>(),
+            [&[DeviceId(0)][..], &[DeviceId(0)], &[DeviceId(0)], &[]]
+        );
+    }
+
+    #[test]
     fn the_most_endangered_groups_run_and_keep_their_turn() {
         let mut moving: Vec<Moving> = (0..20).map(|id| Moving { lost: 1, group: PgId(id) }).collect();
         let running = BTreeSet::from([PgId(19)]);
         assert_eq!(groups_to_run(&moving, &running, 1), [0, 1, 2, 19].map(PgId).into());
-        assert_eq!(groups_to_run(&moving, &running, 12).len(), 12);
+        assert_eq!(groups_to_run(&moving, &running, 6).len(), 12);
         moving[7].lost = 2;
         assert_eq!(groups_to_run(&moving, &running, 12), [PgId(7)].into());
     }

@@ -326,6 +326,7 @@ impl Handler for MetaService {
             }),
             Method::PutShard(_)
             | Method::ReadShard(_)
+            | Method::PreloadShards(_)
             | Method::DeleteShards(_)
             | Method::ListDevices(_)
             | Method::ListShards(_)

@@ -1,6 +1,6 @@
 //! A device as its users see it: in this process or behind the network.
 
-use crate::{Device, Flush, RemoteDevice};
+use crate::{Device, Flush, RemoteDevice, background::PRELOAD_PATIENCE};
 use bytes::Bytes;
 use holdfast_core::ids::PartitionId;
 use holdfast_net::{
@@ -9,6 +9,7 @@ use holdfast_net::{
 };
 use holdfast_storage_node_store::{Inventory, PutShard, ReadOptions, ShardError, ShardId};
 use std::sync::Arc;
+use tokio::time::timeout;
 
 /// A device in service.
 #[derive(Clone)]
@@ -66,6 +67,14 @@ impl DeviceAccess {
             }
             Self::Remote(device) => span.wrap(device.read(id, offset, len, options)).await,
         }
+    }
+
+    /// Has the device load shards into its cache. This only affects speed, so it cannot fail, and older hosts refuse it.
+    pub async fn preload(&self, shards: Vec<ShardId>) {
+        let _only_advice = match self {
+            Self::Local(device) => timeout(PRELOAD_PATIENCE, device.preload(shards)).await,
+            Self::Remote(device) => timeout(PRELOAD_PATIENCE, device.preload(&shards)).await,
+        };
     }
 
     /// Deletes shards, those that are there.

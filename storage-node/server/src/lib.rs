@@ -5,6 +5,7 @@
 //! out, and the others serve.
 
 mod access;
+mod background;
 mod backing;
 mod faults;
 mod foreground;
@@ -34,6 +35,7 @@ pub use notes::ScrubProgress;
 pub use superblock::{Superblock, SuperblockError};
 pub use writer::Flush;
 
+use background::BackgroundSlots;
 use bytes::Bytes;
 use crossbeam_channel::{Sender, bounded};
 use holdfast_core::{
@@ -63,7 +65,7 @@ use tokio::{
     sync::{Semaphore, oneshot},
     time::timeout,
 };
-use writer::{Put, write_batches};
+use writer::{Answer, Put, write_batches};
 
 /// Shards that wait for the writing thread; more are refused. Each keeps its pack's buffer in memory, so that a disk that
 /// hangs must not gather many.
@@ -135,6 +137,7 @@ pub struct Device {
     /// As they are on the disk.
     marks: Arc<Mutex<Marks>>,
     waiting: Arc<Semaphore>,
+    background: BackgroundSlots,
     seeks: Arc<SeekDetector>,
     /// Something takes longer than anybody waits.
     hangs: Arc<AtomicBool>,
@@ -245,6 +248,7 @@ impl Device {
             scrub: Arc::default(),
             marks: Arc::new(Mutex::new(Self::marks_in(dir))),
             waiting: Arc::new(Semaphore::new(WAITING_MAX)),
+            background: BackgroundSlots::new(),
             seeks: Arc::default(),
             hangs: Arc::default(),
             maintaining: Arc::default(),
@@ -272,9 +276,14 @@ impl Device {
     /// As [`ShardStore::put`]'s inner ones.
     pub async fn put(&self, shard: PutShard, flush: Flush) -> Result<(), ShardError> {
         let stopped = || ShardError::Disk(io::Error::other("the device has stopped"));
+        let slot = self.background.for_write(shard.class).await?;
+        // The shard that was to end the wait for a shared flush may get no slot before that flush.
+        let flush = if slot.is_some() && self.background.is_full() { Flush::Now } else { flush };
         let (answer, outcome) = oneshot::channel();
         let queue = self.writer.queue.as_ref().ok_or_else(stopped)?;
-        queue.try_send(Put { shard, flush, answer }).map_err(|_| stopped())?;
+        queue
+            .try_send(Put { shard, flush, answer: Answer { sender: answer, _slot: slot } })
+            .map_err(|_| stopped())?;
         outcome.await.map_err(|_| stopped())?
     }
 

@@ -118,6 +118,11 @@ impl RemoteDevice {
         Ok(bytes)
     }
 
+    pub(crate) async fn preload(&self, ids: &[ShardId]) -> Result<(), ShardError> {
+        let preload = proto::PreloadShards { device: self.id.0, shards: ids.iter().map(name_of).collect() };
+        self.call(Method::PreloadShards(preload), Bytes::new()).await.map(|_| ())
+    }
+
     /// As [`crate::Device::delete`].
     ///
     /// # Errors

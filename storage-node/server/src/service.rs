@@ -18,6 +18,9 @@ use std::sync::Arc;
 /// Shards that one call lists, at most.
 const LIST_MAX: u32 = 16_384;
 
+/// Shards that one call preloads, at most.
+const PRELOAD_MAX: usize = 64;
+
 /// The devices of a host that are in service.
 pub trait DeviceSet: Send + Sync {
     /// The device in a slot. A metadata member that recovers the cluster may read what is not in service yet.
@@ -59,10 +62,9 @@ impl ShardService {
             Method::PutShard(_) | Method::ReadShard(_) => {
                 from.has(Role::Gateway) || from.has(Role::Storage) || from.has(Role::Meta)
             }
-            Method::DeleteShards(_) => from.has(Role::Storage),
-            Method::WriteRoot(_) | Method::WritePartitionRoot(_) | Method::ListShards(_) => {
-                from.has(Role::Meta)
-            }
+            Method::DeleteShards(_) | Method::PreloadShards(_) => from.has(Role::Storage),
+            Method::ListShards(_) => from.has(Role::Storage) || from.has(Role::Meta),
+            Method::WriteRoot(_) | Method::WritePartitionRoot(_) => from.has(Role::Meta),
             Method::AcknowledgeReadErrors(_) => from.has(Role::Meta) || from.has(Role::Operator),
             // A root says nothing without the recovery key.
             Method::ReadRoot(_) | Method::ListDevices(_) => from.has(Role::Meta) || from.has(Role::Operator),
@@ -102,6 +104,7 @@ impl ShardService {
             let (pack, index) = (PackId::from_slice(pack), u8::try_from(index).ok());
             pack.zip(index).map(|(pack, index)| ShardId { pack, index }).ok_or_else(bad)
         };
+        let parse = |shard: &Vec<u8>| parse_name(shard).ok_or_else(bad);
         match method {
             Method::PutShard(put) => {
                 let device = self.writable(put.device)?;
@@ -132,9 +135,16 @@ impl ShardService {
                 let options = ReadOptions { checksums, prefetch: read.prefetch };
                 Ok(blocking(device, move |device| device.read(id, read.offset, read.len, options)))
             }
+            Method::PreloadShards(preload) => {
+                let device = self.readable(preload.device, from)?;
+                let shards = preload.shards.iter().take(PRELOAD_MAX).map(parse).collect::<Result<_, _>>()?;
+                Ok(Box::pin(async move {
+                    device.preload(shards).await.map_err(|error| failure_of(&error))?;
+                    Ok((reply::Result::Done(Done {}), Bytes::new()))
+                }))
+            }
             Method::DeleteShards(delete) => {
                 let device = self.writable(delete.device)?;
-                let parse = |shard: &Vec<u8>| parse_name(shard).ok_or_else(bad);
                 let shards = delete.shards.iter().map(parse).collect::<Result<Vec<_>, _>>()?;
                 Ok(blocking(device, move |device| device.delete(&shards).map(|()| Bytes::new())))
             }

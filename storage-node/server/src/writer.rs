@@ -9,7 +9,7 @@ use std::{
     thread,
     time::{Duration, Instant},
 };
-use tokio::sync::oneshot;
+use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 /// Shards, and bytes of them, that share a sync at most: a bound on how long the first one waits.
 const BATCH_SHARDS: usize = 64;
@@ -23,7 +23,11 @@ pub enum Flush {
     Deferred,
 }
 
-type Answer = oneshot::Sender<Result<(), ShardError>>;
+pub struct Answer {
+    pub sender: oneshot::Sender<Result<(), ShardError>>,
+    /// A background write keeps its slot until it is done, also if its caller has gone.
+    pub _slot: Option<OwnedSemaphorePermit>,
+}
 
 pub struct Put {
     pub shard: PutShard,
@@ -144,7 +148,7 @@ pub(crate) fn write_batches(
                         metrics.put_errors.inc();
                     }
                     // Nobody may be waiting any more: the pack was acknowledged without this shard.
-                    let _unheard = answer.send(result);
+                    let _unheard = answer.sender.send(result);
                 }
                 if is_broken {
                     return;
@@ -169,7 +173,7 @@ mod tests {
     fn put(flush: Flush) -> Put {
         let id = ShardId { pack: PackId([1; 16]), index: 0 };
         let shard = PutShard { id, epoch: Epoch(1), class: WriteClass::User, now_ms: 1, payload: "x".into() };
-        Put { shard, flush, answer: oneshot::channel().0 }
+        Put { shard, flush, answer: Answer { sender: oneshot::channel().0, _slot: None } }
     }
 
     #[test]

@@ -19,6 +19,6 @@ pub use fs_disk::FsDisk;
 pub use record::{BadHeader, HEADER_BYTES, Header};
 pub use sim_disk::SimDisk;
 pub use store::{
-    Checksums, Inventory, PutShard, ReadOptions, Recovered, SEGMENT_BYTES, ScrubEntry, ScrubWindow,
-    ShardError, ShardId, ShardStore, StoreConfig, Usage, WriteClass,
+    Checksums, EXTENT_BYTES_MAX, Extent, Inventory, PRELOAD_YIELDS, PutShard, ReadOptions, Recovered,
+    SEGMENT_BYTES, ScrubEntry, ScrubWindow, ShardError, ShardId, ShardStore, StoreConfig, Usage, WriteClass,
 };

@@ -1,6 +1,7 @@
 //! The store itself: where shards go, how they are found, and how their space comes back.
 
 mod notes;
+mod preload;
 mod prezero;
 mod read;
 mod recovery;
@@ -11,6 +12,7 @@ mod space;
 mod tests;
 mod totals;
 
+pub use preload::{EXTENT_BYTES_MAX, Extent, PRELOAD_YIELDS};
 pub use read::{Checksums, ReadOptions};
 pub use scrub::{ScrubEntry, ScrubWindow};
 

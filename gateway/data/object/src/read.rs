@@ -39,6 +39,8 @@ pub struct ReadSession<'a> {
     pieces: Vec<Piece>,
     /// Shards not to be asked: known to be missing, or suspected of lying.
     avoid: u32,
+    /// Shards to be asked only if others fail or are late.
+    reserve: u32,
     /// Shards that failed in this read.
     failed: u32,
     /// What was asked for and is not answered.
@@ -51,6 +53,17 @@ pub struct ReadSession<'a> {
 impl<'a> ReadSession<'a> {
     /// A read of `len` bytes from `offset` of a pack, whose shards in `avoid` are not to be asked.
     pub fn new(code: &'a ErasureCode, shard_len: u32, offset: u32, len: u32, avoid: u32) -> Self {
+        Self::with_reserve(code, shard_len, (offset, len), avoid, 0)
+    }
+
+    /// As [`ReadSession::new`]. The shards in `reserve` are asked only if others fail or are late.
+    pub fn with_reserve(
+        code: &'a ErasureCode,
+        shard_len: u32,
+        (offset, len): (u32, u32),
+        avoid: u32,
+        reserve: u32,
+    ) -> Self {
         let end = offset + len;
         let first = (offset / shard_len) as usize;
         let last = (end.saturating_sub(1) / shard_len).max(offset / shard_len) as usize;
@@ -58,12 +71,14 @@ impl<'a> ReadSession<'a> {
         let piece = |shard: usize| {
             let base = shard as u32 * shard_len;
             let (from, to) = (offset.max(base) - base, end.min(base + shard_len) - base);
-            Piece { fetch: Fetch { shard, offset: from, len: to - from }, bytes: None, rebuilding: false }
+            let fetch = Fetch { shard, offset: from, len: to - from };
+            Piece { fetch, bytes: None, rebuilding: reserve >> shard & 1 == 1 }
         };
         let mut session = Self {
             code,
             pieces: (first..=last).map(piece).collect(),
             avoid,
+            reserve,
             failed: 0,
             pending: BTreeSet::new(),
             helpers: BTreeMap::new(),
@@ -71,7 +86,7 @@ impl<'a> ReadSession<'a> {
         };
         let direct: Vec<Fetch> = session.pieces.iter().map(|piece| piece.fetch).collect();
         for fetch in direct {
-            if session.usable(fetch.shard) {
+            if session.usable(fetch.shard) && !session.is_reserve(fetch.shard) {
                 session.queue.push_back(fetch);
                 session.pending.insert(fetch);
             }
@@ -82,6 +97,10 @@ impl<'a> ReadSession<'a> {
 
     fn usable(&self, shard: usize) -> bool {
         (self.avoid | self.failed) >> shard & 1 == 0
+    }
+
+    fn is_reserve(&self, shard: usize) -> bool {
+        self.reserve >> shard & 1 == 1
     }
 
     /// The next part to read, while there is one.
@@ -136,9 +155,11 @@ impl<'a> ReadSession<'a> {
             self.pieces.iter().filter(|p| p.rebuilding && p.bytes.is_none()).map(|p| p.fetch).collect();
         for part in wanted {
             let at = |shard| Fetch { shard, ..part };
-            let others =
-                (0..self.code.profile().total()).filter(|&shard| shard != part.shard && self.usable(shard));
-            let others: Vec<usize> = others.collect();
+            // A piece's own shard has been asked already, unless it is in reserve.
+            let helps =
+                |&shard: &usize| (shard != part.shard || self.is_reserve(shard)) && self.usable(shard);
+            let mut others: Vec<usize> = (0..self.code.profile().total()).filter(helps).collect();
+            others.sort_by_key(|&shard| self.is_reserve(shard));
             let have = others.iter().filter(|&&shard| self.helpers.contains_key(&at(shard))).count();
             let coming = others.iter().filter(|&&shard| self.pending.contains(&at(shard))).count();
             let counted = if hedge { have } else { have + coming };

@@ -157,6 +157,11 @@ impl Stragglers {
         }
     }
 
+    /// As [`Stragglers::is_one`], for a caller that will not find out whether the device has recovered.
+    pub fn contains(&self, device: DeviceId) -> bool {
+        self.lock().get(&device).is_some_and(|lateness| lateness.in_a_row >= LATE_MAX)
+    }
+
     /// Whether the device should not be asked at `now`. Whoever is told that it may be is the one who finds out.
     pub fn is_one(&self, device: DeviceId, now: Duration) -> bool {
         if self.count.load(Ordering::Relaxed) == 0 {

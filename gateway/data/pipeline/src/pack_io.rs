@@ -388,21 +388,23 @@ impl Shared {
         shard_len: u32,
         offset: u32,
         len: u32,
-        avoid: u32,
+        (avoid, reserve): (u32, u32),
         options: ReadOptions,
     ) -> ReadFuture<'a, Result<(Vec<Bytes>, u32), EngineError>> {
         Box::pin(async move {
             let devices =
                 self.placement.devices_of(pack, epoch).await?.ok_or(EngineError::Unreadable(pack))?;
             let code = &self.placement.pool_of(pack.pg()).ok_or(EngineError::Unreadable(pack))?.code;
-            let slow = self.slow_shards(&devices, code.profile(), avoid);
-            if slow != 0 {
-                let range = (pack, epoch, shard_len, offset, len);
-                if let Ok(found) = self.read_range_from(code, &devices, range, avoid | slow, options).await {
-                    return Ok(found);
-                }
+            // Whoever names a reserve has chosen the devices already.
+            let slow = if reserve == 0 { self.slow_shards(&devices, code.profile(), avoid) } else { 0 };
+            let range = (pack, epoch, shard_len, offset, len);
+            let read = |avoid| self.read_range_from(code, &devices, range, (avoid, reserve), options);
+            if slow != 0
+                && let Ok(found) = read(avoid | slow).await
+            {
+                return Ok(found);
             }
-            self.read_range_from(code, &devices, (pack, epoch, shard_len, offset, len), avoid, options).await
+            read(avoid).await
         })
     }
 
@@ -425,10 +427,10 @@ impl Shared {
         code: &ErasureCode,
         devices: &[DeviceId],
         (pack, epoch, shard_len, offset, len): (PackId, Epoch, u32, u32, u32),
-        avoid: u32,
+        (avoid, reserve): (u32, u32),
         options: ReadOptions,
     ) -> Result<(Vec<Bytes>, u32), EngineError> {
-        let mut session = ReadSession::new(code, shard_len, offset, len, avoid);
+        let mut session = ReadSession::with_reserve(code, shard_len, (offset, len), avoid, reserve);
         let mut fetches = FuturesUnordered::new();
         let mut damaged = 0u32;
         let mut late_at: Option<tokio::time::Instant> = None;
@@ -444,7 +446,8 @@ impl Shared {
                     let id = ShardId { pack, index: fetch.shard as u8 };
                     let watch = Stopwatch::start();
                     let read = device.read_with(id, fetch.offset, fetch.len, options).await;
-                    if read.is_ok() {
+                    // A preloaded shard says nothing about its disk, and beside it every client's read would look late.
+                    if read.is_ok() && reserve == 0 {
                         let taken = watch.now();
                         self.latency.record(fetch.len, taken);
                         if taken < patience {
@@ -547,7 +550,7 @@ impl Shared {
         let len = last.entry.offset + last.entry.stored - offset;
         let read = |avoid, checksums| {
             let options = ReadOptions { checksums, prefetch };
-            self.read_range((first.pack, first.epoch), first.shard_len, offset, len, avoid, options)
+            self.read_range((first.pack, first.epoch), first.shard_len, offset, len, (avoid, 0), options)
         };
         let mut used = 0;
         // The chunks' hashes verify every byte. The blocks' checksums are needed only to find the damaged shard.
@@ -590,15 +593,25 @@ impl Shared {
         id: PackId,
         pack: &'a Pack,
     ) -> BoxFuture<'a, Result<(Bytes, holdfast_core::pack::Contents), EngineError>> {
+        self.read_pack_sparing(id, pack, 0)
+    }
+
+    /// As [`Shared::read_pack`]. Unless `reserve` is empty, the other shards are preloaded, and are read first.
+    pub(crate) fn read_pack_sparing<'a>(
+        self: &'a Arc<Self>,
+        id: PackId,
+        pack: &'a Pack,
+        reserve: u32,
+    ) -> BoxFuture<'a, Result<(Bytes, holdfast_core::pack::Contents), EngineError>> {
         Box::pin(async move {
             let len = pack.shard_len * pack.profile.data() as u32;
             let mut avoid_sets = vec![pack.missing];
             if pack.missing != 0 {
                 avoid_sets.push(0);
             }
-            let read = |avoid| {
-                self.read_range((id, pack.epoch), pack.shard_len, 0, len, avoid, ReadOptions::VERIFIED)
-            };
+            let options = ReadOptions { prefetch: reserve != 0, ..ReadOptions::VERIFIED };
+            let read =
+                |avoid| self.read_range((id, pack.epoch), pack.shard_len, 0, len, (avoid, reserve), options);
             // The first error counts: for a job, a shard that is recorded as missing is lost.
             let (mut lied, mut failure) = (false, None);
             for avoid in avoid_sets {

@@ -419,6 +419,10 @@ impl Placement {
         self.holders.load().iter().filter(is_away).any(is_in_a_group)
     }
 
+    pub(crate) fn is_sick(&self, device: DeviceId) -> bool {
+        self.devices.avoided.load().contains(&device)
+    }
+
     /// Whether one of `devices` is sick, and the pool has a group whose devices are all healthy and take new data.
     pub fn has_healthier_group(&self, pool: PoolId, devices: &[DeviceId]) -> bool {
         let avoided = self.devices.avoided.load();

@@ -146,6 +146,18 @@ proptest! {
 }
 
 #[test]
+fn neighbours_on_the_disk_are_preloaded_together() {
+    let (rig, len) = (Rig::new(3), 512 << 10);
+    for number in [9, 1, 8, 2, 7, 3, 6, 4, 5] {
+        put_one(&rig.store, put(number, len, 1)).expect("it is stored");
+    }
+    // Shard 4 is left out, and shard 10 does not exist.
+    let extents = rig.store.extents(&[1, 2, 3, 5, 6, 7, 8, 9, 10].map(id)).expect("the index works");
+    let shards: Vec<u64> = extents.iter().map(|extent| extent.len / record_bytes(len)).collect();
+    assert_eq!(shards, [4, 3, 1]);
+}
+
+#[test]
 fn a_read_that_skips_checksums_returns_the_stored_range() {
     let rig = Rig::new(3);
     let unverified = ReadOptions { checksums: Checksums::Skip, prefetch: true };

@@ -57,17 +57,28 @@ fn drive(
     }
 }
 
+#[test]
+fn shards_in_reserve_are_read_only_in_place_of_others() {
+    let code = code();
+    let (pack, _) = sealed(&code, 1);
+    for (broken, slow, used) in [(0, 0, 0b11_1100), (0b1_0000, 0, 0b10_1101), (0, 0b10_0000, 0b01_1101)] {
+        let mut session = ReadSession::with_reserve(&code, pack.shard_len, (0, 4 * pack.shard_len), 0, 0b11);
+        assert_eq!(drive(&mut session, &pack, broken, slow), Some(Ok(pack.shards[..4].concat())));
+        assert_eq!(session.used() & (if slow == 0 { u32::MAX } else { used }), used);
+    }
+}
+
 proptest! {
     #[test]
     fn any_two_shards_may_be_broken_or_slow(
-        seed: u8, broken in 0u32..64, slow in 0u32..64, avoid in 0u32..64, from in 0.0..1.0f64, len in 1u32..60_000,
+        seed: u8, broken in 0u32..64, slow in 0u32..64, avoid in 0u32..64, reserve in 0u32..64, from in 0.0..1.0f64, len in 1u32..60_000,
     ) {
         let code = code();
         let (pack, _) = sealed(&code, seed);
         let data = pack.shards[..4].concat();
         let offset = (from * (data.len() - 1) as f64) as u32;
         let len = len.min(data.len() as u32 - offset);
-        let mut session = ReadSession::new(&code, pack.shard_len, offset, len, avoid);
+        let mut session = ReadSession::with_reserve(&code, pack.shard_len, (offset, len), avoid, reserve);
         let result = drive(&mut session, &pack, broken, slow & !broken);
         let lost = (broken | slow | avoid).count_ones();
         let wanted = &data[offset as usize..(offset + len) as usize];

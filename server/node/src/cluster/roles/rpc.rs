@@ -69,6 +69,7 @@ impl Handler for Services {
             method,
             Method::PutShard(_)
                 | Method::ReadShard(_)
+                | Method::PreloadShards(_)
                 | Method::DeleteShards(_)
                 | Method::ListDevices(_)
                 | Method::ListShards(_)
@@ -253,6 +254,7 @@ dir = "{0}/disk"
             Method::AcknowledgeReadErrors(proto::AcknowledgeReadErrors::default()),
             Method::PutShard(proto::PutShard::default()),
             Method::ReadShard(proto::ReadShard::default()),
+            Method::PreloadShards(proto::PreloadShards::default()),
             Method::DeleteShards(proto::DeleteShards::default()),
             Method::ListDevices(proto::ListDevices {}),
             Method::ListShards(proto::ListShards::default()),
