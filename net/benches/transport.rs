@@ -93,7 +93,7 @@ fn main() {
                 .await;
             measure(name, "reads", 4000, 16, || (Method::ReadShard(ReadShard::default()), Bytes::new()))
                 .await;
-            measure(name, "calls", 40_000, 32, || (Method::Ask(Ask {}), Bytes::new())).await;
+            measure(name, "calls", 40_000, 32, || (Method::Ask(Ask::default()), Bytes::new())).await;
         }
     });
 }

@@ -193,6 +193,11 @@ impl Tls {
         self.configs.borrow().clone()
     }
 
+    /// The host that the own certificate names.
+    pub fn host(&self) -> Option<HostId> {
+        Caller::of(self.configs().own.0.load().cert.first()?)?.host()
+    }
+
     /// The certificate of the trusted authority, DER.
     pub fn authority(&self) -> Vec<u8> {
         self.configs().authority.clone()

@@ -116,7 +116,7 @@ async fn calls_carry_bytes_and_say_who_calls() {
         let peer = remote(tls(&authority, 3, Role::Gateway), target, &address);
         let payload = Bytes::from(vec![9; 3 << 20]);
         let (result, back) =
-            peer.call(Method::Ask(Ask {}), payload.clone(), PATIENCE).await.expect("an answer");
+            peer.call(Method::Ask(Ask::default()), payload.clone(), PATIENCE).await.expect("an answer");
         assert_eq!((result, back), (reply::Result::Done(Done {}), payload));
         let failed =
             peer.call(Method::Submit(Submit {}), Bytes::new(), PATIENCE).await.expect_err("a failure");
@@ -134,7 +134,8 @@ async fn over_quic_it_is_the_same() {
     tokio::spawn(serve(listener, Arc::new(Echo::default()), BufferPool::new(4)));
     let peer = remote(tls(&ours, 3, Role::Gateway).over(quic()), Target::Host(HostId(7)), &address);
     let payload = Bytes::from(vec![9; 3 << 20]);
-    let (result, back) = peer.call(Method::Ask(Ask {}), payload.clone(), PATIENCE).await.expect("an answer");
+    let (result, back) =
+        peer.call(Method::Ask(Ask::default()), payload.clone(), PATIENCE).await.expect("an answer");
     assert_eq!((result, back), (reply::Result::Done(Done {}), payload));
     let failed = peer.call(Method::Submit(Submit {}), Bytes::new(), PATIENCE).await.expect_err("a failure");
     assert_eq!(failed.to_string(), "Host { host: HostId(3), roles: Roles(4) }");
@@ -144,7 +145,7 @@ async fn over_quic_it_is_the_same() {
         (tls(&ours, 3, Role::Gateway), Target::Any(Role::Meta)),
     ] {
         let wrong = remote(tls.over(quic()), target, &address);
-        let failed = wrong.call(Method::Ask(Ask {}), Bytes::new(), PATIENCE).await;
+        let failed = wrong.call(Method::Ask(Ask::default()), Bytes::new(), PATIENCE).await;
         assert!(matches!(failed, Err(NetError::Unreachable { .. } | NetError::Broken(_))), "{failed:?}");
     }
     let secret = Secret::new(&ours.certificate, [5; 32]);
@@ -153,7 +154,8 @@ async fn over_quic_it_is_the_same() {
     let join = Method::Join(Join { secret: "s".into(), ..Join::default() });
     let (joined, _) = joining.call(join, Bytes::new(), PATIENCE).await.expect("an answer");
     assert!(matches!(joined, reply::Result::Joined(joined) if joined.cluster == "s"));
-    let refused = joining.call(Method::Ask(Ask {}), Bytes::new(), PATIENCE).await.expect_err("a refusal");
+    let refused =
+        joining.call(Method::Ask(Ask::default()), Bytes::new(), PATIENCE).await.expect_err("a refusal");
     assert_eq!(refused.code(), Some(Code::Denied));
     assert!(transport::named("pigeon").is_err());
 }
@@ -168,13 +170,14 @@ async fn nobody_is_taken_for_somebody_else() {
         (tls(&ours, 3, Role::Gateway), Target::Host(HostId(8))),
         (tls(&ours, 3, Role::Gateway), Target::Any(Role::Meta)),
     ] {
-        let failed = remote(tls, target, &address).call(Method::Ask(Ask {}), Bytes::new(), PATIENCE).await;
+        let failed =
+            remote(tls, target, &address).call(Method::Ask(Ask::default()), Bytes::new(), PATIENCE).await;
         assert!(matches!(failed, Err(NetError::Unreachable { .. } | NetError::Broken(_))), "{failed:?}");
     }
     // A certificate of this cluster's authority, shown to a host of another.
     let stranger =
         remote(tls(&ours, 3, Role::Gateway), Target::Host(HostId(9)), &start(&theirs, 9, Role::Meta).await.0);
-    let failed = stranger.call(Method::Ask(Ask {}), Bytes::new(), PATIENCE).await;
+    let failed = stranger.call(Method::Ask(Ask::default()), Bytes::new(), PATIENCE).await;
     assert!(matches!(failed, Err(NetError::Unreachable { .. } | NetError::Broken(_))), "{failed:?}");
 }
 
@@ -188,7 +191,8 @@ async fn who_has_no_certificate_may_only_join_and_knows_whom() {
     let join = Method::Join(Join { secret: "s".into(), ..Join::default() });
     let (joined, _) = joining.call(join.clone(), Bytes::new(), PATIENCE).await.expect("an answer");
     assert!(matches!(joined, reply::Result::Joined(joined) if joined.cluster == "s"));
-    let refused = joining.call(Method::Ask(Ask {}), Bytes::new(), PATIENCE).await.expect_err("a refusal");
+    let refused =
+        joining.call(Method::Ask(Ask::default()), Bytes::new(), PATIENCE).await.expect_err("a refusal");
     assert_eq!(refused.code(), Some(Code::Denied));
     let elsewhere = Secret::new(&theirs.certificate, [5; 32]);
     let joining = remote(join_client(&elsewhere).expect("TLS"), Target::Any(Role::Meta), &address);
@@ -279,7 +283,7 @@ async fn one_quic_transport_reaches_ipv4_and_ipv6() {
         tokio::spawn(serve(listener, Arc::new(Echo::default()), BufferPool::new(4)));
         let client = tls(&authority, 3, Role::Gateway).over(quic.clone());
         let peer = remote(client, Target::Host(HostId(7)), &address);
-        peer.call(Method::Ask(Ask {}), Bytes::new(), PATIENCE).await.expect("an answer");
+        peer.call(Method::Ask(Ask::default()), Bytes::new(), PATIENCE).await.expect("an answer");
     }
 }
 
@@ -307,7 +311,7 @@ async fn certificate_dates_lock_no_host_out_and_a_refusal_names_its_cause() {
         let address = listener.address().expect("an address").to_string();
         tokio::spawn(serve(listener, Arc::new(Echo::default()), BufferPool::new(4)));
         let peer = |tls| remote(tls, Target::Host(HostId(7)), &address);
-        let call = async |peer: &Remote| peer.call(Method::Ask(Ask {}), Bytes::new(), PATIENCE).await;
+        let call = async |peer: &Remote| peer.call(Method::Ask(Ask::default()), Bytes::new(), PATIENCE).await;
         call(&peer(identity(&ours, HostId(3)))).await.expect("an answer");
         for refused in [identity(&theirs, HostId(3)), identity(&ours, authority::TEMPORARY_HOST)].map(peer) {
             // The second call falls into the pause after a failure.
@@ -335,8 +339,9 @@ async fn a_new_authority_ends_the_connections_and_resumed_sessions_of_the_old_on
         let address = listener.address().expect("an address").to_string();
         tokio::spawn(serve(listener, Arc::new(Echo::default()), BufferPool::new(4)));
         let peer = |tls: Tls| remote(over(tls), Target::Host(HostId(7)), &address);
-        let works =
-            async |peer: &Remote| peer.call(Method::Ask(Ask {}), Bytes::new(), PATIENCE).await.is_ok();
+        let works = async |peer: &Remote| {
+            peer.call(Method::Ask(Ask::default()), Bytes::new(), PATIENCE).await.is_ok()
+        };
         let stolen = tls(&old, 0, Role::Operator);
         let connected = peer(stolen.clone());
         assert!(works(&connected).await, "{name}");

@@ -17,6 +17,7 @@ mod simulated;
 mod spaces;
 mod topology;
 mod users;
+mod zones;
 
 use clap::{Parser, ValueEnum, builder::PossibleValuesParser};
 use report::Report;
@@ -81,9 +82,11 @@ enum Builds {
 }
 
 fn scenario_names() -> PossibleValuesParser {
-    PossibleValuesParser::new(
-        SCENARIOS.iter().map(|scenario| scenario.name).chain([SIMULATED, partitions::NAME]),
-    )
+    PossibleValuesParser::new(SCENARIOS.iter().map(|scenario| scenario.name).chain([
+        SIMULATED,
+        partitions::NAME,
+        zones::NAME,
+    ]))
 }
 
 fn main() -> ExitCode {
@@ -121,6 +124,9 @@ fn run(options: &Options) -> Result<ExitCode> {
     }
     if is_selected(partitions::NAME) && !builds.is_empty() {
         add(partitions::rows(&runner.after)?)?;
+    }
+    if is_selected(zones::NAME) && !builds.is_empty() {
+        add(zones::rows(&runner.after)?)?;
     }
     if is_selected(SIMULATED) && !builds.is_empty() {
         add(simulated::rows())?;

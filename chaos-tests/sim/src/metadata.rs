@@ -6,6 +6,7 @@
 //! Members are also reverted to snapshots of their disks. The group then stops if no member has every committed entry.
 
 mod clocks;
+mod reads;
 mod reverts;
 
 use crate::{Rng, coverage::apply};
@@ -50,6 +51,8 @@ pub enum Planted {
     JumpAccepted,
     /// A majority elects a leader, whatever the disks and the other members have seen.
     RevertedMajorityTrusted,
+    /// A member that takes itself for the leader answers reads alone.
+    ReadWithoutQuorum,
 }
 
 /// What a run saw: equal for equal seeds.
@@ -57,6 +60,7 @@ pub enum Planted {
 pub struct Report {
     pub trace: String,
     pub acknowledged: usize,
+    pub reads: usize,
     pub crashes: usize,
     pub elections: usize,
     pub snapshots: usize,
@@ -199,6 +203,7 @@ pub fn run(seed: u64, planted: Planted) -> Report {
     let report = Report {
         trace: String::new(),
         acknowledged: 0,
+        reads: 0,
         crashes: 0,
         elections: 0,
         snapshots: 0,
@@ -275,6 +280,9 @@ impl Group {
         }
         if clients && self.rng.chance(30) {
             self.propose();
+        }
+        if clients {
+            self.begin_read();
         }
         self.deliver();
         for i in 0..self.members.len() {
@@ -407,6 +415,7 @@ impl Group {
                 }
             }
         }
+        work.reads.iter().for_each(|read| self.check_read(read));
         for entry in work.apply {
             self.apply(i, entry.index, &entry.context, &entry.data);
             if let Some(pump) = &mut self.members[i].pump {

@@ -32,7 +32,7 @@ fn seeds(default: u64) -> std::ops::Range<u64> {
 #[test]
 fn metadata_members_keep_every_acknowledged_write() {
     let (mut acknowledged, mut crashes, mut elections, mut snapshots) = (0, 0, 0, 0);
-    let (mut clock_jumps, mut locks_ended, mut healed, mut halted) = (0, 0, 0, 0);
+    let (mut clock_jumps, mut locks_ended, mut healed, mut halted, mut reads) = (0, 0, 0, 0, 0);
     for seed in seeds(200) {
         let report = metadata::run(seed, metadata::Planted::Nothing);
         assert_eq!(report.violation, None, "seed {seed}:\n{}", report.trace);
@@ -42,6 +42,7 @@ fn metadata_members_keep_every_acknowledged_write() {
             "seed {seed} is not deterministic"
         );
         acknowledged += report.acknowledged;
+        reads += report.reads;
         crashes += report.crashes;
         elections += report.elections;
         snapshots += report.snapshots;
@@ -55,7 +56,7 @@ fn metadata_members_keep_every_acknowledged_write() {
         "{acknowledged} acknowledged, {crashes} crashes, {elections} elections, {snapshots} snapshots installed"
     );
     assert_coverage(acknowledged > 1000 && crashes > 50 && elections > 100 && snapshots > 0);
-    assert_coverage(clock_jumps > 1000 && locks_ended > 1000);
+    assert_coverage(clock_jumps > 1000 && locks_ended > 1000 && reads > 1000);
     println!("{healed} reverted members caught up, {halted} groups halted");
     assert_coverage(healed > 20 && halted > 3);
 }
@@ -323,6 +324,7 @@ fn planted_bugs_in_metadata_are_caught() {
         (Planted::LeaderClockTrusted, 1, "is dated"),
         (Planted::JumpAccepted, 2, "a locked version"),
         (Planted::RevertedMajorityTrusted, 0, "differs from others"),
+        (Planted::ReadWithoutQuorum, 0, "a read is stale"),
     ];
     assert_caught(&cases, |seed, planted| metadata::run(seed, planted).violation);
 }

@@ -248,6 +248,20 @@ impl<S: Store, N: SnapshotSource> Pump<S, N> {
             return Ok(());
         }
         let log = &self.node.raft.raft_log;
+        if kind == MessageType::MsgReadIndex && self.confirms_leadership(&message) {
+            let (from, term, index) = (self.node.raft.id, self.term(), log.committed);
+            let mut answer = Message {
+                from,
+                to: message.from,
+                term,
+                index,
+                entries: message.entries,
+                ..Message::default()
+            };
+            answer.set_msg_type(MessageType::MsgReadIndexResp);
+            self.node.raft.msgs.push(answer);
+            return Ok(());
+        }
         // Only an entry of the leader's own term proves that the log is the leader's up to there.
         if kind == MessageType::MsgHeartbeat
             && message.commit > log.committed
@@ -306,6 +320,26 @@ impl<S: Store, N: SnapshotSource> Pump<S, N> {
     /// Asks until where the state must be for a linearizable read. `context` is used once, ever.
     pub fn read_index(&mut self, context: Vec<u8>) {
         self.node.read_index(context);
+        let raft = &mut self.node.raft;
+        let (id, term) = (raft.id, raft.term);
+        let is_own = |request: &&mut Message| {
+            request.get_msg_type() == MessageType::MsgReadIndex && request.from == id
+        };
+        // raft-rs sends this request without a term, and does not use this field of it.
+        if let Some(request) = raft.msgs.last_mut().filter(is_own) {
+            request.log_term = term;
+        }
+    }
+
+    /// Whether a follower's request for a read index needs no round of heartbeats. Those would show that a quorum was still in
+    /// this term after the read began. The request shows that for its sender, so it is enough if the two are a quorum.
+    fn confirms_leadership(&self, request: &Message) -> bool {
+        let raft = &self.node.raft;
+        self.leads()
+            && request.log_term == raft.term
+            && request.from != raft.id
+            && raft.commit_to_current_term()
+            && raft.prs().has_quorum(&[raft.id, request.from].into_iter().collect())
     }
 
     /// Asks the group to change its members, through a joint configuration. `context` comes back with the entry.

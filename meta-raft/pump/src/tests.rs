@@ -203,6 +203,45 @@ fn members_come_as_learners_and_go() {
     assert_eq!(log.voters().len(), 2);
 }
 
+/// Whether the leader of this many voters answers member 2's read without asking others. `change` alters the request.
+fn answers_at_once(voters: u64, change: fn(&mut raft::eraftpb::Message)) -> bool {
+    use prost::Message as _;
+    let mut group = Group { members: Vec::new() };
+    group.add(1, true);
+    group.run(5);
+    for id in 2..=voters {
+        group.add(id, false);
+        for change in [MemberChange::AddLearner, MemberChange::Promote] {
+            group.members[0].1.propose_change(Vec::new(), change(MemberId(id))).expect("a proposal");
+            group.run(20);
+        }
+    }
+    let work = |pump: &mut Pump<_, _>| {
+        Vec::from_iter(std::iter::from_fn(|| pump.poll().expect("memory takes the log")))
+    };
+    let [(_, leader, applied), (_, follower, _), ..] = &mut group.members[..] else { unreachable!() };
+    work(follower);
+    follower.read_index(b"read".to_vec());
+    for (_, bytes) in work(follower).into_iter().flat_map(|work| work.send) {
+        let mut request = raft::eraftpb::Message::decode(&bytes[..]).expect("a message");
+        change(&mut request);
+        leader.step(&request.encode_to_vec()).expect("a request");
+    }
+    for (_, bytes) in work(leader).into_iter().flat_map(|work| work.send).filter(|(to, _)| to.0 == 2) {
+        follower.step(&bytes).expect("an answer");
+    }
+    let reads: Vec<_> = work(follower).into_iter().flat_map(|work| work.reads).collect();
+    reads == [ReadReady { context: b"read".to_vec(), index: applied.get() }]
+}
+
+#[test]
+fn a_read_needs_no_heartbeats_if_its_follower_and_the_leader_are_a_quorum() {
+    assert!(answers_at_once(3, |_| ()));
+    assert!(!answers_at_once(4, |_| ()));
+    assert!(!answers_at_once(3, |request| request.log_term += 1));
+    assert!(!answers_at_once(3, |request| request.log_term = 0));
+}
+
 /// The ticks between the elections of a member that gets no answers.
 fn election_timeouts(seed: u64) -> Vec<usize> {
     let voters = [ME, MemberId(2), MemberId(3)];

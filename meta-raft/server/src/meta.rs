@@ -3,7 +3,7 @@
 use crate::{BucketChange, MetaError, MetaHandle, RemoteMeta, Reply};
 use futures::future::Either;
 use holdfast_boxed::boxed;
-use holdfast_core::ids::BucketId;
+use holdfast_core::ids::{BucketId, ChunkId, DomainId};
 use holdfast_meta_raft_machine::{
     ask::{AnyAnswer, Ask, BucketsAfter, ConfiguredBuckets, Question, Topology},
     changes::{BucketChanges, ChangeCursor},
@@ -161,6 +161,16 @@ impl Meta {
     /// Where the state cannot be read or reached.
     pub fn ask<Q: Question>(&self, question: Q) -> Reply<'_, Q::Answer> {
         Reply::new(self.answer(question.into()))
+    }
+
+    /// Whether a member in this host's zone has none of these chunks, in a state that **can be old**. It is asked only if the
+    /// leader may be in another zone.
+    #[boxed(Sync)]
+    pub async fn seem_new(&self, domain: DomainId, ids: &[ChunkId]) -> bool {
+        match self {
+            Self::Local(_) => false,
+            Self::Remote(remote) => remote.seem_new(domain, ids).await,
+        }
     }
 
     #[boxed(Sync)]

@@ -411,6 +411,11 @@ impl MetaHandle {
         if let Ask::BucketsChanged(BucketsChanged { after }) = ask {
             return Ok(codec::encode(&self.inner.known.changes.buckets(BucketChange::Any, *after)));
         }
+        self.glance_any(ask)
+    }
+
+    /// As [`MetaHandle::glance`], encoded.
+    pub(crate) fn glance_any(&self, ask: &Ask) -> Result<Vec<u8>, MetaError> {
         self.read(ask.is_single(), |view| ask.answer(view))
     }
 

@@ -1,6 +1,7 @@
 //! Linearizable reads: a member may answer once it has applied what was committed when it was asked.
 //!
-//! Waiting readers share one `ReadIndex` request. The next request is sent when the previous one is answered or overdue.
+//! Waiting readers share one `ReadIndex` request. The next request is sent when the previous one is answered or overdue,
+//! or when it takes long enough to be on its way to another site.
 //! An overdue request may be lost or only slow, so it is kept. An answer serves the readers that arrived before its
 //! request was sent, and no others.
 
@@ -13,8 +14,12 @@ use tokio::sync::oneshot;
 /// Another request is sent when the newest one has had no answer for this long.
 const ASK_AGAIN: Duration = Duration::from_millis(200);
 
+/// New readers wait this long for the answer to an earlier request, while fewer than [`OVERLAPPING_MAX`] are unanswered.
+const OVERLAP_AFTER: Duration = Duration::from_millis(5);
+const OVERLAPPING_MAX: usize = 16;
+
 /// The most unanswered requests that are kept. This allows a round trip of more than 12 s.
-const REQUESTS_MAX: usize = 64;
+const REQUESTS_MAX: usize = OVERLAPPING_MAX + 64;
 
 /// Tells a reader that the state is new enough.
 pub type Reader = oneshot::Sender<()>;
@@ -52,7 +57,9 @@ impl Reads {
 
     /// The next question for the group, named `boot` and a number that is never used twice.
     pub fn poll_question(&mut self, boot: &[u8], now: Instant) -> Option<Vec<u8>> {
-        if self.asked.back().is_some_and(|newest| now.duration_since(newest.sent) < ASK_AGAIN) {
+        let overlaps = !self.waiting.is_empty() && self.asked.len() < OVERLAPPING_MAX;
+        let pause = if overlaps { OVERLAP_AFTER } else { ASK_AGAIN };
+        if self.asked.back().is_some_and(|newest| now.duration_since(newest.sent) < pause) {
             return None;
         }
         for request in &mut self.asked {
@@ -132,6 +139,16 @@ mod tests {
         let (reader, released) = oneshot::channel();
         reads.add(reader);
         released
+    }
+
+    #[test]
+    fn a_limited_number_of_requests_overlap() {
+        let (mut reads, start, mut readers) = (Reads::default(), Instant::now(), Vec::new());
+        let is_sent = |step: &u32| {
+            readers.push(add_reader(&mut reads));
+            reads.poll_question(b"boot", start + OVERLAP_AFTER * *step).is_some()
+        };
+        assert_eq!((0..30).filter(is_sent).count(), OVERLAPPING_MAX);
     }
 
     #[test]

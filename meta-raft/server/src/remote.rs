@@ -6,6 +6,7 @@
 
 mod batching;
 mod gather;
+mod nearby;
 mod outage;
 mod siblings;
 
@@ -41,6 +42,7 @@ use holdfast_net::{NetError, Remote, RetryBudget, Target, Tls, trace::Span};
 use holdfast_proto::{
     self as proto, DeviceExceptions, HealthDelta, HealthNow, Message, call::Method, failure::Code, reply,
 };
+use nearby::Nearby;
 use outage::Outage;
 use std::{
     any::Any,
@@ -115,6 +117,7 @@ struct Inner {
     calls: Semaphore,
     /// Selects the member that answers lookups. While it is 0, the leader does.
     reader: AtomicUsize,
+    nearby: Nearby,
     tls: Tls,
     pool: BufferPool,
     seeds: Vec<Remote>,
@@ -167,6 +170,7 @@ impl GroupClient {
             partition,
             calls: Semaphore::new(if partition.is_root() { Semaphore::MAX_PERMITS } else { PARTITION_CALLS }),
             reader: AtomicUsize::new(0),
+            nearby: Nearby::default(),
             seeds: seeds.iter().map(seed).collect(),
             tls,
             pool,
@@ -301,8 +305,14 @@ impl GroupClient {
         {
             return Ok(Bytes::from(answer));
         }
-        let (payload, patience) = (Bytes::from(ask.to_bytes()), PATIENCE.saturating_sub(began.elapsed()));
-        Ok(self.inner.call(Method::Ask(proto::Ask {}), payload, patience).await?.1)
+        let payload = Bytes::from(ask.to_bytes());
+        if let Some(member) = self.inner.nearby_member()
+            && let Some(answer) = self.inner.ask_nearby(&member, proto::Ask::default(), payload.clone()).await
+        {
+            return Ok(answer);
+        }
+        let patience = PATIENCE.saturating_sub(began.elapsed());
+        Ok(self.inner.call(Method::Ask(proto::Ask::default()), payload, patience).await?.1)
     }
 
     /// See [`crate::Meta::has_version`].
@@ -458,6 +468,7 @@ impl GroupClient {
             members.insert(id, remote);
         }
         self.inner.members.store(Arc::new(members));
+        self.inner.nearby.follow(self.inner.tls.host(), &topology);
         Ok(topology)
     }
 }

@@ -258,7 +258,7 @@ impl Handler for MetaService {
         };
         match method {
             Method::Submit(_) => submit(&handle, from, &payload),
-            Method::Ask(_) => Box::pin(ask(handle, from, payload)),
+            Method::Ask(call) => Box::pin(ask(handle, from, call.is_hint, payload)),
             Method::Raft(sender) => {
                 let result = match from.host().filter(|_| from.has(Role::Meta)) {
                     Some(host) => self.receive(&handle, (host, sender.start), &payload).map_err(failure),
@@ -386,12 +386,13 @@ fn submit(handle: &MetaHandle, from: Caller, payload: &[u8]) -> BoxFuture<'stati
     })
 }
 
-async fn ask(handle: MetaHandle, from: Caller, payload: Bytes) -> Answer {
+async fn ask(handle: MetaHandle, from: Caller, is_hint: bool, payload: Bytes) -> Answer {
     let ask = Ask::from_bytes(&payload).map_err(|error| Failure::new(Code::BadRequest, error.to_string()))?;
     if !may_know(&ask, from) {
         return Err(denied("hosts with another role"));
     }
-    done(handle.ask_any(&ask).await.map_err(failure)?)
+    let answer = if is_hint { handle.glance_any(&ask) } else { handle.ask_any(&ask).await };
+    done(answer.map_err(failure)?)
 }
 
 async fn authority_of(handle: &MetaHandle) -> Result<Authority, Failure> {

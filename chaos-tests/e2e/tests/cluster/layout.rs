@@ -222,6 +222,30 @@ fn either_of_two_sites_can_be_lost_and_the_witness_does_not_lead() {
 }
 
 #[test]
+fn every_zone_reads_the_latest_write_also_while_its_member_hangs() {
+    let root = tempfile::tempdir().expect("a temporary directory");
+    let zones = [(ALL_ROLES, "a/r", 2), (ALL_ROLES, "b/r", 2), (ALL_ROLES, "c/r", 2), ("gateway", "b/r", 0)];
+    let (operator, mut hosts) = start(root.path(), &zones);
+    let writer = fill(&operator, &mut hosts, &["--profile", "2+4", "--domain", "zone", "--groups", "4"], 0);
+    // It forgets that its member could not answer while that joined.
+    hosts[3].stop();
+    hosts[3].start(&[]);
+    let reader = operator.client(&hosts[3]);
+    let check = |round: u64| {
+        writer.put("/box/note", &noise(round, 100));
+        assert!(reader.get("/box/note") == noise(round, 100), "round {round}");
+        writer.delete("/box/note");
+        assert!(reader.list("box", "note").is_empty(), "round {round}");
+    };
+    (0..20).for_each(check);
+    writer.put("/box/first", &noise(1, 5000));
+    reader.put("/box/second", &noise(1, 5000));
+    assert_eq!(hosts[3].metric("holdfast_dedup_bytes_total").expect("a metric"), 5000.0);
+    hosts[1].process().expect("it runs").signal("STOP").expect("a signal");
+    (20..25).for_each(check);
+}
+
+#[test]
 fn seven_members_vote_and_a_learner_takes_over_from_a_dead_one() {
     let root = tempfile::tempdir().expect("a temporary directory");
     let members = [vec![(ALL_ROLES, "z/r", 2)], vec![("meta", "z/r", 0); 7]].concat();

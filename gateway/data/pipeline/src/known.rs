@@ -50,6 +50,22 @@ impl Shared {
         Ok(known)
     }
 
+    /// As [`Shared::know`], for an upload that stores the chunks that it does not find.
+    ///
+    /// A hint that none is there is believed: if it is old, they are stored twice, as by two uploads at once. A hint that one is
+    /// there is not, so nothing is left out on an old answer.
+    #[boxed]
+    pub(crate) async fn know_or_store(
+        &self,
+        domain: DomainId,
+        ids: Vec<ChunkId>,
+    ) -> Result<Vec<bool>, EngineError> {
+        if !self.placement.lacks_devices() && self.meta.seem_new(domain, &ids).await {
+            return Ok(vec![false; ids.len()]);
+        }
+        self.know(domain, ids).await
+    }
+
     /// The shards of a pack whose devices are not there.
     async fn away(&self, id: PackId, pack: &Pack) -> Result<u32, EngineError> {
         let devices = self.placement.devices_of(id, pack.epoch).await?.unwrap_or_default();

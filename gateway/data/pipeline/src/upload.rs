@@ -221,7 +221,7 @@ impl Engine {
         }
         self.shared.metrics.chunk_bytes.inc_by(bytes);
         let ids = chunks.iter().map(|(id, _)| *id).collect();
-        let known = self.shared.know(domain, ids).await?;
+        let known = self.shared.know_or_store(domain, ids).await?;
         let mut fresh = Vec::new();
         for ((id, plain), known) in chunks.iter().zip(known) {
             if known {

@@ -6,7 +6,7 @@ use futures::future::Either;
 use holdfast_boxed::boxed;
 use holdfast_core::{
     buffer::BufferPool,
-    ids::{PartitionId, RequestId},
+    ids::{ChunkId, DomainId, PartitionId, RequestId},
 };
 use holdfast_meta_raft_machine::{
     ask::{AnyAnswer, Ask, HeaderNow, PartitionsNow, Question, Topology},
@@ -136,6 +136,12 @@ impl RemoteMeta {
                 Router(&*self.all).answer(ask).expect("the router knows every routed query").await
             }
         }
+    }
+
+    /// See [`crate::Meta::seem_new`].
+    pub(crate) async fn seem_new(&self, domain: DomainId, ids: &[ChunkId]) -> bool {
+        let Some(client) = self.all.known(domain.partition()) else { return false };
+        client.seem_new(domain, ids).await
     }
 
     /// See [`MetaHandle::submit`]. Requests that need steps in several partitions start when the future is polled, and keep

@@ -63,26 +63,34 @@ async fn next_batch(mut jobs: mpsc::Receiver<Job>) -> Option<(Vec<Job>, mpsc::Re
 
 async fn send(inner: Arc<Inner>, mut batch: Vec<Job>) {
     batch.retain(|job| !job.answer.is_closed());
-    let Some(remote) = inner.pick_reader().filter(|_| !batch.is_empty()) else { return };
+    if batch.is_empty() {
+        return;
+    }
     let span = Span::first_of(batch.iter_mut().map(|job| &mut job.span));
     let (lookups, senders): (Vec<_>, Vec<_>) = batch.into_iter().map(|job| (job.lookup, job.answer)).unzip();
     let payload = Bytes::from(Ask::from(Lookups { lookups }).to_bytes());
-    match span.wrap(remote.call(wire::wrap(inner.partition, Method::Ask(proto::Ask {})), payload, TRY)).await
-    {
-        Ok((_, bytes)) => {
-            inner.retries.succeeded();
-            let answers: Vec<Option<Vec<u8>>> =
-                codec::decode("a metadata response", &bytes).unwrap_or_default();
-            for (sender, answer) in senders.into_iter().zip(answers) {
-                if let Some(answer) = answer {
-                    let _cancelled = sender.send(answer);
-                }
-            }
+    let Some(bytes) = span.wrap(call(&inner, payload)).await else { return };
+    inner.retries.succeeded();
+    let answers: Vec<Option<Vec<u8>>> = codec::decode("a metadata response", &bytes).unwrap_or_default();
+    for (sender, answer) in senders.into_iter().zip(answers) {
+        if let Some(answer) = answer {
+            let _cancelled = sender.send(answer);
         }
+    }
+}
+
+async fn call(inner: &Inner, payload: Bytes) -> Option<Bytes> {
+    if let Some(member) = inner.nearby_member() {
+        return inner.ask_nearby(&member, proto::Ask::default(), payload).await;
+    }
+    let remote = inner.pick_reader()?;
+    match remote.call(wire::wrap(inner.partition, Method::Ask(proto::Ask::default())), payload, TRY).await {
+        Ok((_, bytes)) => Some(bytes),
         // If the member refuses the batch, each lookup learns the reason by itself.
         Err(error) => {
             inner.learn(&remote, &error);
             inner.change_reader();
+            None
         }
     }
 }

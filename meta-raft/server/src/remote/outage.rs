@@ -101,7 +101,7 @@ impl Inner {
 /// Returns the member's address.
 async fn until_it_reads(member: &Remote) -> &str {
     let query = Bytes::from(Ask::from(HeaderNow {}).to_bytes());
-    while member.call(Method::Ask(proto::Ask {}), query.clone(), TRY).await.is_err() {
+    while member.call(Method::Ask(proto::Ask::default()), query.clone(), TRY).await.is_err() {
         sleep(PAUSE).await;
     }
     member.address()

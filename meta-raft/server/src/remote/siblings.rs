@@ -30,6 +30,7 @@ impl GroupClient {
         let mut members = BTreeMap::clone(&root.inner.members.load());
         members.retain(|id, _| hosts.contains(id));
         self.inner.members.store(Arc::new(members));
+        self.inner.nearby.hosts.store(root.inner.nearby.hosts.load_full());
         self.inner.version.fetch_max(root.known_version(), Ordering::AcqRel);
     }
 
