@@ -258,7 +258,7 @@ bench: setup-test build ## Run the benchmarks; HOLDFAST_BIN_DIR=DIR measures ano
 bench-web: setup-test build ## Measure the web app in a browser; needs 30 GB of temporary space
 	@$(NPM) run --silent bench
 
-bench-peers: setup-test build ## Compare with MinIO, SeaweedFS, Syncthing and rsync; needs 30 GB of temporary space; ARGS=--help
+bench-peers: setup-test build ## Compare with MinIO, Garage, SeaweedFS, Syncthing and rsync; needs 30 GB of temporary space; ARGS=--help
 	@$(RELEASE) --bin holdfast-bench-peers
 	@HOLDFAST_PEERS_DIR="$$(deploy/peers.sh)" && export HOLDFAST_PEERS_DIR && target/release/holdfast-bench-peers $(ARGS)
 	@$(if $(ARGS),:,target/release/holdfast-bench-peers --edits)

@@ -1,4 +1,4 @@
-//! Measures Holdfast against MinIO, SeaweedFS and Syncthing, or against another Holdfast build: `make bench-peers`.
+//! Measures Holdfast against MinIO, Garage, SeaweedFS and Syncthing, or against another Holdfast build: `make bench-peers`.
 //!
 //! Absolute figures depend on the machine and its load. Runs of the two systems alternate, so their ratio does not.
 
@@ -7,6 +7,7 @@ mod chart;
 mod data;
 mod disk;
 mod edits;
+mod garage;
 mod hdd;
 mod hosts;
 mod link;

@@ -8,7 +8,7 @@ use std::{
     time::Duration,
 };
 
-/// Compare Holdfast with MinIO, SeaweedFS and Syncthing, and print a Markdown table of ratios
+/// Compare Holdfast with MinIO, Garage, SeaweedFS and Syncthing, and print a Markdown table of ratios
 ///
 /// HOLDFAST_BIN_DIR selects the directory of `holdfast` and `hf`; the default is the directory of this program. Other
 /// settings, such as HOLDFAST_SIMD, reach the servers, and HF_ variables, such as HF_TRANSPORT, reach `hf`. Data goes to

@@ -357,6 +357,7 @@ fn peer_versions(bin: &Path) -> Vec<String> {
     // Each peer with the position of the version among the words that it prints.
     let peers = [
         ("MinIO", "minio", "--version", 2),
+        ("Garage", "garage", "--version", 1),
         ("SeaweedFS", "weed", "version", 2),
         ("Syncthing", "syncthing", "--version", 1),
     ];

@@ -71,17 +71,29 @@ const HDD_LOADS: [(Operation, u64); 5] = [
     (Operation::Get(LARGE), 8),
 ];
 
+/// Begins the names of the rows that compare one process with Garage.
+const GARAGE: &str = "garage-";
+
 /// The rows that run by default against the peers, with their targets.
-const PEER_ROWS: [(&str, Option<Target>); 35] = [
+const PEER_ROWS: [(&str, Option<Target>); 44] = [
     ("put-16m-x8", Some(Target { ratio: 1.5, no_more_cpu: true })),
     ("put-16m-x1", at_least(1.2)),
+    ("put-4k-x1", at_least(2.5)),
     ("get-16m-x8", at_least(1.2)),
     ("get-16m-x8-cached", at_least(1.2)),
     ("range-4k-x32", None),
     ("range-4k-x32-cached", at_least(1.5)),
+    ("garage-put-16m-x8", None),
+    ("garage-put-1m-x8", None),
+    ("garage-put-4k-x32", None),
+    ("garage-put-4k-x1", None),
+    ("garage-get-16m-x8", None),
+    ("garage-get-1m-x8", None),
+    ("garage-get-4k-x32", None),
     ("cluster-put-16m-x8", at_least(1.1)),
     ("cluster-put-1m-x8", at_least(2.0)),
     ("cluster-put-4k-x32", at_least(8.0)),
+    ("cluster-put-4k-x1", at_least(2.0)),
     ("cluster-get-16m-x8", at_least(0.8)),
     ("cluster-get-16m-x8-cached", at_least(1.5)),
     ("cluster-get-1m-x8", at_least(2.0)),
@@ -125,6 +137,7 @@ impl Row {
     /// The program of the peer that this row is compared with.
     pub fn peer_program(&self) -> Option<&'static str> {
         match self.work {
+            Work::S3 { .. } if self.name.starts_with(GARAGE) => Some("garage"),
             Work::S3 {
                 load: Load { operation: Operation::Range(_), .. },
                 topology: Topology::Single,
@@ -164,6 +177,7 @@ impl Row {
     fn is_default(&self, against_baseline: bool) -> bool {
         match against_baseline {
             // The backup rows compare with restic and with a server without a backup, and need MinIO.
+            true if self.name.starts_with(GARAGE) => false,
             true => !matches!(self.work, Work::BackupPuts | Work::BackupRestore | Work::BackupFolder),
             false => PEER_ROWS.iter().any(|(name, _)| *name == self.name),
         }
@@ -180,6 +194,12 @@ fn all(file_bytes: u64) -> Vec<Row> {
             if matches!(operation, Operation::Get(_) | Operation::Range(_)) {
                 rows.push(s3_row(load, topology, true));
             }
+        }
+        if topology == Topology::Single {
+            let renamed =
+                rows.iter().map(|row: &Row| Row { name: format!("{GARAGE}{}", row.name), ..row.clone() });
+            let against_garage: Vec<Row> = renamed.filter(|row| row.is_default(false)).collect();
+            rows.extend(against_garage);
         }
     }
     for operation in [Operation::Put(16 * MIB), Operation::Get(LARGE)] {
@@ -310,7 +330,9 @@ mod tests {
     fn a_baseline_covers_all_rows_but_the_backup() {
         let covered = select(&[], true, true, MIB).unwrap();
         let mut left_out = all(MIB);
-        left_out.retain(|row| !covered.iter().any(|other| other.name == row.name));
+        left_out.retain(|row| {
+            !row.name.starts_with(GARAGE) && !covered.iter().any(|other| other.name == row.name)
+        });
         assert_eq!(
             left_out.iter().map(|row| row.name.as_str()).collect::<Vec<_>>(),
             ["backup-put", "backup-restore", "backup-folder"]

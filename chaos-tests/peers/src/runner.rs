@@ -97,6 +97,9 @@ impl<'a> Runner<'a> {
             Against::Peers(bin) if row.peer_program() == Some("weed") => {
                 specs.push(Spec::Seaweed { bin: bin.clone() });
             }
+            Against::Peers(bin) if row.peer_program() == Some("garage") => {
+                specs.push(Spec::Garage { bin: bin.clone() })
+            }
             Against::Peers(bin) => specs.push(Spec::Minio { bin: bin.clone(), topology }),
             Against::Baseline(bin) => {
                 specs.push(Spec::Holdfast { bin: bin.clone(), is_baseline: true, topology, tuning });

@@ -4,6 +4,7 @@
 
 use crate::{
     data::{Content, MIB},
+    garage,
     hdd::{Disks, device::Format, rebuild},
     hosts,
     process::{self, Daemon},
@@ -63,6 +64,9 @@ pub enum Spec {
     Seaweed {
         bin: PathBuf,
     },
+    Garage {
+        bin: PathBuf,
+    },
     /// MinIO with one drive.
     BackupTarget {
         bin: PathBuf,
@@ -107,6 +111,7 @@ impl Spec {
             Self::Holdfast { is_baseline: false, .. } => "Holdfast",
             Self::Holdfast { is_baseline: true, .. } => "baseline",
             Self::Minio { .. } | Self::BackupTarget { .. } => "MinIO",
+            Self::Garage { .. } => "Garage",
             Self::Seaweed { .. } => "SeaweedFS",
         }
     }
@@ -149,6 +154,7 @@ impl Spec {
                 hosts::start(bin, *tuning, dir).map_err(io::Error::other)?
             }
             Self::Minio { bin, topology } => minio(bin, *topology, dir)?,
+            Self::Garage { bin } => garage::start(bin, dir)?,
             Self::Seaweed { bin } => seaweed(bin, dir)?,
             Self::BackupTarget { bin } => backup_target(bin, dir)?,
         };
