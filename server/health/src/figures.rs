@@ -17,7 +17,7 @@ pub use steps::{DurabilityAction, DurabilityStep, DurabilityStepKind, ElevenNine
 
 use holdfast_core::{ids::DeviceId, profile::Profile, size, topology::FailureDomain};
 use holdfast_meta_raft_planner::durability::{
-    Durability, YEAR_HOURS, either, object_loss,
+    Durability, YEAR_HOURS, assumed, either, object_loss,
     stripe::{Hazard, Hazards, Stripe},
 };
 use serde::{Deserialize, Serialize};
@@ -79,7 +79,7 @@ pub struct Figures {
     afr: f64,
     host_afr: f64,
     latent: f64,
-    /// Bytes a second at which a disk's shards are rebuilt.
+    /// Bytes a second that one host rebuilds. A supposed rate is that of the whole cluster.
     rate: f64,
     detect_hours: f64,
     replace_hours: f64,
@@ -106,8 +106,20 @@ pub struct Figures {
 }
 
 impl Figures {
+    /// Bytes a second at which a lost disk's shards are rebuilt, if one host rebuilds `host_rate`.
+    fn pool_rate(&self, pool: &PoolFigures, host_rate: f64) -> f64 {
+        // Without a spare disk, everything is written to the one replacement.
+        if !pool.spare_disk || self.sources.get("rate") == Some(&Source::WhatIf) {
+            return host_rate;
+        }
+        // The busiest host can have twice the mean share of the work.
+        let hosts = (pool.hosts / 2).min(assumed::REBUILD_HOSTS_MAX);
+        let disks = pool.disks.saturating_sub(1) as f64 * assumed::REBUILD_READS_PER_DISK;
+        (host_rate * hosts as f64).min(disks / pool.profile.data() as f64).max(host_rate)
+    }
+
     fn rebuild_hours(&self, pool: &PoolFigures) -> f64 {
-        pool.live as f64 / self.rate / 3600.0
+        pool.live as f64 / self.pool_rate(pool, self.rate) / 3600.0
     }
 
     /// Hours from a failure until its rebuild starts. A paused rebuild is taken to stay paused for the year.

@@ -114,7 +114,7 @@ fn scrub_hours(facts: &Facts, live: &Liveness<'_>, reports: &[&HostFacts]) -> (f
     if slowest > period * 1.1 { (slowest, Source::Measured) } else { (period, source) }
 }
 
-/// The rate of one host while it rebuilds. Hosts rebuild side by side, which the estimate does not count on.
+/// The rate of one host while it rebuilds.
 fn rebuild_rate(facts: &Facts, reports: &[&HostFacts], data_shards: usize) -> (f64, Source) {
     let bytes: u64 = reports.iter().map(|host| host.rebuilt_bytes).sum();
     let ms: u64 = reports.iter().map(|host| host.rebuild_ms).sum();

@@ -94,7 +94,7 @@ impl Figures {
             latent: self.latent,
             live_bytes: pool.live,
             disk_bytes: pool.disk_size,
-            rebuild_bytes_per_second: self.rate,
+            rebuild_bytes_per_second: self.pool_rate(&self.first, self.rate),
             detect_hours: self.detect_hours,
             rebuild_hours: self.rebuild_hours(pool),
             replace_hours: self.replace_hours,

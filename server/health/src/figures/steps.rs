@@ -219,10 +219,8 @@ impl Figures {
             step.act("Reset the rate limit of background jobs.", Some("holdfast job limit 0"));
         }
         if self.rebuild_paused || is_limited {
-            step.suppose(&format!(
-                "rate={}",
-                if is_limited { assumed::REBUILD_RATE } else { self.rate } / 1e6
-            ));
+            let host_rate = if is_limited { assumed::REBUILD_RATE } else { self.rate };
+            step.suppose(&format!("rate={}", self.pool_rate(&self.first, host_rate) / 1e6));
         }
         if self.scrub_paused {
             step.act("Resume the scrub.", Some("holdfast job resume scrub"));

@@ -48,6 +48,17 @@ fn the_layout_decides() {
 }
 
 #[test]
+fn a_larger_cluster_rebuilds_faster_as_far_as_its_disks_allow() {
+    let facts = filled(3, 3, FailureDomain::Node);
+    let rate = |inputs: &[&str]| (what_if(&facts, inputs).rebuild_bytes_per_second / 1e6).round();
+    assert_eq!(rate(&[]), 50.0);
+    assert_eq!(rate(&["profile=8+4", "disks=12", "hosts=5"]), 100.0);
+    assert_eq!(rate(&["profile=8+4", "disks=12", "hosts=50"]), 400.0);
+    assert_eq!(rate(&["profile=8+4", "disks=1", "hosts=41"]), 90.0);
+    assert_eq!(rate(&["profile=8+4", "disks=12", "hosts=50", "rate=70"]), 70.0);
+}
+
+#[test]
 fn devices_that_share_any_disk_fail_together_and_unknown_disks_are_named() {
     let report = |change: fn(&mut DeviceBeat, u64)| {
         let mut facts = filled(1, 6, FailureDomain::Device);
