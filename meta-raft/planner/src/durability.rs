@@ -24,11 +24,11 @@ pub mod assumed {
     /// Bytes a second that one host rebuilds.
     pub const REBUILD_RATE: f64 = 50e6;
 
-    /// Bytes a second that rebuilds read from a hard disk that also serves clients, with a seek for each shard.
-    pub const REBUILD_READS_PER_DISK: f64 = 18e6;
+    /// Bytes a second that rebuilds read from a hard disk that also serves clients, with seeks for each shard and its index.
+    pub const REBUILD_READS_PER_DISK: f64 = 12e6;
 
     /// The hosts that count for one rebuild. A disk has too few placement groups to keep more of them busy.
-    pub const REBUILD_HOSTS_MAX: usize = 8;
+    pub const REBUILD_HOSTS_MAX: usize = 6;
 
     /// Hours to replace a disk, a host or a metadata member.
     pub const REPLACE_HOURS: f64 = 24.0;

@@ -307,7 +307,7 @@ impl GroupClient {
         }
         let payload = Bytes::from(ask.to_bytes());
         if let Some(member) = self.inner.nearby_member()
-            && let Some(answer) = self.inner.ask_nearby(&member, proto::Ask::default(), payload.clone()).await
+            && let Some(answer) = self.inner.ask_nearby(&member, payload.clone(), false).await
         {
             return Ok(answer);
         }

@@ -258,7 +258,7 @@ impl Handler for MetaService {
         };
         match method {
             Method::Submit(_) => submit(&handle, from, &payload),
-            Method::Ask(call) => Box::pin(ask(handle, from, call.is_hint, payload)),
+            Method::Ask(call) => Box::pin(ask(handle, from, call, payload)),
             Method::Raft(sender) => {
                 let result = match from.host().filter(|_| from.has(Role::Meta)) {
                     Some(host) => self.receive(&handle, (host, sender.start), &payload).map_err(failure),
@@ -386,11 +386,17 @@ fn submit(handle: &MetaHandle, from: Caller, payload: &[u8]) -> BoxFuture<'stati
     })
 }
 
-async fn ask(handle: MetaHandle, from: Caller, is_hint: bool, payload: Bytes) -> Answer {
+async fn ask(handle: MetaHandle, from: Caller, call: proto::Ask, payload: Bytes) -> Answer {
     let ask = Ask::from_bytes(&payload).map_err(|error| Failure::new(Code::BadRequest, error.to_string()))?;
     if !may_know(&ask, from) {
         return Err(denied("hosts with another role"));
     }
+    // It may have been reverted to the time before the others joined, and then answers without asking them.
+    if call.is_nearby && handle.leads_alone() {
+        return Err(Failure::new(Code::Busy, "this member knows no other voter"));
+    }
+    // A member that is cut off may have missed the caller's revocation, so it tells nothing else without a quorum.
+    let is_hint = call.is_hint && matches!(ask, Ask::Deduplicates(_));
     let answer = if is_hint { handle.glance_any(&ask) } else { handle.ask_any(&ask).await };
     done(answer.map_err(failure)?)
 }

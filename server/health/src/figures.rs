@@ -108,14 +108,20 @@ pub struct Figures {
 impl Figures {
     /// Bytes a second at which a lost disk's shards are rebuilt, if one host rebuilds `host_rate`.
     fn pool_rate(&self, pool: &PoolFigures, host_rate: f64) -> f64 {
-        // Without a spare disk, everything is written to the one replacement.
-        if !pool.spare_disk || self.sources.get("rate") == Some(&Source::WhatIf) {
+        // Without a spare disk, everything is written to the one replacement. Under a job limit, a busy host gets only a part.
+        if !pool.spare_disk || matches!(self.sources.get("rate"), Some(Source::WhatIf | Source::Configured)) {
             return host_rate;
         }
         // The busiest host can have twice the mean share of the work.
-        let hosts = (pool.hosts / 2).min(assumed::REBUILD_HOSTS_MAX);
-        let disks = pool.disks.saturating_sub(1) as f64 * assumed::REBUILD_READS_PER_DISK;
-        (host_rate * hosts as f64).min(disks / pool.profile.data() as f64).max(host_rate)
+        let hosts = (pool.hosts / 2).min(assumed::REBUILD_HOSTS_MAX) as f64;
+        // Each of the lost disk's groups reads from K disks at a time. A supposed layout has enough groups.
+        let is_supposed = |name| self.sources.get(name) == Some(&Source::WhatIf);
+        let groups = match is_supposed("layout") && !is_supposed("groups") {
+            true => f64::INFINITY,
+            false => f64::from(pool.groups) * pool.profile.total() as f64 / pool.disks.max(1) as f64,
+        };
+        let at_once = groups.min(pool.disks.saturating_sub(1) as f64 / pool.profile.data() as f64);
+        (host_rate * hosts).min(at_once * assumed::REBUILD_READS_PER_DISK).max(host_rate)
     }
 
     fn rebuild_hours(&self, pool: &PoolFigures) -> f64 {
@@ -133,7 +139,9 @@ impl Figures {
 
     fn hazards(&self, pool: &PoolFigures) -> Hazards {
         let rebuild = self.rebuild_hours(pool);
-        let host = self.wait_hours(self.detect_hours, pool.spare_host) + rebuild * pool.disks_per_host as f64;
+        let each_disk = if pool.spare_host { rebuild } else { pool.live as f64 / self.rate / 3600.0 };
+        let host =
+            self.wait_hours(self.detect_hours, pool.spare_host) + each_disk * pool.disks_per_host as f64;
         let unseen = self.scrub_hours / 2.0 + if self.scrub_paused { YEAR_HOURS } else { 0.0 };
         Hazards {
             host: Hazard { rate: self.host_afr, hours: host },

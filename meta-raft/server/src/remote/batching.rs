@@ -81,7 +81,7 @@ async fn send(inner: Arc<Inner>, mut batch: Vec<Job>) {
 
 async fn call(inner: &Inner, payload: Bytes) -> Option<Bytes> {
     if let Some(member) = inner.nearby_member() {
-        return inner.ask_nearby(&member, proto::Ask::default(), payload).await;
+        return inner.ask_nearby(&member, payload, false).await;
     }
     let remote = inner.pick_reader()?;
     match remote.call(wire::wrap(inner.partition, Method::Ask(proto::Ask::default())), payload, TRY).await {

@@ -49,14 +49,19 @@ impl Inner {
         if !may_be_far || self.nearby.failed_at.load().as_ref().is_some_and(|at| at.elapsed() < REST) {
             return None;
         }
-        near.iter().filter_map(|id| members.get(id)).find(|member| !member.is_down()).cloned()
+        let up: Vec<&Remote> =
+            near.iter().filter_map(|id| members.get(id)).filter(|member| !member.is_down()).collect();
+        up.get(self.reader.load(Ordering::Relaxed) % up.len().max(1)).copied().cloned()
     }
 
     /// The encoded answer of a [nearby member](Self::nearby_member). Without one, the caller asks the leader, and learns any error there.
-    pub(super) async fn ask_nearby(&self, member: &Remote, call: proto::Ask, query: Bytes) -> Option<Bytes> {
-        let answer = member.call(wire::wrap(self.partition, Method::Ask(call)), query, PATIENCE).await;
-        if answer.is_err() {
+    pub(super) async fn ask_nearby(&self, member: &Remote, query: Bytes, is_hint: bool) -> Option<Bytes> {
+        let _place = self.calls.try_acquire().ok()?;
+        let call = wire::wrap(self.partition, Method::Ask(proto::Ask { is_hint, is_nearby: true }));
+        let answer = member.call(call, query, PATIENCE).await;
+        if let Err(error) = &answer {
             self.nearby.failed_at.store(Some(Arc::new(Instant::now())));
+            let _told_by_the_leader = self.learn(member, error);
         }
         answer.ok().map(|(_, bytes)| bytes)
     }
@@ -65,9 +70,11 @@ impl Inner {
 impl GroupClient {
     /// See [`crate::Meta::seem_new`].
     pub(crate) async fn seem_new(&self, domain: DomainId, ids: &[ChunkId]) -> bool {
-        let Some(member) = self.inner.nearby_member() else { return false };
+        let Some(member) = self.inner.nearby_member().filter(|_| self.only_voter().is_none()) else {
+            return false;
+        };
         let query = Ask::from(Deduplicates { domain, ids: ids.to_vec() }).to_bytes();
-        let answer = self.inner.ask_nearby(&member, proto::Ask { is_hint: true }, query.into()).await;
+        let answer = self.inner.ask_nearby(&member, query.into(), true).await;
         let known = answer.and_then(|bytes| codec::decode::<Vec<bool>>("a metadata response", &bytes).ok());
         known.is_some_and(|known| !known.contains(&true))
     }

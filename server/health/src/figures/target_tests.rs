@@ -166,7 +166,7 @@ fn a_supposed_number_of_disks_gives_the_figure_of_such_a_cluster() {
 
 /// The table row of the set-up with the fewest hosts of twelve full 16 TB disks that takes at most `space` bytes for each byte.
 fn smallest(backup: &str, label: &str, space: f64) -> Option<String> {
-    let base = figures(3, 2, &format!("live=16,backup={backup}"));
+    let base = figures(3, 2, &format!("live=16,rate=50,backup={backup}"));
     for (hosts, disks) in (1..=20).map(|hosts| (hosts, 12)) {
         for (k, m) in PROFILES {
             let (profile, overhead) = (Profile::new(k, m).unwrap(), (k + m) as f64 / k as f64);

@@ -52,9 +52,10 @@ fn a_larger_cluster_rebuilds_faster_as_far_as_its_disks_allow() {
     let facts = filled(3, 3, FailureDomain::Node);
     let rate = |inputs: &[&str]| (what_if(&facts, inputs).rebuild_bytes_per_second / 1e6).round();
     assert_eq!(rate(&[]), 50.0);
-    assert_eq!(rate(&["profile=8+4", "disks=12", "hosts=5"]), 100.0);
-    assert_eq!(rate(&["profile=8+4", "disks=12", "hosts=50"]), 400.0);
-    assert_eq!(rate(&["profile=8+4", "disks=1", "hosts=41"]), 90.0);
+    assert_eq!(rate(&["profile=8+4", "disks=12", "hosts=5"]), 89.0);
+    assert_eq!(rate(&["profile=8+4", "disks=12", "hosts=50"]), 300.0);
+    assert_eq!(rate(&["profile=8+4", "disks=12", "hosts=50", "groups=4"]), 50.0);
+    assert_eq!(rate(&["profile=8+4", "disks=1", "hosts=41"]), 60.0);
     assert_eq!(rate(&["profile=8+4", "disks=12", "hosts=50", "rate=70"]), 70.0);
 }
 
