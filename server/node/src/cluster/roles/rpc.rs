@@ -242,6 +242,19 @@ dir = "{0}/disk"
     }
 
     #[tokio::test]
+    async fn a_lone_voter_refuses_callers_that_know_other_members() {
+        use holdfast_meta_raft_machine::ask::{Ask, HeaderNow};
+        let dir = tempfile::tempdir().unwrap();
+        let (_node, services) = restored(dir.path()).await;
+        let from = Caller::Host { host: HostId(1002), roles: Roles::NONE.with(Role::Gateway) };
+        for is_nearby in [false, true] {
+            let call = Method::Ask(proto::Ask { is_nearby, is_hint: false });
+            let answer = services.call(from, call, Ask::from(HeaderNow {}).to_bytes().into()).await;
+            assert_eq!(answer.is_err(), is_nearby);
+        }
+    }
+
+    #[tokio::test]
     async fn every_service_refuses_revoked_and_skipped_hosts_and_accepts_new_ones() {
         let dir = tempfile::tempdir().unwrap();
         let (_node, services) = restored(dir.path()).await;
