@@ -42,6 +42,10 @@ function useRows(all: Kept[] | undefined, space: string | null, path: string) {
   );
 }
 
+function useKeptFolderId(all: Kept[] | undefined, space: string | null, path: string) {
+  return useMemo(() => all && keptFolderId(all, space, path), [all, space, path]);
+}
+
 export function OfflinePage() {
   const { searchParams } = useLocation();
   const spaceId = searchParams.get('space');
@@ -55,7 +59,7 @@ export function OfflinePage() {
   const isSaving = Object.values(useStatuses()).some((status) => status?.progress !== undefined);
   const { data: all, error, refetch } = useQuery({ ...keptQuery, refetchInterval: isSaving && POLL_MS });
   const rows = useRows(all, spaceId, path);
-  const keptId = useMemo(() => all && keptFolderId(all, spaceId, path), [all, spaceId, path]);
+  const keptId = useKeptFolderId(all, spaceId, path);
   const folderId =
     keptId ?? (searchParams.has('preview') ? undefined : (searchParams.get('id') ?? undefined));
   const summary = useMemo(() => (all?.length ? summarize(all) : undefined), [all]);

@@ -91,7 +91,10 @@ function Row({ queue, item }: { queue: UploadQueue; item: Item }) {
           title={t('Cancel the upload of “{name}”?', { name: displayName(name) })}
           confirmLabel={t('Cancel upload')}
           danger
-          onConfirm={() => Promise.resolve(queue.cancel([item]))}
+          onConfirm={() => {
+            queue.cancel([item]);
+            return Promise.resolve();
+          }}
           onClose={() => setConfirming(false)}
         >
           {t('Photos that you took in this app may exist nowhere else.')}
