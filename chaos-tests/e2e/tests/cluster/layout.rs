@@ -19,8 +19,8 @@ fn start(root: &Path, hosts: &[(&str, &str, usize)]) -> (Operator, Vec<Host>) {
     let mut started: Vec<Host> = Vec::new();
     for (&(roles, rack, disks), number) in hosts.iter().zip(1..) {
         let mut host = Host::new(root, &format!("h{number}"), "");
-        let mut settings =
-            host.membership(roles, rack, &host.listen) + "metrics = '127.0.0.1:0'\nout_after = '3s'\n";
+        let mut settings = host.membership(roles, rack, &host.listen);
+        settings += &format!("metrics = '{}'\nout_after = '3s'\n", common::free_address());
         if roles.contains("gateway") {
             settings += &format!("s3 = '{}'\nsync = '127.0.0.1:0'\nread_cache = '0'\n", host.s3);
         }

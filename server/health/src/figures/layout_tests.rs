@@ -54,8 +54,10 @@ fn the_default_layout_reaches_eleven_nines_from_six_hosts_on() {
         create_pool(&mut facts, Pool { profile: layout.profile, pg_count: 128, domain: layout.domain });
         let report = Figures::of(&facts, &[]).unwrap().report();
         assert_eq!(report.nines >= 11.0, hosts >= 6, "{hosts} hosts: {report:?}");
-        // `pool create` promises what `durability` and `pool list` find afterwards.
-        assert!((report.object_nines - layout.nines).abs() < 0.01, "{layout:?}: {report:?}");
+        // `pool create` promises what `durability` and `pool list` find afterwards, without counting on parallel rebuilds.
+        let alone = Figures::of(&facts, &[]).unwrap().supposing("rate=50").unwrap().report();
+        assert!((alone.object_nines - layout.nines).abs() < 0.01, "{layout:?}: {alone:?}");
+        assert!(report.object_nines >= alone.object_nines, "{layout:?}: {report:?}");
         let down = tolerance::of_pool(&facts.topology, &facts.topology.pools().next().unwrap());
         assert_eq!(down, layout.hosts_may_be_down, "{hosts} hosts");
         if [3, 4, 6, 8, 10, 12, 16, 50].contains(&hosts) {

@@ -99,7 +99,8 @@ fn settings_and_measured_rates_count() {
     let slow = worse("rate", Source::Measured, |facts| {
         (first_host(facts).rebuilt_bytes, first_host(facts).rebuild_ms) = (20_000_000, 4000);
     });
-    assert_eq!(slow.rebuild_bytes_per_second, 5e6);
+    // Four of the eight hosts count.
+    assert_eq!(slow.rebuild_bytes_per_second, 4.0 * 5e6);
     worse("rate", Source::Configured, |facts| facts.settings.upkeep_bytes_per_s = 1 << 20);
     worse("rate", Source::Assumed, |facts| facts.settings.set_paused(Job::Rebuild, true));
     worse("scrub", Source::Assumed, |facts| facts.settings.set_paused(Job::Scrub, true));
