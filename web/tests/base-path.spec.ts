@@ -61,6 +61,7 @@ test('a German browser stays under the base path @phone', async ({ page, context
     expect((await help.reload())?.fromServiceWorker()).toBe(false);
     await help.close();
 
+    await page.getByRole('listitem').filter({ hasText: 'job_paused' }).locator('summary').click();
     const reason = page.getByRole('link', { name: 'Hilfe zu job_paused' });
     const [codes] = await Promise.all([context.waitForEvent('page'), reason.click()]);
     await expect(codes.locator('tr:has(:target)')).toContainText('job_paused');

@@ -395,5 +395,5 @@ test('a second account does not replace one that has no folder yet @desktop', as
   await page.getByRole('link', { name: 'Add an account' }).click();
   await connect(page, server.url, user.name);
   await expect(page.getByRole('checkbox', { name: user.name })).toBeVisible();
-  for (const name of [bob, user.name]) expect(computer.hf('--account', name, 'status')).toContain(name);
+  for (const name of [bob, user.name]) expect(computer.hf('--account', name, 'whoami')).toContain(name);
 });
