@@ -38,10 +38,11 @@ function Part({ kind, id, choice: { selected, onSelect }, label, className, chil
     <button
       type="button"
       className={`map-part ${className}`}
-      aria-label={displayName(label)}
       aria-pressed={selected?.kind === kind && selected.id === id}
       onClick={() => onSelect({ kind, id })}
     >
+      {/* An aria-label would replace the visible words, by which voice control finds the button. */}
+      <span className="visually-hidden">{displayName(label)}.</span>
       {children}
     </button>
   );
