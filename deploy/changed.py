@@ -100,6 +100,7 @@ RULES: dict[str, Selection] = {
     # Sources that link to the manual. A deployment test checks these links.
     "web/src/features/console/health/HealthCard.tsx": WEB | MANUAL,
     "web/src/features/console/overview/OverviewPage.tsx": WEB | MANUAL,
+    "web/src/features/photos/Gallery.tsx": WEB | MANUAL,
     "web/src/lib/manual.ts": WEB | MANUAL,
     "web/src/link/*": WEB | SERVED_APP,
     "web/src/*": WEB,
