@@ -75,11 +75,20 @@ test('Back closes dialogs one by one, and returns to the place in a list @phone'
 
   await page.goto('/search?q=customer');
   await button(page, 'Show more').click();
-  const last = page.getByRole('list', { name: 'Search results' }).getByRole('listitem').nth(44);
-  await last.getByRole('link').first().click();
+  const results = page.getByRole('list', { name: 'Search results' });
+  const name = (await results.getByRole('listitem').nth(43).getAttribute('aria-label')) ?? '';
+  const opened = results.getByRole('listitem', { name, exact: true });
+  await opened.getByRole('link').first().click();
   await expect(page).toHaveURL(/path=customer/);
+  // The order changes when the index catches up.
+  await page.context().route('**/api/v1/search/files?*', async (route) => {
+    const response = await route.fetch();
+    const json = (await response.json()) as { results: unknown[] };
+    json.results.reverse();
+    await route.fulfill({ response, json });
+  });
   await page.goBack();
-  await expect(last).toBeInViewport();
+  await expect(opened).toBeInViewport();
 });
 
 test('Alt+Up finds the folder on a later page of its parent @desktop', async ({ page, user }) => {

@@ -30,6 +30,7 @@ export function ResultRow({ result, space, onOpen, onMenu }: ResultRowProps) {
   return (
     <li
       className="search-result"
+      data-result={entry.id}
       aria-label={displayName(entry.name)}
       onContextMenu={(event) => {
         if (!onMenu) return;
