@@ -24,11 +24,12 @@ export async function removeKept(key: string) {
 }
 
 async function update(key: string, signal: AbortSignal) {
+  // Opening creates the cache. If it came second, it could bring back what the user has just removed.
+  const cache = await caches.open(cacheName(key));
   const old = await loadKept(key);
   if (!old) return;
   // Every page loads this module, but only those who keep files need the rest.
   const [{ download }, { locate, scan }] = await Promise.all([import('./download'), import('./scan')]);
-  const cache = await caches.open(cacheName(key));
   const found = await locate(old);
   if (!found) {
     await removeKept(key);
