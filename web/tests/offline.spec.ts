@@ -33,7 +33,8 @@ const item = (page: Page, name: string) =>
 
 async function keep(page: Page, name: string) {
   await rowAction(page, name, 'Make available offline');
-  await expect(page.getByText(`“${name}” is available offline`)).toBeVisible();
+  // The server first has to convert the Office files.
+  await expect(page.getByText(`“${name}” is available offline`)).toBeVisible({ timeout: 60_000 });
 }
 
 async function expectContent(page: Page, name: string, text: string) {
