@@ -47,9 +47,9 @@ test(
 
     await test.step('the topology predicts a loss and refuses an unsafe change', async () => {
       await goTo(page, 'Topology');
-      await page.getByRole('button', { name: 'Zone local: Up' }).click();
+      await page.getByRole('button', { name: /^Zone local: Up\./ }).click();
       await expect(card(page, 'Zone local')).toContainText('ReadsFail');
-      await page.getByRole('button', { name: 'Host storage-2: Up' }).click();
+      await page.getByRole('button', { name: /^Host storage-2: Up\./ }).click();
       await expect(card(page, 'Host storage-2')).toContainText('ReadsContinue');
       await button(page, 'Remove').click();
       await button(dialog, 'Remove').click();
@@ -58,9 +58,9 @@ test(
 
       await button(page, 'Maintenance').click();
       await confirm(page, 'Start maintenance');
-      await expect(page.getByRole('button', { name: 'Host storage-2: Maintenance' })).toBeVisible();
+      await expect(page.getByRole('button', { name: /^Host storage-2: Maintenance\./ })).toBeVisible();
       await button(page, 'End maintenance').click();
-      await expect(page.getByRole('button', { name: 'Host storage-2: Up' })).toBeVisible();
+      await expect(page.getByRole('button', { name: /^Host storage-2: Up\./ })).toBeVisible();
 
       await button(page, 'Add a host').click();
       await button(dialog, 'Show the command').click();
@@ -78,7 +78,7 @@ test(
       await expect(health.getByText(/placement groups/).first()).toBeHidden();
       await checkScreen(page, 'console-overview-degraded');
       await health.getByRole('link', { name: 'Show storage-2' }).click();
-      await expect(page.getByRole('button', { name: 'Host storage-2: Down' })).toBeVisible();
+      await expect(page.getByRole('button', { name: /^Host storage-2: Down\./ })).toBeVisible();
       await checkScreen(page, 'console-topology-degraded');
     });
 
