@@ -107,7 +107,7 @@ windows: ## Build the installer of hf for Windows in target/dist
 
 # Testing
 
-BUILD_AND_LINT = setup-test rocksdb+web build-tests+lint-web lint-rust lint-scripts
+BUILD_AND_LINT = setup setup-test+rocksdb web build-tests+lint-web lint-rust lint-scripts
 TEST_STAGES = $(BUILD_AND_LINT) test-rust test-deploy test-web
 
 test: ## Run the linters and the regular tests; SUITE=web and FILTER='test(name)' run only some Rust tests

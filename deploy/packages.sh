@@ -56,6 +56,7 @@ test)
     want python3-boto3 "python3 -c 'import boto3'"
     want ca-certificates "test -s /etc/ssl/certs/ca-certificates.crt"
     want chromium "command -v chromium || command -v chromium-browser || command -v google-chrome"
+    want chromium-headless-shell "command -v chromium-headless-shell"
     want fonts-liberation "fc-list | grep -q ."
     want git "command -v git"
     want rsync "command -v rsync"

@@ -1,10 +1,12 @@
 //! Has the linker merge identical functions in a release build, which makes the server about 2 MB smaller.
+//! A debug build gets a fixed address: relocating its many pointers would be most of a short command's time.
 
 use std::{env, error::Error, fs, path::PathBuf, process::Command};
 
 const MERGE_FUNCTIONS: &str = "-Wl,--icf=all";
+const FIXED_ADDRESS: &str = "-no-pie";
 
-/// Links an empty program with the option. LLD has it, and GNU ld does not.
+/// Links an empty program with the option. GNU ld, for example, cannot merge functions.
 fn linker_accepts(option: &str) -> Result<bool, Box<dyn Error>> {
     let dir = PathBuf::from(env::var("OUT_DIR")?);
     let source = dir.join("probe.rs");
@@ -18,8 +20,9 @@ fn linker_accepts(option: &str) -> Result<bool, Box<dyn Error>> {
 
 fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo::rerun-if-changed=build.rs");
-    if env::var("PROFILE")? == "release" && linker_accepts(MERGE_FUNCTIONS)? {
-        println!("cargo::rustc-link-arg-bins={MERGE_FUNCTIONS}");
+    let option = if env::var("PROFILE")? == "release" { MERGE_FUNCTIONS } else { FIXED_ADDRESS };
+    if linker_accepts(option)? {
+        println!("cargo::rustc-link-arg-bins={option}");
     }
     Ok(())
 }

@@ -1,5 +1,5 @@
 import { defineConfig } from '@playwright/test';
-import { launchOptions } from './tests/support/chromium.ts';
+import { isThorough, launchOptions } from './tests/support/chromium.ts';
 
 const phone = { viewport: { width: 360, height: 740 }, isMobile: true, hasTouch: true };
 
@@ -14,6 +14,8 @@ export default defineConfig({
   use: {
     launchOptions,
     locale: 'en-US',
+    // Its installation stores the whole app, which takes longer than many a test. Specs that depend on it allow it.
+    serviceWorkers: isThorough ? 'allow' : 'block',
     actionTimeout: 15_000,
     screenshot: 'only-on-failure',
     contextOptions: { reducedMotion: 'reduce' },

@@ -1,6 +1,6 @@
 import { defineConfig } from '@playwright/test';
 import { resolve } from 'node:path';
-import { launchOptions } from '../tests/support/chromium.ts';
+import { launchOptionsOf } from '../tests/support/chromium.ts';
 
 process.env.HOLDFAST_BIN_DIR ??= resolve(import.meta.dirname, '../../target/release');
 
@@ -11,5 +11,10 @@ export default defineConfig({
   timeout: 0,
   expect: { timeout: 120_000 },
   reporter: 'list',
-  use: { launchOptions, locale: 'en-US', viewport: { width: 1280, height: 800 }, serviceWorkers: 'block' },
+  use: {
+    launchOptions: launchOptionsOf('full'),
+    locale: 'en-US',
+    viewport: { width: 1280, height: 800 },
+    serviceWorkers: 'block',
+  },
 });

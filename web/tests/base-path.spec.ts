@@ -13,7 +13,7 @@ import {
 } from './fixtures.ts';
 import { pdf } from './support/samples.ts';
 
-test.use({ locale: 'de-DE', webPath: '/apps/holdfast' });
+test.use({ locale: 'de-DE', webPath: '/apps/holdfast', serviceWorkers: 'allow' });
 
 test('a German browser stays under the base path @phone', async ({ page, context, request, fresh }) => {
   const api = new Api(request, fresh);

@@ -16,6 +16,8 @@ import {
 } from './fixtures.ts';
 import { image, textFile } from './support/samples.ts';
 
+test.use({ serviceWorkers: 'allow' });
+
 test('from the setup link to sharing, versions and live changes', async ({ page, fresh, otherPage }) => {
   test.slow();
   const preview = page.getByRole('region', { name: 'Preview' });

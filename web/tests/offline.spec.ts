@@ -15,9 +15,9 @@ import {
   viewer,
 } from './fixtures.ts';
 import { xlsx } from './support/office.ts';
+import { waitForServiceWorker } from './support/phone.ts';
 
-const waitForServiceWorker = (page: Page) =>
-  expect.poll(() => page.evaluate(() => navigator.serviceWorker.controller?.state)).toBe('activated');
+test.use({ serviceWorkers: 'allow' });
 
 const storedResponses = (page: Page) =>
   page.evaluate(async () => {
@@ -171,6 +171,44 @@ test('kept files follow the server, and only its own refusal removes them @deskt
   await button(page, 'Update').click();
   await expect(page.getByText('its offline copy was removed')).toBeVisible();
   expect(await storedResponses(page)).toBe(0);
+});
+
+test('an update that has just begun does not bring back a removed copy @desktop', async ({ page, user }) => {
+  await user.api.put(user.space, 'plan.txt', 'text');
+  await page.goto(folderUrl(user.space));
+  await waitForServiceWorker(page);
+  await keep(page, 'plan.txt');
+  await update(page);
+
+  // Holds the next update at the moment when it opens the copy's cache to write. Reading a copy begins with a match.
+  const held = await page.evaluateHandle(() => {
+    const [open, match] = [caches.open.bind(caches), caches.match.bind(caches)];
+    const [reached, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    let isRead = false;
+    caches.match = async (request, options) => {
+      const found = await match(request, options);
+      isRead = found !== undefined;
+      return found;
+    };
+    caches.open = async (name) => {
+      const isUpdating = (await navigator.locks.query()).held?.some((lock) => lock.name === name);
+      if (isUpdating && !isRead) {
+        reached.resolve();
+        await released.promise;
+      }
+      isRead = false;
+      return open(name);
+    };
+    return { reached: reached.promise, release: released.resolve };
+  });
+  await button(page, 'Update').click();
+  await held.evaluate(({ reached }) => reached);
+  await button(page, 'Remove plan.txt from this device').click();
+  await expect.poll(() => storedResponses(page)).toBe(0);
+  await held.evaluate(({ release }) => release());
+  await expect.poll(() => page.evaluate(async () => (await navigator.locks.query()).held)).toEqual([]);
+  expect(await storedResponses(page)).toBe(0);
+  await expect(item(page, 'plan.txt')).toBeHidden();
 });
 
 test('a copy from an earlier release opens and follows, and a full device refuses more @desktop', async ({

@@ -4,6 +4,8 @@ import { Api, button, expect, field, folderUrl, signIn, test } from './fixtures.
 import { startLine } from './support/line.ts';
 import { expectAccepted, filesOf, photo, share, uploadPanel, waitForServiceWorker } from './support/phone.ts';
 
+test.use({ serviceWorkers: 'allow' });
+
 const SEED = process.env.HOLDFAST_SEED ?? String(randomInt(1e9));
 const ROUNDS = 12;
 const WAYS = ['camera', 'picker', 'share'] as const;

@@ -26,6 +26,8 @@ import {
 } from './support/phone.ts';
 import { textFile } from './support/samples.ts';
 
+test.use({ serviceWorkers: 'allow' });
+
 async function openOffline(page: Page, url: string) {
   await page.goto(url);
   await waitForServiceWorker(page);

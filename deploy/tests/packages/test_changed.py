@@ -9,7 +9,7 @@ import pytest
 from changed import Crate, changed_paths, default_base, select
 from support.sandbox import ROOT, run
 
-SETUP = ["setup-test", "rocksdb+web"]
+SETUP = ["setup", "setup-test+rocksdb", "web"]
 ALL = "build-tests+lint-web lint-rust lint-scripts test-rust test-deploy test-web"
 STAGES = [*SETUP, *ALL.split()]
 CRATES = {
