@@ -23,6 +23,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     time::Instant,
 };
+use tokio::sync::watch;
 
 /// One pack on its way. The masks name shards.
 struct Move {
@@ -59,6 +60,7 @@ impl Maintenance {
         group: PgId,
         pg: &Pg,
         packs: Vec<(PackId, Pack)>,
+        turns: &mut watch::Receiver<BTreeSet<PgId>>,
     ) -> Result<bool, EngineError> {
         let (spared, mut whole) = (self.spared_by(group), true);
         let (mut batch, mut began) = (Vec::new(), Instant::now());
@@ -75,10 +77,10 @@ impl Maintenance {
             batch.push(planned);
             if began.elapsed() > GATHER_MAX {
                 whole &= self.move_batch(std::mem::take(&mut batch), pg, began).await?;
-                began = Instant::now();
-                if self.engine.shared.placement.pg(group).as_ref() != Some(pg) {
+                if !self.wait_for_turn(group, pg, turns).await {
                     return Ok(false);
                 }
+                began = Instant::now();
             }
         }
         Ok(self.move_batch(batch, pg, began).await? && whole)

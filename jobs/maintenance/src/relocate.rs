@@ -163,7 +163,7 @@ impl Maintenance {
                 let records = some.iter().map(|id| self.engine.meta().ask(PackOf { id: *id }));
                 let records = some.iter().zip(try_join_all(records.collect::<Vec<_>>()).await?);
                 let behind = records.filter_map(|(id, pack)| Some((*id, pack.filter(is_behind)?))).collect();
-                whole &= self.move_packs(id, pg, behind).await?;
+                whole &= self.move_packs(id, pg, behind, &mut turns).await?;
             }
             if after.is_none() {
                 break;
@@ -183,7 +183,12 @@ impl Maintenance {
     }
 
     /// Waits until the group has a turn. Returns `false` if its record has changed.
-    async fn wait_for_turn(&self, id: PgId, pg: &Pg, turns: &mut watch::Receiver<BTreeSet<PgId>>) -> bool {
+    pub(super) async fn wait_for_turn(
+        &self,
+        id: PgId,
+        pg: &Pg,
+        turns: &mut watch::Receiver<BTreeSet<PgId>>,
+    ) -> bool {
         let is_outdated = || self.engine.shared.placement.pg(id).as_ref() != Some(pg);
         let has_ended = turns.wait_for(|turns| turns.contains(&id) || is_outdated()).await.is_err();
         !has_ended && !is_outdated()

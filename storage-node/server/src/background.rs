@@ -21,28 +21,31 @@ const READ_COUNTED_MAX: Duration = Duration::from_millis(50);
 /// Background shards in the queue of the writing thread. They alone never make a disk count as backed up.
 const WRITES_MAX: usize = QUEUE / 4;
 
+/// Compaction that frees room has slots of its own, because a rebuild may be waiting for that room.
+const RECLAIMS_MAX: usize = QUEUE / 8;
+
 #[derive(Clone)]
 pub(crate) struct BackgroundSlots {
     /// Held by the preload that runs. It has the time that the last background read took.
     reads: Arc<Mutex<Duration>>,
     writes: Arc<Semaphore>,
+    reclaims: Arc<Semaphore>,
 }
 
 impl BackgroundSlots {
     pub fn new() -> Self {
-        Self { reads: Arc::default(), writes: Arc::new(Semaphore::new(WRITES_MAX)) }
-    }
-
-    pub fn is_full(&self) -> bool {
-        self.writes.available_permits() == 0
+        let [writes, reclaims] = [WRITES_MAX, RECLAIMS_MAX].map(|slots| Arc::new(Semaphore::new(slots)));
+        Self { reads: Arc::default(), writes, reclaims }
     }
 
     /// Clients' writes need no slot.
     pub async fn for_write(&self, class: WriteClass) -> Result<Option<OwnedSemaphorePermit>, ShardError> {
-        if class == WriteClass::User {
-            return Ok(None);
-        }
-        let slot = timeout(PATIENCE, self.writes.clone().acquire_owned()).await;
+        let slots = match class {
+            WriteClass::User => return Ok(None),
+            WriteClass::Maintenance => &self.writes,
+            WriteClass::Reclaim => &self.reclaims,
+        };
+        let slot = timeout(PATIENCE, slots.clone().acquire_owned()).await;
         slot.ok().and_then(Result::ok).map(Some).ok_or_else(busy)
     }
 }
@@ -82,5 +85,21 @@ impl Device {
         while self.waiting.available_permits() < WAITING_MAX - 1 && start.elapsed() < patience {
             std::thread::sleep(Duration::from_micros(250));
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn compaction_that_frees_room_does_not_wait_for_a_rebuild() {
+        let (slots, mut held) = (BackgroundSlots::new(), Vec::new());
+        for _ in 0..WRITES_MAX {
+            held.push(slots.for_write(WriteClass::Maintenance).await.expect("a slot"));
+        }
+        let is_granted = async |class| timeout(Duration::ZERO, slots.for_write(class)).await.is_ok();
+        assert!(!is_granted(WriteClass::Maintenance).await);
+        assert!(is_granted(WriteClass::Reclaim).await);
     }
 }

@@ -278,7 +278,8 @@ impl Device {
         let stopped = || ShardError::Disk(io::Error::other("the device has stopped"));
         let slot = self.background.for_write(shard.class).await?;
         // The shard that was to end the wait for a shared flush may get no slot before that flush.
-        let flush = if slot.is_some() && self.background.is_full() { Flush::Now } else { flush };
+        let is_last = slot.as_ref().is_some_and(|slot| slot.semaphore().available_permits() == 0);
+        let flush = if is_last { Flush::Now } else { flush };
         let (answer, outcome) = oneshot::channel();
         let queue = self.writer.queue.as_ref().ok_or_else(stopped)?;
         queue
