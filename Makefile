@@ -39,7 +39,9 @@ ALL_FEATURES = -p holdfast-server -p holdfast-client-cli -p holdfast-e2e-sdk
 SIMULATORS = binary_id(holdfast-chaos-tests-sim::seeds) | binary_id(holdfast-client-sync::model)
 SIMULATOR_TESTS = --workspace --test seeds --test model -E '$(SIMULATORS)'
 PROGRAMS = --bin holdfast --bin hf --bin holdfast-chaos
-RELEASE = $(CARGO) build --release --locked --workspace
+# Huge pages save the compiler a tenth of its time. Only builds get this setting, because the server reads it too.
+HUGE_PAGES = export MALLOC_CONF=thp:always,metadata_thp:always
+RELEASE = $(HUGE_PAGES) && $(CARGO) build --release --locked --workspace
 NEXTEST = $(DEBUG_CARGO) nextest run --locked
 SOAK = $(CARGO) nextest run --release --locked --profile soak --no-capture
 
@@ -88,10 +90,10 @@ hf: setup web ## Build target/release/hf, or wait until make run has built it
 	@$(RELEASE) --bin hf
 
 programs: setup-test web
-	@$(DEBUG_CARGO) build --locked --workspace $(PROGRAMS)
+	@$(HUGE_PAGES) && $(DEBUG_CARGO) build --locked --workspace $(PROGRAMS)
 
 build-tests: setup-test web
-	@$(DEBUG_CARGO) build --locked --workspace $(TEST_TARGETS)
+	@$(HUGE_PAGES) && $(DEBUG_CARGO) build --locked --workspace $(TEST_TARGETS)
 
 manual: ## Build docs/ as a book with search in target/manual, and check its links
 	@deploy/manual.sh "$(or $(CARGO_TARGET_DIR),target)/manual"
