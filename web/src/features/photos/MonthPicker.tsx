@@ -1,7 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { CalendarDays } from 'lucide-react';
 import { useState } from 'react';
-import { Dialog, DialogTrigger, Popover } from 'react-aria-components';
+import { DialogTrigger, Popover } from 'react-aria-components';
 import { useBack } from '../../lib/back';
 import { t } from '../../lib/i18n';
 import { Button, ErrorNotice, Select, Skeleton } from '../../ui';
@@ -69,17 +69,15 @@ export function MonthPicker({ scope, month, onChoose }: MonthPickerProps) {
         <span className="visually-hidden">{t('Jump to month')} </span>
         {month === undefined ? t('Newest') : formatShortMonth(month)}
       </Button>
-      <Popover className="popover" placement="bottom end" offset={4}>
-        <Dialog className="month-picker" aria-label={t('Jump to month')}>
-          <Months
-            scope={scope}
-            month={month}
-            onChoose={(chosen) => {
-              setIsOpen(false);
-              onChoose(chosen);
-            }}
-          />
-        </Dialog>
+      <Popover className="popover month-picker" placement="bottom end" offset={4}>
+        <Months
+          scope={scope}
+          month={month}
+          onChoose={(chosen) => {
+            setIsOpen(false);
+            onChoose(chosen);
+          }}
+        />
       </Popover>
     </DialogTrigger>
   );
