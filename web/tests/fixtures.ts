@@ -239,6 +239,9 @@ function imagesLoading(): number {
   }).length;
 }
 
+/** Screens on which axe's lesser rules apply too. */
+const STRICT_SCREENS = /^(photos|offline|upload|share-target|console-team|team)/;
+
 /**
  * Checks the current screen in both themes: axe finds nothing serious, and the page is no wider than the window.
  * If HOLDFAST_SCREENSHOTS names a directory, it saves pictures there.
@@ -247,6 +250,7 @@ export async function checkScreen(page: Page, name: string) {
   await expect(page.getByRole('status', { name: 'Loading' })).toHaveCount(0);
   // On a phone, React Aria hides a new dialog while it waits for the on-screen keyboard.
   await expect(page.locator('.scrim[style*="opacity: 0"]')).toHaveCount(0);
+  const isStrict = STRICT_SCREENS.test(name);
   const directory = process.env.HOLDFAST_SCREENSHOTS;
   if (directory) await expect.poll(() => page.evaluate(imagesLoading), { timeout: 45_000 }).toBe(0);
   for (const colorScheme of ['dark', 'light'] as const) {
@@ -260,10 +264,10 @@ export async function checkScreen(page: Page, name: string) {
     axe.exclude('[data-live-announcer]');
     // The themes differ only in colour, so one of them needs only the contrast rules.
     if (colorScheme === 'dark') axe.withRules(['color-contrast', 'link-in-text-block']);
-    const serious = (await axe.analyze()).violations
-      .filter(({ impact }) => impact === 'serious' || impact === 'critical')
+    const faults = (await axe.analyze()).violations
+      .filter(({ impact }) => impact === 'serious' || impact === 'critical' || isStrict)
       .flatMap(({ id, nodes }) => nodes.map((node) => `${id}: ${node.html}`));
-    expect.soft(serious, `${name}, ${colorScheme}`).toEqual([]);
+    expect.soft(faults, `${name}, ${colorScheme}`).toEqual([]);
   }
   const width = await page.evaluate(() => document.documentElement.scrollWidth);
   expect.soft(width, `width of ${name}`).toBeLessThanOrEqual(page.viewportSize()?.width ?? 0);
