@@ -183,7 +183,7 @@ test('an update that has just begun does not bring back a removed copy @desktop'
   // Holds the next update at the moment when it opens the copy's cache to write. Reading a copy begins with a match.
   const held = await page.evaluateHandle(() => {
     const [open, match] = [caches.open.bind(caches), caches.match.bind(caches)];
-    const [reached, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const gate: { release?: () => void } = {};
     let isRead = false;
     caches.match = async (request, options) => {
       const found = await match(request, options);
@@ -192,20 +192,17 @@ test('an update that has just begun does not bring back a removed copy @desktop'
     };
     caches.open = async (name) => {
       const isUpdating = (await navigator.locks.query()).held?.some((lock) => lock.name === name);
-      if (isUpdating && !isRead) {
-        reached.resolve();
-        await released.promise;
-      }
+      if (isUpdating && !isRead && !gate.release) await new Promise<void>((go) => (gate.release = go));
       isRead = false;
       return open(name);
     };
-    return { reached: reached.promise, release: released.resolve };
+    return gate;
   });
   await button(page, 'Update').click();
-  await held.evaluate(({ reached }) => reached);
+  await expect.poll(() => held.evaluate((gate) => 'release' in gate)).toBe(true);
   await button(page, 'Remove plan.txt from this device').click();
   await expect.poll(() => storedResponses(page)).toBe(0);
-  await held.evaluate(({ release }) => release());
+  await held.evaluate(({ release }) => release?.());
   await expect.poll(() => page.evaluate(async () => (await navigator.locks.query()).held)).toEqual([]);
   expect(await storedResponses(page)).toBe(0);
   await expect(item(page, 'plan.txt')).toBeHidden();
