@@ -39,7 +39,7 @@ ALL_FEATURES = -p holdfast-server -p holdfast-client-cli -p holdfast-e2e-sdk
 SIMULATORS = binary_id(holdfast-chaos-tests-sim::seeds) | binary_id(holdfast-client-sync::model)
 SIMULATOR_TESTS = --workspace --test seeds --test model -E '$(SIMULATORS)'
 PROGRAMS = --bin holdfast --bin hf --bin holdfast-chaos
-# Huge pages save the compiler a tenth of its time. Only builds get this setting, because the server reads it too.
+# Huge pages make the compiler a little faster. Only builds get this setting, because the server reads it too.
 HUGE_PAGES = export MALLOC_CONF=thp:always,metadata_thp:always
 RELEASE = $(HUGE_PAGES) && $(CARGO) build --release --locked --workspace
 NEXTEST = $(DEBUG_CARGO) nextest run --locked

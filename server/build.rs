@@ -1,5 +1,5 @@
 //! Has the linker merge identical functions in a release build, which makes the server about 2 MB smaller.
-//! A debug build gets a fixed address: relocating its many pointers would be most of a short command's time.
+//! A debug build gets a fixed address: relocating its many pointers would slow every start.
 
 use std::{env, error::Error, fs, path::PathBuf, process::Command};
 

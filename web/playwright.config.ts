@@ -14,7 +14,7 @@ export default defineConfig({
   use: {
     launchOptions,
     locale: 'en-US',
-    // Its installation stores the whole app, which takes longer than many a test. Specs that depend on it allow it.
+    // Installing the service worker stores the whole app, which is slow. Specs that depend on it allow it.
     serviceWorkers: isThorough ? 'allow' : 'block',
     actionTimeout: 15_000,
     screenshot: 'only-on-failure',

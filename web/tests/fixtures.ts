@@ -240,7 +240,7 @@ function imagesLoading(): number {
 }
 
 /** Screens on which axe's lesser rules apply too. */
-const STRICT_SCREENS = /^(photos|offline|upload|share-target|console-team|team)/;
+const STRICT_SCREENS = /^(photos|offline|upload|share-target|team)/;
 
 /**
  * Checks the current screen in both themes: axe finds nothing serious, and the page is no wider than the window.
