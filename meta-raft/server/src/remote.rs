@@ -306,7 +306,7 @@ impl GroupClient {
             return Ok(Bytes::from(answer));
         }
         let payload = Bytes::from(ask.to_bytes());
-        if let Some(member) = self.inner.nearby_member()
+        if let Some(member) = self.inner.nearby_reader()
             && let Some(answer) = self.inner.ask_nearby(&member, payload.clone(), false).await
         {
             return Ok(answer);
@@ -418,6 +418,7 @@ impl GroupClient {
         if let Some(member) = self.only_voter() {
             return member.topology().await;
         }
+        self.watch_nearby_member();
         let known = self.inner.topology.load_full();
         let (digest, topology) =
             match self.ask(TopologyUnless { known: known.as_ref().map(|known| known.digest) }).await {

@@ -80,7 +80,7 @@ async fn send(inner: Arc<Inner>, mut batch: Vec<Job>) {
 }
 
 async fn call(inner: &Inner, payload: Bytes) -> Option<Bytes> {
-    if let Some(member) = inner.nearby_member() {
+    if let Some(member) = inner.nearby_reader() {
         return inner.ask_nearby(&member, payload, false).await;
     }
     let remote = inner.pick_reader()?;

@@ -1,6 +1,7 @@
 //! A host whose zone has a member, but not the leader, reads from that member.
 //!
 //! Its answers are linearizable too. With three voters they take one round trip between the zones, and the leader's take two.
+//! A member with a slow disk or a backlog can take longer than the leader, so the two are compared regularly.
 
 use super::{GroupClient, Inner};
 use crate::partitions::wire;
@@ -10,12 +11,15 @@ use holdfast_core::{
     codec,
     ids::{ChunkId, DomainId, HostId},
 };
-use holdfast_meta_raft_machine::ask::{Ask, Deduplicates, Topology};
+use holdfast_meta_raft_machine::ask::{Ask, Deduplicates, HeaderNow, Topology};
 use holdfast_net::Remote;
 use holdfast_proto::{self as proto, call::Method};
 use std::{
     collections::BTreeSet,
-    sync::{Arc, atomic::Ordering},
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
     time::Duration,
 };
 use tokio::time::Instant;
@@ -24,14 +28,25 @@ use tokio::time::Instant;
 const PATIENCE: Duration = Duration::from_secs(1);
 const REST: Duration = Duration::from_secs(30);
 
+const COMPARE_EVERY: Duration = Duration::from_secs(5);
+
+/// A member lags if its read takes this much longer than the leader's. With five voters, the two take equally long.
+const LAG_MAX: Duration = Duration::from_millis(25);
+
 #[derive(Default)]
 pub(super) struct Nearby {
     /// The metadata hosts in this host's zone.
     pub hosts: ArcSwap<BTreeSet<HostId>>,
     failed_at: ArcSwapOption<Instant>,
+    compared_at: ArcSwapOption<Instant>,
+    is_lagging: AtomicBool,
 }
 
 impl Nearby {
+    pub fn is_lagging(&self) -> bool {
+        self.is_lagging.load(Ordering::Relaxed)
+    }
+
     pub fn follow(&self, own: Option<HostId>, topology: &Topology) {
         let zone = own.and_then(|own| topology.host(own)).map(|host| &host.place.zone);
         let hosts = topology.members().filter(|(_, host)| Some(&host.place.zone) == zone);
@@ -41,7 +56,12 @@ impl Nearby {
 
 impl Inner {
     /// The member to read from, if that is better than the leader.
-    pub(super) fn nearby_member(&self) -> Option<Remote> {
+    pub(super) fn nearby_reader(&self) -> Option<Remote> {
+        self.nearby_member().filter(|_| !self.nearby.is_lagging())
+    }
+
+    /// The member in this host's zone, if the leader may be in another. It answers hints at once even while it lags.
+    fn nearby_member(&self) -> Option<Remote> {
         let (near, leader) = (self.nearby.hosts.load(), HostId(self.leader.load(Ordering::Relaxed)));
         let members = self.members.load();
         // Until a write is refused, a host may not know who leads.
@@ -54,7 +74,7 @@ impl Inner {
         up.get(self.reader.load(Ordering::Relaxed) % up.len().max(1)).copied().cloned()
     }
 
-    /// The encoded answer of a [nearby member](Self::nearby_member). Without one, the caller asks the leader, and learns any error there.
+    /// The encoded answer of a nearby member. Without one, the caller asks the leader, and learns any error there.
     pub(super) async fn ask_nearby(&self, member: &Remote, query: Bytes, is_hint: bool) -> Option<Bytes> {
         let _place = self.calls.try_acquire().ok()?;
         let call = wire::wrap(self.partition, Method::Ask(proto::Ask { is_hint, is_nearby: true }));
@@ -65,9 +85,37 @@ impl Inner {
         }
         answer.ok().map(|(_, bytes)| bytes)
     }
+
+    /// The time that `member` takes for the smallest linearizable read.
+    async fn read_time(&self, member: &Remote) -> Option<Duration> {
+        let (began, call) = (Instant::now(), wire::wrap(self.partition, Method::Ask(proto::Ask::default())));
+        member.call(call, Ask::from(HeaderNow {}).to_bytes().into(), PATIENCE).await.ok()?;
+        Some(began.elapsed())
+    }
+
+    async fn compare_with_leader(&self) {
+        let is_lagging = match self.nearby_member().zip(self.pick()) {
+            Some((member, leader)) => {
+                let (near, far) = tokio::join!(self.read_time(&member), self.read_time(&leader));
+                far.is_some_and(|far| near.is_none_or(|near| near > far + LAG_MAX))
+            }
+            None => false,
+        };
+        self.nearby.is_lagging.store(is_lagging, Ordering::Relaxed);
+    }
 }
 
 impl GroupClient {
+    /// Finds out in the background whether the nearby member lags, unless that was done recently.
+    pub(super) fn watch_nearby_member(&self) {
+        let compared_at = &self.inner.nearby.compared_at;
+        if compared_at.load().as_ref().is_none_or(|at| at.elapsed() >= COMPARE_EVERY) {
+            compared_at.store(Some(Arc::new(Instant::now())));
+            let inner = self.inner.clone();
+            tokio::spawn(async move { inner.compare_with_leader().await });
+        }
+    }
+
     /// See [`crate::Meta::seem_new`].
     pub(crate) async fn seem_new(&self, domain: DomainId, ids: &[ChunkId]) -> bool {
         let Some(member) = self.inner.nearby_member().filter(|_| self.only_voter().is_none()) else {
@@ -77,5 +125,74 @@ impl GroupClient {
         let answer = self.inner.ask_nearby(&member, query.into(), true).await;
         let known = answer.and_then(|bytes| codec::decode::<Vec<bool>>("a metadata response", &bytes).ok());
         known.is_some_and(|known| !known.contains(&true))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::remote::tests::tls;
+    use futures::future::BoxFuture;
+    use holdfast_core::{buffer::BufferPool, kv::MemStore, roles::Role};
+    use holdfast_meta_raft_machine::cluster_version::BATCHED_LOOKUPS;
+    use holdfast_net::{Answer, Caller, Handler, Listener, Target, authority, serve};
+    use holdfast_proto::{Done, reply};
+    use std::{collections::BTreeMap, sync::atomic::AtomicU64};
+
+    #[derive(Default)]
+    struct Member {
+        calls: AtomicU64,
+        delay_ms: AtomicU64,
+    }
+
+    impl Handler for Member {
+        fn call(&self, _: Caller, _: Method, payload: Bytes) -> BoxFuture<'static, Answer> {
+            self.calls.fetch_add(1, Ordering::SeqCst);
+            let answer = Ask::from_bytes(&payload).expect("a query").answer(&MemStore::default());
+            let delay = Duration::from_millis(self.delay_ms.load(Ordering::SeqCst));
+            Box::pin(async move {
+                tokio::time::sleep(delay).await;
+                Ok((reply::Result::Done(Done {}), Bytes::from(answer.expect("memory reads"))))
+            })
+        }
+    }
+
+    #[tokio::test]
+    async fn reads_leave_a_lagging_member_and_return_to_it_and_hints_stay() {
+        let (authority, pool) = (authority::make("c").expect("an authority"), BufferPool::new(0));
+        let (own, mut remotes) = (tls(&authority, 9, Role::Gateway), BTreeMap::new());
+        let [leader, near] = [(); 2].map(|()| Arc::new(Member::default()));
+        for (id, member) in [(1, &leader), (2, &near)] {
+            let listener = Listener::bind(([127, 0, 0, 1], 0).into(), tls(&authority, id, Role::Meta)).await;
+            let listener = listener.expect("a listener");
+            let address = listener.address().expect("an address").to_string();
+            remotes.insert(
+                HostId(id),
+                Remote::new(own.clone(), Target::Host(HostId(id)), address, pool.clone()),
+            );
+            tokio::spawn(serve(listener, member.clone(), pool.clone()));
+        }
+        let meta = GroupClient::start(own, &[], pool);
+        meta.inner.members.store(Arc::new(remotes));
+        meta.inner.leader.store(1, Ordering::Relaxed);
+        meta.inner.version.store(BATCHED_LOOKUPS, Ordering::Relaxed);
+        meta.inner.nearby.hosts.store(Arc::new(BTreeSet::from([HostId(2)])));
+        // In a partitioned cluster, this host's random choice for lookups is the nearby member too.
+        meta.inner.reader.store(1, Ordering::Relaxed);
+
+        for (delays_ms, expected) in [([0, 500], [2, 1]), ([500, 0], [0, 3])] {
+            leader.delay_ms.store(delays_ms[0], Ordering::SeqCst);
+            near.delay_ms.store(delays_ms[1], Ordering::SeqCst);
+            meta.inner.compare_with_leader().await;
+            for member in [&leader, &near] {
+                member.delay_ms.store(0, Ordering::SeqCst);
+                member.calls.store(0, Ordering::SeqCst);
+            }
+            let (domain, ids) = (DomainId(1), vec![ChunkId::of(b"chunk")]);
+            meta.ask(HeaderNow {}).await.expect("a single read");
+            assert!(meta.seem_new(domain, &ids).await);
+            meta.ask(Deduplicates { domain, ids }).await.expect("a batched read");
+            assert_eq!([&leader, &near].map(|member| member.calls.load(Ordering::SeqCst)), expected);
+        }
     }
 }

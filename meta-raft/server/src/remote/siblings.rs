@@ -50,7 +50,9 @@ impl Inner {
         };
         let chosen = members.values().nth(reader % members.len().max(1));
         chosen
-            .filter(|remote| reader > 0 && !remote.is_down() && !is_silent(remote))
+            .filter(|remote| {
+                reader > 0 && !self.nearby.is_lagging() && !remote.is_down() && !is_silent(remote)
+            })
             .cloned()
             .or_else(|| self.pick())
     }
