@@ -64,9 +64,9 @@ fn two_servers_sync_side_by_side_and_never_share_a_folder() {
 
     // The second daemon is stopped although the first, which started it, has died.
     let lock = laptop.home.join("daemon.lock").display().to_string();
-    laptop.shell(&format!(
-        "kill -KILL $(lslocks -no PID,PATH -u | awk '$2 == \"{lock}\" {{print $1}}'); flock '{lock}' true"
-    ));
+    // `lslocks` would not do: the kernel's list skips entries while other processes release their locks.
+    let holder = format!("find /proc/[0-9]*/fd -lname '{lock}' 2>/dev/null | cut -d/ -f3");
+    laptop.shell(&format!("kill -KILL $({holder}); flock '{lock}' true"));
     laptop.run(&["daemon", "stop"]);
     laptop.shell(&format!("flock -n '{}/accounts/2/daemon.lock' true", laptop.home.display()));
 
