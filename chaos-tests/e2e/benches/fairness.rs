@@ -6,13 +6,12 @@
 mod client;
 
 use client::{Web, ok, url};
-use holdfast_e2e::{Client, devices::World, memory_mib, noise};
+use holdfast_e2e::{Client, cgroup::Cgroup, devices::World, memory_mib, noise};
 use serde_json::json;
 use std::{
     fs,
     io::{self, Read, Write},
     net::TcpStream,
-    path::{Path, PathBuf},
     process::Command,
     sync::atomic::{AtomicBool, AtomicU64, Ordering},
     thread,
@@ -30,55 +29,15 @@ const CLIENTS: usize = 16;
 /// Clients that never read their answer. Together, those would exceed the memory.
 const UNREAD: usize = 700;
 
-struct Cgroup {
-    own: PathBuf,
-    limited: PathBuf,
-}
-
-impl Cgroup {
-    fn new() -> Self {
-        let groups = fs::read_to_string("/proc/self/cgroup").expect("the process's cgroups");
-        let find = |marker: &str| groups.lines().find_map(|line| Some(line.split_once(marker)?.1));
-        let name = format!("holdfast-fairness-{}", std::process::id());
-        let root = Path::new("/sys/fs/cgroup");
-        let (own, limited, setting) = match find(":memory:/") {
-            Some(group) => {
-                let own = root.join("memory").join(group);
-                (own.clone(), own.join(name), "memory.limit_in_bytes")
-            }
-            // In version 2, a group with processes cannot have limited children.
-            None => (root.join(find("0::/").expect("a cgroup")), root.join(name), "memory.max"),
-        };
-        fs::create_dir(&limited).expect("permission to create a cgroup");
-        let cgroup = Self { own, limited };
-        fs::write(cgroup.limited.join(setting), (1_u64 << 30).to_string()).expect("the limit is set");
-        cgroup
-    }
-
-    /// Starts a server inside the group, on half of the cores. The clients stay outside, on the other half.
-    fn start(&self) -> World {
-        let enter = |group: &Path| {
-            fs::write(group.join("cgroup.procs"), std::process::id().to_string()).expect("the process moves")
-        };
-        let cores = thread::available_parallelism().map_or(1, usize::from);
-        assert!(cores >= 2, "the server and its clients need a core each");
-        let pin =
-            |first: usize, last: usize| run_on_this_thread("taskset", &["-pc", &format!("{first}-{last}")]);
-        enter(&self.limited);
-        pin(0, cores / 2 - 1);
-        let world = World::with(OPTIONS);
-        enter(&self.own);
-        pin(cores / 2, cores - 1);
-        world
-    }
-}
-
-impl Drop for Cgroup {
-    fn drop(&mut self) {
-        if let Err(error) = fs::remove_dir(&self.limited) {
-            eprintln!("cannot remove {}: {error}", self.limited.display());
-        }
-    }
+/// Starts a server inside the group, on half of the cores. The clients stay outside, on the other half.
+fn start_in(cgroup: &Cgroup) -> World {
+    let cores = thread::available_parallelism().map_or(1, usize::from);
+    assert!(cores >= 2, "the server and its clients need a core each");
+    let pin = |first: usize, last: usize| run_on_this_thread("taskset", &["-pc", &format!("{first}-{last}")]);
+    pin(0, cores / 2 - 1);
+    let world = cgroup.inside(|| World::with(OPTIONS));
+    pin(cores / 2, cores - 1);
+    world
 }
 
 /// Runs a program that takes a thread's ID as its last argument.
@@ -134,8 +93,8 @@ fn measure(probes: &[(&str, &dyn Fn()); 3]) -> [[f64; 2]; 3] {
 }
 
 fn main() {
-    let cgroup = Cgroup::new();
-    let world = cgroup.start();
+    let cgroup = Cgroup::with_memory(1 << 30);
+    let world = start_in(&cgroup);
     let server = world.server.as_ref().expect("it runs");
     let (alice, bob) = (Web::alice(&world), Web::new_user(&world, "bob"));
     // Repeated sign-ins end a user's oldest sessions, so they need a user of their own.

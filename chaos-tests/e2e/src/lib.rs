@@ -5,6 +5,7 @@
 
 pub mod backup;
 mod binaries;
+pub mod cgroup;
 pub mod cluster;
 pub mod devices;
 pub mod door;

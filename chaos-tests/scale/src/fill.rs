@@ -31,11 +31,11 @@ use std::{
 pub const DIRECTORY_FILES: u64 = 1000;
 
 /// The mean chunk size. Twelve such chunks fill a pack.
-const FILE_BYTES: u32 = 320 << 10;
-const PACK_FILES: u64 = 12;
+const CHUNK_BYTES: u32 = 320 << 10;
+const PACK_CHUNKS: u64 = 12;
 
-/// Files in one raft entry.
-const BATCH_FILES: u64 = 100 * PACK_FILES;
+/// Chunks in one raft entry.
+const BATCH_CHUNKS: u64 = 100 * PACK_CHUNKS;
 
 const POOL: PoolId = PoolId(1);
 const POOL_GROUPS: u32 = 64;
@@ -51,8 +51,12 @@ pub struct Metadata {
 }
 
 impl Metadata {
+    fn default_config(dir: PathBuf) -> MetaConfig {
+        MetaConfig::new(dir, MemberId(HostId::LOCAL.0), false, [1; 16])
+    }
+
     fn config(dir: PathBuf) -> MetaConfig {
-        let mut config = MetaConfig::new(dir, MemberId(HostId::LOCAL.0), false, [1; 16]);
+        let mut config = Self::default_config(dir);
         // Only to fill faster.
         config.tuning.block_cache_bytes = 1 << 30;
         config.tuning.memtable_bytes = 128 << 20;
@@ -64,9 +68,17 @@ impl Metadata {
     }
 
     pub fn open_in(data: &Path) -> Result<Self> {
-        let config = Self::config(data.join("meta"));
+        Self::start(&Self::config(data.join("meta")))
+    }
+
+    /// With the caches of a small server.
+    pub fn open_with_defaults(data: &Path) -> Result<Self> {
+        Self::start(&Self::default_config(data.join("meta")))
+    }
+
+    fn start(config: &MetaConfig) -> Result<Self> {
         let metrics = MetaMetrics::new(&prometheus::Registry::new())?;
-        Ok(Self { node: MetaNode::start(&config, Arc::new(NoPeers), metrics)? })
+        Ok(Self { node: MetaNode::start(config, Arc::new(NoPeers), metrics)? })
     }
 
     /// The member of a partition other than the root, in the same directory of the stopped host.
@@ -75,18 +87,19 @@ impl Metadata {
         Ok(Self { node: MetaNode::start_partition(&config, Arc::new(NoPeers), id, &self.node.handle())? })
     }
 
-    /// Adds files to the first pool, as a gateway would. The host must not be started again, because no disk has their shards.
+    /// Adds files of one chunk to the first pool, as a gateway would. The host must not be started again, because no disk has their shards.
     pub fn add_unstored_files(&self, bucket: BucketId, files: Range<u64>) -> Result {
         let topology = self.node.handle().local_topology()?;
         let (mut rng, profile) =
             (Rng::new(files.start), topology.profile_of(PoolId::FIRST).ok_or("there is no pool")?);
-        for first in files.step_by(BATCH_FILES as usize) {
-            let packs = (first..first + BATCH_FILES).step_by(PACK_FILES as usize).flat_map(|at| {
+        for first in files.step_by(BATCH_CHUNKS as usize) {
+            let packs = (first..first + BATCH_CHUNKS).step_by(PACK_CHUNKS as usize).flat_map(|at| {
                 let (group, pg) = &topology.pgs[rng.below(topology.pgs.len())];
                 let (id, domain) =
                     (PackId::new(*group, random_bytes(&mut rng)), bucket.partition().domain(PoolId::FIRST));
-                let pack = NewPack { id, domain, profile, epoch: pg.epoch, ..new_pack(&mut rng, PACK_FILES) };
-                files_in(&mut rng, pack, bucket, at..at + PACK_FILES)
+                let pack =
+                    NewPack { id, domain, profile, epoch: pg.epoch, ..new_pack(&mut rng, PACK_CHUNKS) };
+                files_in(&mut rng, pack, bucket, (at..at + PACK_CHUNKS).map(key), 1)
             });
             self.submit(packs.collect())?;
         }
@@ -116,20 +129,32 @@ impl Metadata {
         Ok(bucket.ok_or_else(|| format!("the bucket {name} is missing"))?.id)
     }
 
-    /// Adds `count` files of one chunk each, and one pack of chunks that nothing references.
-    pub fn add_files(&self, bucket: BucketId, count: u64) -> Result {
+    /// Adds `count` files, and one pack of chunks that nothing references.
+    pub fn add_files(&self, bucket: BucketId, count: u64, file_chunks: u64) -> Result {
         let mut rng = Rng::new(count);
+        let (batch_files, pack_files) = (BATCH_CHUNKS / file_chunks, PACK_CHUNKS / file_chunks);
         self.submit(absent_pool())?;
-        self.submit(vec![Command::RegisterPack(new_pack(&mut rng, PACK_FILES))])?;
-        for first in (0..count).step_by(BATCH_FILES as usize) {
-            let end = (first + BATCH_FILES).min(count);
-            let packs = (first..end).step_by(PACK_FILES as usize).map(|at| at..(at + PACK_FILES).min(end));
-            self.submit(packs.flat_map(|files| pack_of_files(&mut rng, bucket, files)).collect())?;
+        self.submit(vec![Command::RegisterPack(new_pack(&mut rng, PACK_CHUNKS))])?;
+        for first in (0..count).step_by(batch_files as usize) {
+            let end = (first + batch_files).min(count);
+            let packs = (first..end).step_by(pack_files as usize).flat_map(|at| {
+                let files = at..(at + pack_files).min(end);
+                let pack = new_pack(&mut rng, (files.end - files.start) * file_chunks);
+                files_in(&mut rng, pack, bucket, files.map(key), file_chunks)
+            });
+            self.submit(packs.collect())?;
             if first * 10 / count != end * 10 / count {
                 eprintln!("  {end} files");
             }
         }
         Ok(())
+    }
+
+    /// Commits a new file with a pack of its own, beside a random one of the `count` files of [`Self::add_files`].
+    pub fn add_file_among(&self, rng: &mut Rng, bucket: BucketId, count: u64, file_chunks: u64) -> Result {
+        let (name, pack) =
+            (format!("{}.{}", key(rng.bits() % count), rng.bits()), new_pack(rng, file_chunks));
+        self.submit(files_in(rng, pack, bucket, [name], file_chunks))
     }
 
     /// Waits until RocksDB has finished its compactions, so that a measurement does not pay for them.
@@ -178,8 +203,8 @@ fn new_pack(rng: &mut Rng, chunks: u64) -> NewPack {
     let group = POOL.group(rng.bits() as u32 % POOL_GROUPS);
     let id = PackId::new(group, random_bytes(rng));
     let chunk = |index| {
-        let (chunk, offset) = (ChunkId(random_bytes(rng)), index * FILE_BYTES);
-        let entry = Entry { chunk, offset, stored: FILE_BYTES, plain: FILE_BYTES, codec: Codec::Raw };
+        let (chunk, offset) = (ChunkId(random_bytes(rng)), index * CHUNK_BYTES);
+        let entry = Entry { chunk, offset, stored: CHUNK_BYTES, plain: CHUNK_BYTES, codec: Codec::Raw };
         PackChunk { entry, moved_from: None }
     };
     NewPack {
@@ -187,23 +212,25 @@ fn new_pack(rng: &mut Rng, chunks: u64) -> NewPack {
         domain: POOL.domain(),
         profile: profile(),
         epoch: Epoch(1),
-        shard_len: chunks as u32 * FILE_BYTES / profile().data() as u32,
+        shard_len: chunks as u32 * CHUNK_BYTES / profile().data() as u32,
         missing: 0,
         chunks: (0..chunks as u32).map(chunk).collect(),
     }
 }
 
 /// The commands that a gateway sends for files that share a pack.
-fn pack_of_files(rng: &mut Rng, bucket: BucketId, files: Range<u64>) -> Vec<Command> {
-    let pack = new_pack(rng, files.end - files.start);
-    files_in(rng, pack, bucket, files)
-}
-
-fn files_in(rng: &mut Rng, pack: NewPack, bucket: BucketId, files: Range<u64>) -> Vec<Command> {
+fn files_in(
+    rng: &mut Rng,
+    pack: NewPack,
+    bucket: BucketId,
+    keys: impl IntoIterator<Item = String>,
+    file_chunks: u64,
+) -> Vec<Command> {
     let mut commands = vec![Command::RegisterPack(pack.clone())];
-    for (file, chunk) in files.zip(pack.chunks) {
-        let (id, bytes) = (SegmentId(random_bytes(rng)), u64::from(FILE_BYTES));
-        let chunks = vec![ChunkRef { id: chunk.entry.chunk, plain: FILE_BYTES }];
+    for (key, chunks) in keys.into_iter().zip(pack.chunks.chunks(file_chunks as usize)) {
+        let (id, bytes) = (SegmentId(random_bytes(rng)), file_chunks * u64::from(CHUNK_BYTES));
+        let chunks =
+            chunks.iter().map(|chunk| ChunkRef { id: chunk.entry.chunk, plain: CHUNK_BYTES }).collect();
         commands.push(Command::RegisterSegment { id, domain: pack.domain, chunks });
         let object = NewObject {
             bytes,
@@ -213,7 +240,7 @@ fn files_in(rng: &mut Rng, pack: NewPack, bucket: BucketId, files: Range<u64>) -
             checksum: None,
             parts: Vec::new(),
         };
-        let (key, condition) = (key(file).into_bytes(), Condition::Always);
+        let (key, condition) = (key.into_bytes(), Condition::Always);
         commands.push(Command::PutVersion { bucket, key, condition, object, extra: Extra::default() });
     }
     commands

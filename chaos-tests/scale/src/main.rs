@@ -7,6 +7,7 @@ mod catch_up;
 mod cost;
 mod fill;
 mod host;
+mod memory;
 mod metadata;
 mod partitions;
 mod report;
@@ -26,8 +27,9 @@ use std::{env, fs, path::PathBuf, process::ExitCode, time::Duration};
 
 type Result<T = ()> = std::result::Result<T, Box<dyn std::error::Error + Send + Sync>>;
 
-const SCENARIOS: [Scenario; 6] = [
+const SCENARIOS: [Scenario; 7] = [
     metadata::SCENARIO,
+    memory::SCENARIO,
     spaces::SCENARIO,
     topology::SCENARIO,
     restart::SCENARIO,
@@ -90,7 +92,14 @@ fn scenario_names() -> PossibleValuesParser {
 }
 
 fn main() -> ExitCode {
-    run(&Options::parse()).unwrap_or_else(|error| {
+    let arguments: Vec<_> = env::args_os().skip(1).collect();
+    let result = match arguments.as_slice() {
+        [first, data, files] if first == memory::CHILD_ARGUMENT => {
+            memory::commit(data.as_ref(), &files.to_string_lossy()).map(|()| ExitCode::SUCCESS)
+        }
+        _ => run(&Options::parse()),
+    };
+    result.unwrap_or_else(|error| {
         eprintln!("error: {error}");
         ExitCode::FAILURE
     })

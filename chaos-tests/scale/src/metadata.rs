@@ -24,7 +24,7 @@ pub const SCENARIO: Scenario = Scenario {
     sizes: [1_000_000, 10_000_000],
     counts: "files",
     measures: &[GET, PUT, LIST, READ_P99, AUDIT, MEMORY, COLLECTION, WHOLE_STATE, REWRITTEN, RECOVERY],
-    prepare,
+    prepare: |run| prepare_files(run, 1),
     measure,
 };
 
@@ -41,8 +41,8 @@ const REWRITTEN: Measure =
     Measure("Archive writes after a restart and 5 MB of log", "MiB", Target::Growth(1.5));
 const RECOVERY: Measure = Measure("Recovery from the archive, at the small size only", "s", Target::None);
 
-const HOST: &str = "host";
-const BUCKET: &str = "files";
+pub const HOST: &str = "host";
+pub const BUCKET: &str = "files";
 const DISKS: u64 = 6;
 
 /// The absent disks must never be declared out. The short grace period makes the collector run every second.
@@ -63,7 +63,8 @@ const WRITERS: u64 = 8;
 const ARCHIVE_QUIET: Duration = Duration::from_secs(3);
 const REWRITE_TIMEOUT: Duration = Duration::from_secs(15);
 
-fn prepare(run: &Run) -> Result {
+/// Creates a stopped host whose files have `file_chunks` chunks each.
+pub fn prepare_files(run: &Run, file_chunks: u64) -> Result {
     let mut host = run.create_host(HOST, "meta,storage,gateway", DISKS, SETTINGS)?;
     host.init_cluster()?;
     host.create_pool(DISKS, &["--profile", "4+2", "--domain", "device"])?;
@@ -71,7 +72,7 @@ fn prepare(run: &Run) -> Result {
     host.client()?.create_bucket(BUCKET);
     host.stop()?;
     let metadata = Metadata::open(&host)?;
-    metadata.add_files(metadata.bucket(BUCKET)?, run.size)?;
+    metadata.add_files(metadata.bucket(BUCKET)?, run.size, file_chunks)?;
     drop(metadata);
     // Opening the database again moves its write-ahead log into tables.
     Metadata::open(&host)?.wait_until_idle();
