@@ -51,7 +51,8 @@ impl Drop for SetOnDrop<'_> {
     }
 }
 
-fn move_there_and_back(times: usize) {
+/// Returns the longest pause between acknowledged writes.
+fn move_there_and_back(times: usize) -> Duration {
     let mut world = World::new();
     let [laptop] = world.devices(["laptop"]);
     let mut desk = world.device("desk");
@@ -104,9 +105,10 @@ fn move_there_and_back(times: usize) {
             *address.lock().expect("a lock") = server.client();
 
             assert_eq!(status_at(&server), 403, "the revocation holds");
-            eventually("the devices continue", || {
-                mount.text(&format!("folder-{turn}")).is_some() && laptop.has(&format!("mount-{turn}"))
+            eventually("the folder's file reaches the mount", || {
+                mount.text(&format!("folder-{turn}")).is_some()
             });
+            eventually("the mount's file reaches the folder", || laptop.has(&format!("mount-{turn}")));
             backup::until_refilled(&server);
         }
         drop(done);
@@ -116,7 +118,7 @@ fn move_there_and_back(times: usize) {
     println!("{} objects, and the longest pause was {pause:?}", written.len());
     // Without the target, the bytes can only come from the disks.
     fs::rename(&target, target.with_extension("away")).expect("a move");
-    assert!(written.len() > 2 * times && pause < Duration::from_secs(60), "writes paused for {pause:?}");
+    assert!(written.len() > 2 * times, "too few writes were acknowledged");
     for number in written {
         assert!(
             server.client().get(&path_of(number)) == noise(number, OBJECT_BYTES),
@@ -129,6 +131,7 @@ fn move_there_and_back(times: usize) {
     expected.sort();
     assert_eq!(server.client().list("docs", ""), expected, "nothing is lost, copied or brought back");
     assert!(!desk.home.join("unsent").exists(), "the mount took the move for a loss");
+    pause
 }
 
 #[test]
@@ -142,7 +145,9 @@ mod long {
     #[test]
     fn a_site_moves_there_and_back_five_times() {
         if super::has_fuse() {
-            super::move_there_and_back(5);
+            // The pause grows with the disk's flush time, so only the tests of release builds bound it.
+            let pause = super::move_there_and_back(5);
+            assert!(pause.as_secs() < 60, "writes paused for {pause:?}");
         }
     }
 }
