@@ -23,7 +23,6 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     time::Instant,
 };
-use tokio::sync::watch;
 
 /// One pack on its way. The masks name shards.
 struct Move {
@@ -53,18 +52,18 @@ impl Move {
 }
 
 impl Maintenance {
-    /// Brings the shards of `packs` to the group's devices. Returns whether all of them are there now.
+    /// Brings the shards of the first of `packs` to the group's devices: as many as the rate limits admit within
+    /// [`GATHER_MAX`]. Returns whether all of those are there now, and the first pack that is left for another call.
     #[boxed]
     pub(super) async fn move_packs(
         &self,
         group: PgId,
         pg: &Pg,
         packs: Vec<(PackId, Pack)>,
-        turns: &mut watch::Receiver<BTreeSet<PgId>>,
-    ) -> Result<bool, EngineError> {
+    ) -> Result<(bool, Option<PackId>), EngineError> {
         let (spared, mut whole) = (self.spared_by(group), true);
-        let (mut batch, mut began) = (Vec::new(), Instant::now());
-        for (id, pack) in packs {
+        let (mut batch, began, mut packs) = (Vec::new(), Instant::now(), packs.into_iter());
+        for (id, pack) in packs.by_ref() {
             if self.upkeep.is_paused(self.job_of(&pack, pg)) {
                 whole = false;
                 continue;
@@ -76,14 +75,10 @@ impl Maintenance {
             self.admit_rebuild_of(&planned).await;
             batch.push(planned);
             if began.elapsed() > GATHER_MAX {
-                whole &= self.move_batch(std::mem::take(&mut batch), pg, began).await?;
-                if !self.wait_for_turn(group, pg, turns).await {
-                    return Ok(false);
-                }
-                began = Instant::now();
+                break;
             }
         }
-        Ok(self.move_batch(batch, pg, began).await? && whole)
+        Ok((self.move_batch(batch, pg, began).await? && whole, packs.next().map(|(id, _)| id)))
     }
 
     /// The devices that other rebuilds need more than this group's does.

@@ -155,7 +155,8 @@ impl Maintenance {
             if let Some(device) = self.nearest(&holders).filter(|_| packs.len() > batch) {
                 packs = in_disk_order(&device, packs).await;
             }
-            for some in packs.chunks(batch) {
+            let mut left = packs.as_slice();
+            while let Some(some) = left.chunks(batch).next() {
                 if !self.wait_for_turn(id, pg, &mut turns).await || paused() != was_paused {
                     return Ok(false);
                 }
@@ -163,7 +164,9 @@ impl Maintenance {
                 let records = some.iter().map(|id| self.engine.meta().ask(PackOf { id: *id }));
                 let records = some.iter().zip(try_join_all(records.collect::<Vec<_>>()).await?);
                 let behind = records.filter_map(|(id, pack)| Some((*id, pack.filter(is_behind)?))).collect();
-                whole &= self.move_packs(id, pg, behind, &mut turns).await?;
+                let (are_moved, next) = self.move_packs(id, pg, behind).await?;
+                whole &= are_moved;
+                left = &left[some.iter().position(|id| Some(*id) == next).unwrap_or(some.len())..];
             }
             if after.is_none() {
                 break;
@@ -183,12 +186,7 @@ impl Maintenance {
     }
 
     /// Waits until the group has a turn. Returns `false` if its record has changed.
-    pub(super) async fn wait_for_turn(
-        &self,
-        id: PgId,
-        pg: &Pg,
-        turns: &mut watch::Receiver<BTreeSet<PgId>>,
-    ) -> bool {
+    async fn wait_for_turn(&self, id: PgId, pg: &Pg, turns: &mut watch::Receiver<BTreeSet<PgId>>) -> bool {
         let is_outdated = || self.engine.shared.placement.pg(id).as_ref() != Some(pg);
         let has_ended = turns.wait_for(|turns| turns.contains(&id) || is_outdated()).await.is_err();
         !has_ended && !is_outdated()
