@@ -43,8 +43,13 @@ pub(super) struct Nearby {
 }
 
 impl Nearby {
-    pub fn is_lagging(&self) -> bool {
-        self.is_lagging.load(Ordering::Relaxed)
+    fn is_resting(&self) -> bool {
+        self.failed_at.load().as_ref().is_some_and(|at| at.elapsed() < REST)
+    }
+
+    /// Whether reads must not go to the member in this host's zone.
+    pub fn is_avoided(&self) -> bool {
+        self.is_lagging.load(Ordering::Relaxed) || self.is_resting()
     }
 
     pub fn follow(&self, own: Option<HostId>, topology: &Topology) {
@@ -57,7 +62,7 @@ impl Nearby {
 impl Inner {
     /// The member to read from, if that is better than the leader.
     pub(super) fn nearby_reader(&self) -> Option<Remote> {
-        self.nearby_member().filter(|_| !self.nearby.is_lagging())
+        self.nearby_member().filter(|_| !self.nearby.is_avoided())
     }
 
     /// The member in this host's zone, if the leader may be in another. It answers hints at once even while it lags.
@@ -66,7 +71,7 @@ impl Inner {
         let members = self.members.load();
         // Until a write is refused, a host may not know who leads.
         let may_be_far = !near.contains(&leader) && members.keys().any(|id| !near.contains(id));
-        if !may_be_far || self.nearby.failed_at.load().as_ref().is_some_and(|at| at.elapsed() < REST) {
+        if !may_be_far || self.nearby.is_resting() {
             return None;
         }
         let up: Vec<&Remote> =
@@ -93,14 +98,25 @@ impl Inner {
         Some(began.elapsed())
     }
 
+    /// The leader, or any member in another zone while the leader is not known.
+    fn distant_member(&self) -> Option<(HostId, Remote)> {
+        let (near, members) = (self.nearby.hosts.load(), self.members.load());
+        let leader = members.get_key_value(&HostId(self.leader.load(Ordering::Relaxed)));
+        let found =
+            leader.or_else(|| members.iter().find(|(id, member)| !near.contains(id) && !member.is_down()));
+        found.map(|(id, member)| (*id, member.clone()))
+    }
+
     async fn compare_with_leader(&self) {
-        let is_lagging = match self.nearby_member().zip(self.pick()) {
-            Some((member, leader)) => {
-                let (near, far) = tokio::join!(self.read_time(&member), self.read_time(&leader));
-                far.is_some_and(|far| near.is_none_or(|near| near > far + LAG_MAX))
+        let mut is_lagging = false;
+        if let Some((member, (id, distant))) = self.nearby_member().zip(self.distant_member()) {
+            let (near, far) = tokio::join!(self.read_time(&member), self.read_time(&distant));
+            is_lagging = far.is_some_and(|far| near.is_none_or(|near| near > far + LAG_MAX));
+            if is_lagging {
+                // Calls go to the presumed leader. If that is a follower, it answers reads and redirects the first write.
+                let _is_known = self.leader.compare_exchange(0, id.0, Ordering::Relaxed, Ordering::Relaxed);
             }
-            None => false,
-        };
+        }
         self.nearby.is_lagging.store(is_lagging, Ordering::Relaxed);
     }
 }
@@ -162,7 +178,7 @@ mod tests {
         let (authority, pool) = (authority::make("c").expect("an authority"), BufferPool::new(0));
         let (own, mut remotes) = (tls(&authority, 9, Role::Gateway), BTreeMap::new());
         let [leader, near] = [(); 2].map(|()| Arc::new(Member::default()));
-        for (id, member) in [(1, &leader), (2, &near)] {
+        for (id, member) in [(1, &near), (2, &leader)] {
             let listener = Listener::bind(([127, 0, 0, 1], 0).into(), tls(&authority, id, Role::Meta)).await;
             let listener = listener.expect("a listener");
             let address = listener.address().expect("an address").to_string();
@@ -174,11 +190,10 @@ mod tests {
         }
         let meta = GroupClient::start(own, &[], pool);
         meta.inner.members.store(Arc::new(remotes));
-        meta.inner.leader.store(1, Ordering::Relaxed);
         meta.inner.version.store(BATCHED_LOOKUPS, Ordering::Relaxed);
-        meta.inner.nearby.hosts.store(Arc::new(BTreeSet::from([HostId(2)])));
-        // In a partitioned cluster, this host's random choice for lookups is the nearby member too.
-        meta.inner.reader.store(1, Ordering::Relaxed);
+        meta.inner.nearby.hosts.store(Arc::new(BTreeSet::from([HostId(1)])));
+        // The host does not know the leader, and its random choice for lookups is the nearby member too.
+        meta.inner.reader.store(2, Ordering::Relaxed);
 
         for (delays_ms, expected) in [([0, 500], [2, 1]), ([500, 0], [0, 3])] {
             leader.delay_ms.store(delays_ms[0], Ordering::SeqCst);
@@ -194,5 +209,13 @@ mod tests {
             meta.ask(Deduplicates { domain, ids }).await.expect("a batched read");
             assert_eq!([&leader, &near].map(|member| member.calls.load(Ordering::SeqCst)), expected);
         }
+        meta.inner.nearby.failed_at.store(Some(Arc::new(Instant::now())));
+        meta.inner.compare_with_leader().await;
+        let reader = meta.inner.pick_reader().expect("a member");
+        assert_eq!(
+            reader.address(),
+            meta.inner.members.load()[&HostId(2)].address(),
+            "a failed member rests"
+        );
     }
 }

@@ -51,7 +51,7 @@ impl Inner {
         let chosen = members.values().nth(reader % members.len().max(1));
         chosen
             .filter(|remote| {
-                reader > 0 && !self.nearby.is_lagging() && !remote.is_down() && !is_silent(remote)
+                reader > 0 && !self.nearby.is_avoided() && !remote.is_down() && !is_silent(remote)
             })
             .cloned()
             .or_else(|| self.pick())
