@@ -150,11 +150,10 @@ impl Metadata {
         Ok(())
     }
 
-    /// Commits a new file with a pack of its own, beside a random one of the `count` files of [`Self::add_files`].
-    pub fn add_file_among(&self, rng: &mut Rng, bucket: BucketId, count: u64, file_chunks: u64) -> Result {
-        let (name, pack) =
-            (format!("{}.{}", key(rng.bits() % count), rng.bits()), new_pack(rng, file_chunks));
-        self.submit(files_in(rng, pack, bucket, [name], file_chunks))
+    /// Commits one file with a pack of its own.
+    pub fn add_file(&self, rng: &mut Rng, bucket: BucketId, key: String, file_chunks: u64) -> Result {
+        let pack = new_pack(rng, file_chunks);
+        self.submit(files_in(rng, pack, bucket, [key], file_chunks))
     }
 
     /// Waits until RocksDB has finished its compactions, so that a measurement does not pay for them.

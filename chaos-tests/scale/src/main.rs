@@ -94,8 +94,9 @@ fn scenario_names() -> PossibleValuesParser {
 fn main() -> ExitCode {
     let arguments: Vec<_> = env::args_os().skip(1).collect();
     let result = match arguments.as_slice() {
-        [first, data, files] if first == memory::CHILD_ARGUMENT => {
-            memory::commit(data.as_ref(), &files.to_string_lossy()).map(|()| ExitCode::SUCCESS)
+        [first, data, files, work] if first == memory::CHILD_ARGUMENT => {
+            memory::commit(data.as_ref(), &files.to_string_lossy(), work == memory::OVERWRITE)
+                .map(|()| ExitCode::SUCCESS)
         }
         _ => run(&Options::parse()),
     };
