@@ -49,6 +49,10 @@ const SOLE_MEMBER_SLEEP: Duration = Duration::from_millis(250);
 /// Inputs that are looked at for one turn of the thread.
 const TURN: usize = 4096;
 
+/// The commit of a small upload arrives just after the registration of its pack. That waits this long for it, so that the two
+/// share a flush.
+const COMMIT_WAIT: Duration = Duration::from_micros(500);
+
 /// The log is compacted when so many bytes were appended since the last time: what goes soon enough is never written
 /// to a table file.
 const COMPACT_EVERY_BYTES: u64 = 4 << 20;
@@ -93,6 +97,13 @@ pub enum Input {
     Gathered(Vec<u8>, Result<u64, MetaError>),
     /// Makes the thread check whether it should stop.
     Wake,
+}
+
+impl Input {
+    fn only_registers_packs(&self) -> bool {
+        let registers = |request: &Request| matches!(request.command, Command::RegisterPack(_));
+        matches!(self, Self::Submit(submission) if submission.requests.iter().all(registers))
+    }
 }
 
 /// What a member knows of its group.
@@ -204,7 +215,11 @@ impl Driver {
     /// Takes `first` and what waits behind it; submissions among them share entries.
     fn take(&mut self, first: Input) {
         let mut submissions = Vec::new();
-        let waiting: Vec<Input> = std::iter::once(first).chain(self.inputs.try_iter().take(TURN)).collect();
+        let mut waiting: Vec<Input> =
+            std::iter::once(first).chain(self.inputs.try_iter().take(TURN)).collect();
+        if waiting.iter().all(Input::only_registers_packs) {
+            waiting.extend(self.inputs.recv_timeout(COMMIT_WAIT));
+        }
         for input in waiting {
             match input {
                 Input::Submit(submission) => submissions.push(submission),
