@@ -3,10 +3,10 @@
 use super::{Code, Facts, Liveness, Reason, faults::Part, layout::pool_name, some_of};
 use bytesize::ByteSize;
 use holdfast_core::{
-    ids::{DeviceId, HostId},
+    ids::{DeviceId, HostId, PgId},
     roles::Role,
 };
-use holdfast_meta_raft_machine::records::{BackupPhase, Device, Duty, Host};
+use holdfast_meta_raft_machine::records::{BackupPhase, Device, Duty, Host, Pg};
 use holdfast_meta_raft_server::Room;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -312,7 +312,18 @@ impl<'a> Checks<'a> {
                 || live.beat(id).is_some_and(|beat| beat.read_errors > 0)
         });
         // A drain can be stuck for a reason of its own.
-        let is_draining = !self.disks(|_, device| device.duty == Duty::Draining).is_empty();
+        let draining = self.disks(|_, device| device.duty == Duty::Draining);
+        let is_draining = !draining.is_empty();
+        // A drain moves a few groups at a time. Between its rounds none is moving, but it has not ended.
+        let is_waiting =
+            |(_, pg): &&(PgId, Pg)| pg.devices.iter().any(|id| draining.contains(&Part::Disk(*id)));
+        let (moving, text_of_moves) = match groups.moving {
+            0 if self.facts.stuck.is_none() => (
+                self.facts.topology.pgs.iter().filter(is_waiting).count(),
+                "placement groups are about to move off the disks that are draining",
+            ),
+            moving => (moving, "placement groups are moving"),
+        };
         let mut count = |count: u64, code, text: &str, action: &str, due_to: &[Part]| {
             if count > 0 {
                 self.reasons
@@ -341,7 +352,7 @@ impl<'a> Checks<'a> {
         );
         let text = "placement groups have devices down";
         count(groups.degraded as u64, Code::GroupsDegraded, text, "see `holdfast device list`", &missing);
-        count(groups.moving as u64, Code::GroupsMoving, "placement groups are moving", wait, &out);
+        count(moving as u64, Code::GroupsMoving, text_of_moves, wait, &out);
         if !is_refilling {
             count(
                 packs.degraded.saturating_sub(packs.lost),

@@ -91,7 +91,7 @@ codes! {
     SpoolFull "spool_full" Warning true "In the last 15 minutes, a [slow upload](../operations/memory.md#slow-uploads) found no room in a gateway's spool.",
     GroupsAtRisk "groups_at_risk" Warning false "Placement groups are [at risk](#placement-group-states).",
     GroupsDegraded "groups_degraded" Warning false "Placement groups are [degraded](#placement-group-states).",
-    GroupsMoving "groups_moving" Warning false "Placement groups are [moving](#placement-group-states).",
+    GroupsMoving "groups_moving" Warning false "Placement groups are [moving](#placement-group-states), or a drain has not ended.",
     PoolChanging "pool_changing" Warning false "A [pool change](../operations/pools.md) is not complete. Old data has the old layout until then.",
     PacksDegraded "packs_degraded" Warning false "Packs lack shards and wait for the rebuild.",
     PlacementStuck "placement_stuck" Warning false "There are too few devices to make a placement group whole, or none has room for a drain.",

@@ -186,6 +186,15 @@ fn sync_connections_and_metadata_are_reported_before_their_limits() {
 }
 
 #[test]
+fn a_cluster_is_not_healthy_until_a_drain_has_ended() {
+    let mut facts = cluster(1, 4, "2+1", FailureDomain::Device);
+    facts.topology.devices[3].1.duty = Duty::Draining;
+    assert_eq!(codes(&facts), [Code::GroupsMoving]);
+    facts.topology.pgs = cluster(1, 3, "2+1", FailureDomain::Device).topology.pgs;
+    assert_eq!(codes(&facts), []);
+}
+
+#[test]
 fn a_full_spool_is_a_warning() {
     let mut facts = cluster(3, 2, "3+3", FailureDomain::Node);
     facts.heartbeats.hosts[0].facts = Some(HostFacts { spool_full: true, ..HostFacts::default() });
