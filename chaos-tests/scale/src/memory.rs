@@ -30,7 +30,7 @@ pub const SCENARIO: Scenario = Scenario {
     measure,
 };
 
-const SIZE: Measure = Measure("Metadata on disk", "times 200 MiB", Target::AtLeast(10.0));
+const SIZE: Measure = Measure("Metadata on disk", "times 192 MiB", Target::AtLeast(10.0));
 const NEW_TIME: Measure = Measure("Time for each new file", "µs", Target::Growth(2.0));
 const NEW_READS: Measure = Measure("Disk reads for each new file", "KiB", Target::None);
 const OVERWRITE_TIME: Measure = Measure("Time for each overwritten file", "µs", Target::Growth(2.0));
@@ -40,7 +40,7 @@ const OVERWRITE_READS: Measure = Measure("Disk reads for each overwritten file",
 pub const CHILD_ARGUMENT: &str = "--internal-commit";
 pub const OVERWRITE: &str = "overwrite";
 
-const MEMORY_BYTES: u64 = 200 << 20;
+const MEMORY_BYTES: u64 = 192 << 20;
 const FILE_CHUNKS: u64 = 6;
 const WRITERS: u64 = 32;
 
