@@ -187,10 +187,10 @@ fn sync_connections_and_metadata_are_reported_before_their_limits() {
 
 #[test]
 fn a_cluster_is_not_healthy_until_a_drain_has_ended() {
-    let mut facts = cluster(1, 4, "2+1", FailureDomain::Device);
-    facts.topology.devices[3].1.duty = Duty::Draining;
+    let mut facts = cluster(1, 5, "2+1", FailureDomain::Device);
+    facts.topology.devices[4].1.duty = Duty::Draining;
     assert_eq!(codes(&facts), [Code::GroupsMoving]);
-    facts.topology.pgs = cluster(1, 3, "2+1", FailureDomain::Device).topology.pgs;
+    facts.topology.pgs = cluster(1, 4, "2+1", FailureDomain::Device).topology.pgs;
     assert_eq!(codes(&facts), []);
 }
 
