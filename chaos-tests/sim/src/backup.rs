@@ -368,16 +368,17 @@ impl World {
     /// Ends the faults, and waits until all that is on the target now has expired, except the site's packs.
     fn converge(&mut self) -> Result<(), String> {
         self.env.is_calm = true;
-        let packs: Vec<Name> = self.cluster.site.packs().into_iter().map(|(id, _)| Name::Pack(id)).collect();
         let mut left = [CHECKPOINTS, METADATA, PACKS].map(|prefix| self.env.target.names(prefix)).concat();
-        left.retain(|name| !packs.contains(name));
         for step in 0..CALM_STEPS_MAX {
             self.step(CALM_STEP_MS)?;
             if !step.is_multiple_of(AUDIT_EVERY) {
                 continue;
             }
             self.env.audit(&self.cluster.site)?;
-            left.retain(|name| self.env.target.object(*name).is_some());
+            // A takeover that began among the faults can still bring back an earlier state, with other packs.
+            let packs: Vec<Name> =
+                self.cluster.site.packs().into_iter().map(|(id, _)| Name::Pack(id)).collect();
+            left.retain(|name| self.env.target.object(*name).is_some() && !packs.contains(name));
             let reported = self.env.reported(&self.cluster.site);
             let is_current = reported.is_some_and(|last| last.mark.time_ms + RETENTION_MS > self.env.now_ms);
             if left.is_empty() && is_current && self.old.is_none() && self.takeover.is_none() {
