@@ -6,16 +6,16 @@
 use crate::{
     Result,
     fill::{self, Metadata},
-    host::parallel,
+    host::{parallel, pause},
     metadata::{self, BUCKET, HOST},
     row::Target,
     scenario::{Cells, Measure, Run, Scenario},
 };
-use holdfast_e2e::{cgroup::Cgroup, files, random::Rng};
+use holdfast_e2e::{cgroup::Cgroup, files, harness::process, random::Rng};
 use std::{
     env, fs,
     path::{Path, PathBuf},
-    process::{Command, ExitStatus, Stdio},
+    process::{Command, Stdio},
     sync::atomic::{AtomicU64, Ordering},
     thread,
     time::{Duration, Instant},
@@ -54,18 +54,19 @@ fn measure(run: &Run, cells: &mut Cells) -> Result {
     cells.set(&SIZE, bytes as f64 / MEMORY_BYTES as f64);
     for (work, time, reads) in [(OVERWRITE, OVERWRITE_TIME, OVERWRITE_READS), ("new", NEW_TIME, NEW_READS)] {
         let mut child = Command::new(env::current_exe()?);
-        child.arg(CHILD_ARGUMENT).arg(&data).args([&run.size.to_string(), work]).stdout(Stdio::piped());
+        child.arg(CHILD_ARGUMENT).arg(&data).args([&run.size.to_string(), work]);
+        child.stdout(Stdio::piped()).stderr(Stdio::piped());
         let output = if run.is_small {
             tables(&data).try_for_each(|path| fs::read(path).map(drop))?;
-            child.spawn()?.wait_with_output()?
+            child.output()?
         } else {
             // Pages that another process has cached would not count against the limit.
             tables(&data).try_for_each(|path| evict(&path))?;
             let cgroup = Cgroup::with_memory(MEMORY_BYTES);
             cgroup.inside(|| child.spawn())?.wait_with_output()?
         };
-        check(output.status)?;
-        let [microseconds, kib]: [f64; 2] = serde_json::from_slice(&output.stdout)?;
+        let [microseconds, kib]: [f64; 2] =
+            serde_json::from_str(&process::stdout_of("the member", &output)?)?;
         if !run.is_small && kib == 0.0 {
             return Err(
                 "the member read nothing from a disk: give --dir a directory that is not on tmpfs".into()
@@ -83,11 +84,8 @@ fn tables(data: &Path) -> impl Iterator<Item = PathBuf> {
 
 fn evict(path: &Path) -> Result {
     let file = format!("if={}", path.display());
-    check(Command::new("dd").args([&file, "iflag=nocache", "count=0", "status=none"]).status()?)
-}
-
-fn check(status: ExitStatus) -> Result {
-    if status.success() { Ok(()) } else { Err(format!("a child process ended with {status}").into()) }
+    process::output(Command::new("dd").args([&file, "iflag=nocache", "count=0"]))?;
+    Ok(())
 }
 
 /// What this process has read from disks.
@@ -103,7 +101,7 @@ pub fn commit(data: &Path, files: &str, overwrites: bool) -> Result {
     let (metadata, files) = (Metadata::open_with_defaults(data)?, files.parse::<u64>()?);
     let (bucket, committed, began) = (metadata.bucket(BUCKET)?, AtomicU64::new(0), Instant::now());
     let warm = thread::spawn(|| {
-        crate::host::pause(WARM_UP);
+        pause(WARM_UP);
         read_kib()
     });
     parallel(WRITERS, |writer| {
