@@ -86,7 +86,12 @@ impl RemoteDevice {
             now_ms: shard.now_ms,
             defer_flush: flush == Flush::Deferred,
         };
-        self.call(Method::PutShard(put), shard.payload).await.map(|_| ())
+        let result = self.call(Method::PutShard(put), shard.payload).await.map(|_| ());
+        if matches!(result, Err(ShardError::Full { .. })) {
+            // The caller chooses another group at once, before a heartbeat reports this.
+            self.condition.fetch_or(NEARLY_FULL, Ordering::Relaxed);
+        }
+        result
     }
 
     /// As [`crate::Device::read`].

@@ -1,7 +1,12 @@
-//! A pool whose disks a rebuild has filled takes writes again after a deletion, or with more disks.
+//! A pool takes writes while any group has room. After a rebuild has filled it, deletions or more disks bring them back.
 
 use crate::common;
-use common::{Server, eventually, mounted::Mounted, noise};
+use common::{
+    Server, eventually,
+    hosts::{Host, Operator},
+    mounted::Mounted,
+    noise,
+};
 use std::path::Path;
 
 const OBJECT_BYTES: usize = 200_000;
@@ -35,6 +40,8 @@ fn recovers_after(remedy: impl FnOnce(&Server, &[u64], [&Path; 2])) {
     let Some(_mounts) = mounts else { return };
     let server = &Server::start(&data, &["--ec", "2+1", "--devices", "4", "--gc-grace", "1s"]);
     server.client().create_bucket("box");
+    // A merged pack takes its space twice until it is collected, so writes would stop before the disks are full.
+    server.order(&["job", "pause", "compaction"]);
     // Concurrent uploads share packs, so that only compaction can free their space.
     let stored: Vec<u64> = std::thread::scope(|scope| {
         let fill =
@@ -42,6 +49,7 @@ fn recovers_after(remedy: impl FnOnce(&Server, &[u64], [&Path; 2])) {
         let lanes: Vec<_> = (0..32).map(|lane| scope.spawn(move || fill(lane))).collect();
         lanes.into_iter().flat_map(|lane| lane.join().expect("uploads")).collect()
     });
+    server.order(&["job", "resume", "compaction"]);
     let status = || common::hosts::operate(&data, &["status", "--json"]).1;
     eventually("the health warns", || status().contains("\"no_rebuild_room\""));
     server.order(&["device", "remove", "3", "--force", "--skip-checks"]);
@@ -77,4 +85,21 @@ fn adding_disks_brings_writes_back() {
             server.order(&["device", "add", "local", &spare.display().to_string()]);
         }
     });
+}
+
+#[test]
+fn a_write_that_finds_a_disk_full_goes_to_another_group() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let hosts = ["h1", "h2", "h3"].map(|name| Host::new(dir.path(), name, ""));
+    let disk = hosts[1].disk(0);
+    let Some(_mount) = mount(&disk) else { return };
+    let (operator, hosts) = Operator::with_profile(dir.path(), hosts, "2+1");
+    let clients = hosts.each_ref().map(|host| operator.client(host));
+    clients[0].create_bucket("box");
+    let bytes = format!("{}M", free_mib(&disk) - 48);
+    assert!(common::succeeds("fallocate", &["-l", &bytes, &disk.join("filler").display().to_string()]));
+    // These start before a heartbeat reports the disk, on its own host and on others.
+    for (number, client) in (0..30).zip(clients.iter().cycle()) {
+        client.put(&format!("/box/{number}"), &noise(number, OBJECT_BYTES));
+    }
 }

@@ -219,13 +219,13 @@ impl Shared {
                     return Err(EngineError::Full);
                 }
                 WriteOutcome::Failed { durable } => {
-                    // Devices failed that seemed to be up. What is known of them now may show a group that is whole enough.
+                    // Devices that seemed usable have failed or are full. Another group may do without them.
                     let choice = self.choose_group(rand::random(), id, class).await.ok();
                     let nobody_else = choice.as_ref().is_none_or(|(_, mask)| *mask != 0);
                     let able = |(other, mask): &(Group, u32)| {
                         other.id != group.id && other.has_quorum_without(*mask)
                     };
-                    if let Some((other, mask)) = choice.filter(|choice| !attempt.full && able(choice)) {
+                    if let Some((other, mask)) = choice.filter(able) {
                         sealed = self.seal_again(&sealed, profile, &other);
                         (group, unavailable) = (other, mask);
                         continue;
