@@ -49,8 +49,7 @@ const SOLE_MEMBER_SLEEP: Duration = Duration::from_millis(250);
 /// Inputs that are looked at for one turn of the thread.
 const TURN: usize = 4096;
 
-/// The commit of a small upload arrives just after the registration of its pack. That waits this long for it, so that the two
-/// share a flush.
+/// How long a pack's registration waits for the next command. A small upload commits right after it, and the two then share a flush.
 const COMMIT_WAIT: Duration = Duration::from_micros(500);
 
 /// The log is compacted when so many bytes were appended since the last time: what goes soon enough is never written

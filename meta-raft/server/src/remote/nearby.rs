@@ -16,16 +16,16 @@ use holdfast_net::Remote;
 use holdfast_proto::{self as proto, call::Method};
 use std::{
     collections::BTreeSet,
-    sync::{
-        Arc,
-        atomic::{AtomicBool, Ordering},
-    },
+    sync::{Arc, atomic::Ordering},
     time::Duration,
 };
 use tokio::time::Instant;
 
-/// A member that takes longer is catching up or cut off. The leader is then asked in its place for [`REST`].
+/// A member that takes longer is catching up or cut off.
 const PATIENCE: Duration = Duration::from_secs(1);
+
+/// How long reads avoid a member that has failed or lagged. It spans several comparisons, because a member that stalls
+/// only some of the time passes single ones.
 const REST: Duration = Duration::from_secs(30);
 
 const COMPARE_EVERY: Duration = Duration::from_secs(5);
@@ -38,18 +38,26 @@ pub(super) struct Nearby {
     /// The metadata hosts in this host's zone.
     pub hosts: ArcSwap<BTreeSet<HostId>>,
     failed_at: ArcSwapOption<Instant>,
+    lagged_at: ArcSwapOption<Instant>,
     compared_at: ArcSwapOption<Instant>,
-    is_lagging: AtomicBool,
+}
+
+fn is_within(time: &ArcSwapOption<Instant>, period: Duration) -> bool {
+    time.load().as_ref().is_some_and(|at| at.elapsed() < period)
+}
+
+fn set_to_now(time: &ArcSwapOption<Instant>) {
+    time.store(Some(Arc::new(Instant::now())));
 }
 
 impl Nearby {
     fn is_resting(&self) -> bool {
-        self.failed_at.load().as_ref().is_some_and(|at| at.elapsed() < REST)
+        is_within(&self.failed_at, REST)
     }
 
     /// Whether reads must not go to the member in this host's zone.
     pub fn is_avoided(&self) -> bool {
-        self.is_lagging.load(Ordering::Relaxed) || self.is_resting()
+        is_within(&self.lagged_at, REST) || self.is_resting()
     }
 
     pub fn follow(&self, own: Option<HostId>, topology: &Topology) {
@@ -85,7 +93,7 @@ impl Inner {
         let call = wire::wrap(self.partition, Method::Ask(proto::Ask { is_hint, is_nearby: true }));
         let answer = member.call(call, query, PATIENCE).await;
         if let Err(error) = &answer {
-            self.nearby.failed_at.store(Some(Arc::new(Instant::now())));
+            set_to_now(&self.nearby.failed_at);
             let _told_by_the_leader = self.learn(member, error);
         }
         answer.ok().map(|(_, bytes)| bytes)
@@ -108,16 +116,13 @@ impl Inner {
     }
 
     async fn compare_with_leader(&self) {
-        let mut is_lagging = false;
-        if let Some((member, (id, distant))) = self.nearby_member().zip(self.distant_member()) {
-            let (near, far) = tokio::join!(self.read_time(&member), self.read_time(&distant));
-            is_lagging = far.is_some_and(|far| near.is_none_or(|near| near > far + LAG_MAX));
-            if is_lagging {
-                // Calls go to the presumed leader. If that is a follower, it answers reads and redirects the first write.
-                let _is_known = self.leader.compare_exchange(0, id.0, Ordering::Relaxed, Ordering::Relaxed);
-            }
+        let Some((member, (id, distant))) = self.nearby_member().zip(self.distant_member()) else { return };
+        let (near, far) = tokio::join!(self.read_time(&member), self.read_time(&distant));
+        if far.is_some_and(|far| near.is_none_or(|near| near > far + LAG_MAX)) {
+            // Calls go to the presumed leader. If that is a follower, it answers reads and redirects the first write.
+            let _is_known = self.leader.compare_exchange(0, id.0, Ordering::Relaxed, Ordering::Relaxed);
+            set_to_now(&self.nearby.lagged_at);
         }
-        self.nearby.is_lagging.store(is_lagging, Ordering::Relaxed);
     }
 }
 
@@ -125,8 +130,8 @@ impl GroupClient {
     /// Finds out in the background whether the nearby member lags, unless that was done recently.
     pub(super) fn watch_nearby_member(&self) {
         let compared_at = &self.inner.nearby.compared_at;
-        if compared_at.load().as_ref().is_none_or(|at| at.elapsed() >= COMPARE_EVERY) {
-            compared_at.store(Some(Arc::new(Instant::now())));
+        if !is_within(compared_at, COMPARE_EVERY) {
+            set_to_now(compared_at);
             let inner = self.inner.clone();
             tokio::spawn(async move { inner.compare_with_leader().await });
         }
@@ -195,7 +200,13 @@ mod tests {
         // The host does not know the leader, and its random choice for lookups is the nearby member too.
         meta.inner.reader.store(2, Ordering::Relaxed);
 
-        for (delays_ms, expected) in [([0, 500], [2, 1]), ([500, 0], [0, 3])] {
+        // One good comparison does not bring the reads back before the rest is over.
+        for (delays_ms, has_rested, expected) in
+            [([0, 500], false, [2, 1]), ([500, 0], false, [2, 1]), ([500, 0], true, [0, 3])]
+        {
+            if has_rested {
+                meta.inner.nearby.lagged_at.store(Instant::now().checked_sub(REST).map(Arc::new));
+            }
             leader.delay_ms.store(delays_ms[0], Ordering::SeqCst);
             near.delay_ms.store(delays_ms[1], Ordering::SeqCst);
             meta.inner.compare_with_leader().await;
@@ -209,7 +220,7 @@ mod tests {
             meta.ask(Deduplicates { domain, ids }).await.expect("a batched read");
             assert_eq!([&leader, &near].map(|member| member.calls.load(Ordering::SeqCst)), expected);
         }
-        meta.inner.nearby.failed_at.store(Some(Arc::new(Instant::now())));
+        set_to_now(&meta.inner.nearby.failed_at);
         meta.inner.compare_with_leader().await;
         let reader = meta.inner.pick_reader().expect("a member");
         assert_eq!(
