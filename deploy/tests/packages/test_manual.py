@@ -27,7 +27,7 @@ def test_the_web_app_links_to_pages_that_exist(book: Path) -> None:
     sources = [file for file in (ROOT / "web/src").rglob("*.ts*") if ".test." not in file.name]
     texts = [text for file in sources if "manualUrl(" in (text := file.read_text())]
     links = {link for text in texts for link in re.findall(r"['`]([\w/-]+\.html(?:#[\w-]+)?)", text)}
-    assert {"user/web.html#trash", "reference/health.html"} <= links
+    assert {"user/versions.html#trash", "reference/health.html"} <= links
     assert [link for link in links if not exists(book, link)] == []
 
 

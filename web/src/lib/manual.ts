@@ -12,7 +12,7 @@ const HELP_PAGES = new Map([
   [routes.homePage, 'user/teamwork.html#home'],
   [routes.searchPath, 'user/search.html'],
   [routes.photosPath, 'user/photos.html'],
-  [routes.trashPath, 'user/web.html#trash'],
+  [routes.trashPath, 'user/versions.html#trash'],
   [routes.activityPath, 'user/web.html#activity'],
   [routes.rewindPath, 'user/versions.html#restore-to-a-point-in-time'],
   [routes.sharingPath, 'user/sharing.html'],
