@@ -5,6 +5,7 @@
 
 pub mod durable;
 mod fail_stop;
+pub mod mounts;
 mod processor;
 mod rocks;
 

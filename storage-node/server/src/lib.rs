@@ -211,6 +211,9 @@ impl Device {
     ) -> Result<(Self, Recovered), DeviceError> {
         let io = |source| DeviceError::Io { path: dir.to_owned(), source };
         let (lock, incarnation) = metrics.monitor.track(|| {
+            if !Self::is_there(dir) {
+                holdfast_kv::mounts::require_mounted(dir).map_err(io)?;
+            }
             holdfast_kv::durable::create_dir(dir).map_err(io)?;
             // A device that was taken out of service may still be in use by what began before.
             let lock =

@@ -2,7 +2,7 @@
 
 use crate::{
     common::{
-        can, eventually,
+        self, Server, can, eventually,
         harness::process::pause,
         hosts::{Host, Operator, operate},
         mounted::Mounted,
@@ -10,7 +10,7 @@ use crate::{
     },
     hosts::{check, device_in, fill, single},
 };
-use std::{fs, path::Path, time::Duration};
+use std::{fs, path::Path, process::Command, time::Duration};
 
 fn text_of(path: &Path) -> String {
     path.display().to_string()
@@ -56,6 +56,33 @@ fn a_replacement_can_be_withdrawn_and_never_fills_the_system_disk() {
     until_reported(&operator, "is empty, but device 0");
     check(&operator.client(&host));
     host.kill();
+}
+
+#[test]
+fn no_new_disk_or_backup_starts_on_an_empty_mount_point() {
+    if !can("a mount namespace", || succeeds("unshare", &["--mount", "test", "-f", "/etc/fstab"])) {
+        return;
+    }
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let [data, fstab, point] = ["data", "fstab", "disk"].map(|name| dir.path().join(name));
+    let [device, backup] = ["holdfast", "backup"].map(|name| text_of(&point.join(name)));
+    [&device, &backup].into_iter().try_for_each(fs::create_dir_all).expect("two directories");
+    fs::write(&fstab, format!("UUID=1 {} xfs nofail 0 0\n", point.display())).expect("a write");
+    let (plain, mut command) = (common::command(&data, &[]), Command::new("unshare"));
+    command.args(["--mount", "sh", "-c", r#"mount --bind "$0" /etc/fstab && exec "$@""#]).arg(&fstab);
+    command.arg(plain.get_program()).args(plain.get_args());
+    command.envs(plain.get_envs().filter_map(|(name, value)| Some((name, value?))));
+    let server = Server::spawn(command, &data);
+    let orders = [["device", "add", "local", &device], ["backup", "enable", "--dir", &backup]];
+    for order in orders {
+        let (succeeded, text) = operate(&data, &order);
+        assert!(!succeeded && text.contains("is in /etc/fstab, but is not mounted"), "{text}");
+    }
+    assert!(common::files(&point).is_empty());
+    fs::write(&fstab, "").expect("a write");
+    for order in orders {
+        server.order(&order);
+    }
 }
 
 #[test]

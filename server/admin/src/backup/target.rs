@@ -11,6 +11,7 @@ use holdfast_gateway_backup::{
 };
 use holdfast_gateway_bucket::replication;
 use holdfast_gateway_identity::targets::{Remote, is_same_store};
+use holdfast_kv::mounts::{require_mounted, resolved};
 use holdfast_meta_raft_archive::backup::KEYS;
 use holdfast_meta_raft_machine::{
     ask::{BucketNamed, ConfiguredBuckets, CurrentVersion},
@@ -64,12 +65,6 @@ fn directory_of(text: &str) -> Result<String, AdminError> {
         return fail(Code::InvalidRequest, "the backup's directory must be an absolute path without \"..\"");
     }
     Ok(path.components().collect::<PathBuf>().display().to_string())
-}
-
-/// The path with the symbolic links of its existing part resolved.
-fn resolved(path: &Path) -> PathBuf {
-    let real = |base: &Path| Some(base.canonicalize().ok()?.join(path.strip_prefix(base).ok()?));
-    path.ancestors().find_map(real).unwrap_or_else(|| path.to_owned())
 }
 
 /// Refuses a target with a backup that this site has not written.
@@ -215,11 +210,12 @@ impl Admin {
         let path = path.to_owned();
         let find = move || {
             let path = resolved(&path);
-            own.into_iter().find(|dir| path.starts_with(resolved(dir)))
+            require_mounted(&path).map(|()| own.into_iter().find(|dir| path.starts_with(resolved(dir))))
         };
         match tokio::task::spawn_blocking(find).await {
-            Ok(None) => Ok(()),
-            Ok(Some(dir)) => Err(AdminError::invalid(format!(
+            Ok(Ok(None)) => Ok(()),
+            Ok(Err(error)) => Err(AdminError::invalid(error.to_string())),
+            Ok(Ok(Some(dir))) => Err(AdminError::invalid(format!(
                 "the backup's directory is inside {}, which holds this cluster's data: choose a directory on another disk",
                 dir.display()
             ))),
