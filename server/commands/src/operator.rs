@@ -44,7 +44,10 @@ use hyper::Method;
 use serde::Serialize;
 use serde_json::json;
 use show::{DEVICES, GROUPS, JOBS, say};
-use std::path::{Path, PathBuf};
+use std::{
+    io::Read,
+    path::{Path, PathBuf},
+};
 
 /// The admin client and the output format of one command.
 pub struct Connection {
@@ -292,8 +295,14 @@ impl Connection {
     /// As [`Self::run`], and if the file is unreadable or is the server's own.
     pub async fn check_recovery_key(&self, file: &Path) -> Result<(), SystemError> {
         let own = self.client.require_local("cluster check-recovery-key")?;
-        let path = if file == Path::new("-") { Path::new("/dev/stdin") } else { file };
-        let text = holdfast_core::text::decode(&std::fs::read(path).map_err(io_at(file))?).or_else(refuse)?;
+        let (path, read) = if file == Path::new("-") {
+            // After sudo, the user may not open another user's pipe by its path.
+            let mut bytes = Vec::new();
+            (Path::new("/dev/stdin"), std::io::stdin().read_to_end(&mut bytes).map(|_| bytes))
+        } else {
+            (file, std::fs::read(file))
+        };
+        let text = holdfast_core::text::decode(&read.map_err(io_at(file))?).or_else(refuse)?;
         // A single host keeps its key in the parent of the operator's directory.
         let places = own
             .canonicalize()
