@@ -228,7 +228,10 @@ async fn relay(api: &Api, from: &str, to: &str, all: bool) -> Result<()> {
     let fetched = fetch(api, from, here.path(), all).await?;
     let to = Place::of(api, &named(to, &fetched.file_name().unwrap_or_default().to_string_lossy())).await?;
     match fetched.symlink_metadata().is_ok_and(|found| found.is_dir()) {
-        true => trees::send(api, &fetched, &to).await,
+        true => {
+            trees::check_copy(api, &Place::of_any(api, from).await?, &to).await?;
+            trees::send(api, &fetched, &to).await
+        }
         false => upload(api, &fetched, &to, false).await,
     }
 }

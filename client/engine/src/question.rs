@@ -12,7 +12,7 @@ pub enum QuestionKind {
     SpaceReplaced,
     /// Access was lost and has returned, and the folder has local changes.
     AccessRestored,
-    /// A restricted folder is gone, and its files may be among the new ones.
+    /// A restricted folder is gone on one side, and its files may be uploaded into an open one.
     RestrictedFolderGone,
 }
 

@@ -5,21 +5,30 @@ use crate::{
     buckets::{BucketShown, change_owner, find, new_owner},
     submit,
 };
+use holdfast_core::ids::BucketId;
 use holdfast_gateway_bucket::{
     Action, AuthContext, BucketView, acl::Acl, auth::Grant, notification, root_access, settings::Ownership,
 };
 use holdfast_gateway_common::Peer;
 use holdfast_gateway_identity::{
-    Identities, IdentityError, OWNER, Who, change::change, current, groups, shown, targets::Remote, teams,
+    Identities, IdentityError, OWNER, Who,
+    change::change,
+    current, groups, shown,
+    targets::Remote,
+    teams::{self, TeamRole},
 };
 use holdfast_meta_raft_machine::{
     cluster_version::MINIO_COMPATIBILITY,
     command::{Command, ConfigChange},
     records::BucketConfig,
+    restrictions::RESTRICTED,
 };
 use holdfast_meta_raft_server::Meta;
 use serde::{Deserialize, Serialize};
-use std::{collections::BTreeSet, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 use utoipa::{IntoParams, ToSchema};
 
 /// Names that a report lists for one account, which can have 100,000 IAM users.
@@ -98,6 +107,25 @@ fn affected_keys(identities: &Identities, owner: &str, access: AccessChange) -> 
     AffectedKeys { owner: owner.to_owned(), access, keys: keys.len(), holders }
 }
 
+/// The roles that a hand-over to `to` writes. Without any, all members of a group that owns the bucket are its managers.
+///
+/// Managers open every restricted folder. So if there is one, the listed members keep their roles, and the new group takes
+/// the old one's. After a single owner, it only edits.
+pub(crate) fn members_after(
+    identities: &Identities,
+    bucket: BucketId,
+    config: &BucketConfig,
+    to: &str,
+) -> BTreeMap<String, TeamRole> {
+    if groups::name_of(to).is_none() || !config.documents.contains_key(RESTRICTED) {
+        return BTreeMap::new();
+    }
+    let mut members = BTreeMap::from_iter(teams::members(identities, bucket, &config.owner));
+    let role = members.remove(&config.owner).unwrap_or(TeamRole::Editor);
+    members.entry(to.to_owned()).and_modify(|own| *own = role.max(*own)).or_insert(role);
+    members
+}
+
 /// `document` is the bucket's root access after the hand-over.
 fn effects(
     identities: &Identities,
@@ -123,8 +151,11 @@ fn effects(
     }
     if from != to {
         let listed = teams::members(identities, view.bucket.id, from).into_iter();
-        let lost = listed.filter(|(member, _)| member != from && member != to);
-        affected.extend(lost.map(|(member, _)| affected_keys(identities, &member, AccessChange::Lost)));
+        let staying = members_after(identities, view.bucket.id, &view.config, to);
+        for (member, _) in listed.filter(|(member, _)| member != from && member != to) {
+            let access = if staying.contains_key(&member) { AccessChange::Kept } else { AccessChange::Lost };
+            affected.push(affected_keys(identities, &member, access));
+        }
     }
     let stops_replication = view.replication.iter().any(|rule| {
         let remote = identities.records.parse::<Remote>(&Remote::path(&rule.to.remote));

@@ -1,6 +1,6 @@
 //! The shares of all users: list, adopt and remove, and what a hand-over does to them.
 
-use crate::{Admin, AdminError, Code, buckets::find, submit};
+use crate::{Admin, AdminError, Code, buckets::find, hand_over::members_after, submit};
 use holdfast_core::ids::BucketId;
 use holdfast_gateway_bucket::grants::may_issue;
 use holdfast_gateway_files::stored_links;
@@ -91,11 +91,11 @@ pub(super) async fn prepare_hand_over(meta: &Meta, bucket: BucketId, to: &str) -
         return Ok(());
     }
     let (_, config) = meta.ask(BucketById { id: bucket }).await?.ok_or(Rejection::NoSuchBucket)?;
-    let (owner, identities) = (config.owner, current(meta).await?);
+    let (owner, identities) = (config.owner.clone(), current(meta).await?);
     if owner == to {
         return Ok(());
     }
-    teams::remove_former_members(meta, bucket, to).await?;
+    teams::prepare_members(meta, bucket, to, &members_after(&identities, bucket, &config, to)).await?;
     for (_, id, link) in stored_links(meta, bucket).await? {
         if !may_issue(&identities, bucket, &owner, &link.creator) {
             // The only rejection is for a link that is already gone.

@@ -57,6 +57,6 @@ pub(super) struct DeleteGuard {
     pub asks_about_access: bool,
     /// The user has allowed those changes to be sent.
     pub may_send: bool,
-    /// Locally deleted directories that are not restricted, or whose deletion the user has confirmed.
+    /// Directories that are gone on one side, and that are not restricted or were confirmed by the user.
     pub cleared: BTreeSet<Id>,
 }

@@ -212,6 +212,14 @@ impl Store {
         self.ids(sql, params![number(after), PAGE])
     }
 
+    /// A page of the synced directories that are here, and that the server no longer shows.
+    pub fn directories_deleted_there(&self, after: Id) -> Result<Vec<Id>> {
+        let sql = "SELECT open.id FROM open CROSS JOIN synced USING (id) CROSS JOIN local USING (id)
+            WHERE open.id > ? AND synced.class = 0 AND NOT EXISTS (SELECT 1 FROM remote WHERE remote.id = open.id)
+            ORDER BY open.id LIMIT ?";
+        self.ids(sql, params![number(after), PAGE])
+    }
+
     /// Whether a local node waits that the server does not know yet.
     pub fn has_new_nodes(&self) -> Result<bool> {
         let sql = "SELECT EXISTS (SELECT 1 FROM open CROSS JOIN local USING (id) WHERE open.id & 1 = 1)";

@@ -108,17 +108,22 @@ pub fn managers(identities: &Identities, bucket: BucketId, owner: &str) -> Vec<S
     all.filter(|(_, role)| *role == TeamRole::Manager).map(|(subject, _)| subject).collect()
 }
 
-/// Removes the members that a bucket had when it last belonged to `owner`, so that a hand-over does not revive them.
+/// Sets the members that a bucket will have under `owner`. A hand-over must not revive those from that owner's last time.
 ///
 /// # Errors
 /// If the metadata service fails.
-pub async fn remove_former_members(meta: &Meta, bucket: BucketId, owner: &str) -> Result<(), IdentityError> {
+pub async fn prepare_members(
+    meta: &Meta,
+    bucket: BucketId,
+    owner: &str,
+    members: &BTreeMap<String, TeamRole>,
+) -> Result<(), IdentityError> {
     let place = format!("{owner}/{}", bucket.0);
     change_indexed(meta, |records, before| {
         for subject in before.team_members.names(&format!("{place}/"), None) {
             records.delete::<TeamRole>(&format!("{subject}/{place}"));
         }
-        Ok(())
+        members.iter().try_for_each(|(subject, role)| records.store(&format!("{subject}/{place}"), role))
     })
     .await
 }

@@ -80,11 +80,11 @@ impl Space {
         self.auth.folder_access(&key).or(self.bucket.is_restricted(&key).then_some(FolderAccess::Editor))
     }
 
-    /// Whether the folder at `path`, which ends with a slash, has a list of its own, and the caller may read its content.
+    /// Whether `path`, which ends with a slash, has a list of its own, and the caller may read its content. The folder may
+    /// be in the trash, or have left the path.
     pub fn is_readable_restricted_folder(&self, path: &[u8]) -> bool {
         let key = self.to_key(path);
-        let below = self.bucket.restricted.iter().flat_map(|folders| folders.below(&key));
-        below.take_while(|(path, _)| *path == key).any(|(_, record)| !record.is_deleted)
+        self.restrictions_around(&key).iter().any(|record| record.path.as_ref() == Some(&key))
             && self.is_allowed(Operation::Read, Some(&key))
     }
 

@@ -374,6 +374,75 @@ fn a_device_asks_before_it_uploads_what_may_be_a_renamed_restricted_folder() {
 }
 
 #[test]
+fn a_device_asks_before_its_rename_brings_a_restricted_folder_back_open() {
+    let company = Company::new();
+    let Company { world, alice, .. } = &company;
+    ok(set_member(alice, "hana", "editor"));
+    for path in ["office/legal/secret-case", "vault/secret-key"] {
+        alice.put("plans", path, b"secret!");
+    }
+    ok(try_restrict(alice, "plans", "office/legal", &[("hana", "editor")]));
+    ok(try_restrict(alice, "plans", "vault", &[]));
+    let mut device = world.device_of("hana", "laptop");
+    device.run(&["sync", "add", "plans", &device.root.display().to_string()]);
+    device.start();
+    device.wait();
+    let cases: [(&str, &str, &dyn Fn()); 2] = [
+        ("office/legal", "mv office/legal office/law", &|| {
+            assert_eq!(move_to(alice, ("plans", "office/legal"), ("plans", "vault/legal")), 200);
+        }),
+        ("office/HR", "mv office bureau; echo secret edit >bureau/HR/secret-pay", &|| {
+            delete(alice, "plans", "office");
+        }),
+    ];
+    for (folder, here, there) in cases {
+        device.kill();
+        device.shell(here);
+        there();
+        device.start();
+        let question = String::from_utf8_lossy(&device.output(&["sync", "wait"]).stderr).into_owned();
+        assert!(question.contains(&format!("{folder:?} is gone from the server")), "{question}");
+        device.run(&["sync", "confirm", "--undo"]);
+        device.wait();
+        company.assert_closed();
+    }
+    assert_eq!(device.shell("cat .holdfast/unsent/*/bureau/HR/secret-pay").trim(), "secret edit");
+}
+
+#[test]
+fn neither_a_copy_with_hf_nor_a_hand_over_opens_a_restricted_folder() {
+    let company = Company::new();
+    let Company { world, admin, alice, hana, .. } = &company;
+    ok(set_member(alice, "hana", "editor"));
+    let (device, copy) = (world.device_of("hana", "laptop"), ["cp", "-r", "plans:office", "plans:copy"]);
+    let refusal = String::from_utf8_lossy(&device.output(&copy).stderr).into_owned();
+    assert!(refusal.contains("first create and restrict plans:copy/HR"), "{refusal}");
+    company.assert_closed();
+    alice.put("plans", "copy/HR/secret-first", b"secret!");
+    ok(try_restrict(alice, "plans", "copy/HR", &[("hana", "editor")]));
+    device.run(&copy);
+    assert_eq!(history(&hana.web, "plans", "copy/HR/secret-pay"), ["secret!"]);
+
+    ok(admin.admin("POST", "/user-groups", json!({ "name": "merged" })));
+    for group in ["design", "merged"] {
+        ok(admin.admin("POST", &format!("/user-groups/{group}/add-member"), json!({ "user": "bob" })));
+    }
+    for (member, role) in [("alice", "manager"), ("group:design", "editor")] {
+        world.operate(&["team", "set", "plans", member, role]);
+    }
+    for to in ["group:merged", "group:design", "alice", "group:merged"] {
+        ok(admin.admin("POST", "/buckets/plans/hand-over", json!({ "to": to })));
+        if to != "alice" {
+            assert_eq!(company.bob.s3.request("GET", "/plans/office/menu", &[], b"").status, 200);
+            assert_eq!(company.bob.s3.request("GET", "/plans/office/HR/secret-pay", &[], b"").status, 403);
+        }
+        if to == "group:design" {
+            assert_eq!(history(alice, "plans", "office/HR/secret-pay"), ["secret!"], "a manager stays");
+        }
+    }
+}
+
+#[test]
 fn the_shares_and_links_of_a_team_outlast_who_made_them() {
     let Company { world, admin, alice, bob, .. } = &Company::new();
     let (kim, stranger, bob) = (Web::new_user(world, "kim"), Web::stranger(world.web()), &bob.web);

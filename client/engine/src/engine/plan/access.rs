@@ -7,6 +7,7 @@ use crate::{
     error::{Error, Result, at},
     question::{Question, QuestionKind},
     state::{key_of, shown},
+    store::Store,
     system::Names,
 };
 use holdfast_client_sync::{Base, Id};
@@ -36,6 +37,36 @@ fn restricted_folder_gone(names: &Names) -> Question {
                  and upload the new files, which do not get its restriction"
             .to_owned(),
     }
+}
+
+fn restricted_folder_returns(names: &Names) -> Question {
+    Question {
+        kind: QuestionKind::RestrictedFolderGone,
+        summary: format!(
+            "the restricted folder {:?} is gone from the server, and has another path on this computer",
+            shown(names)
+        ),
+        advice: "run \"hf sync confirm --undo\" to remove it here too. Your new and edited files then move to \
+                 .holdfast/unsent in this folder. Or run \"hf sync confirm\" to upload it as a new folder, which does not \
+                 get its restriction"
+            .to_owned(),
+    }
+}
+
+/// Where the server had a directory that it no longer shows, if that or one around it that is gone too was moved here.
+fn path_before_move(store: &Store, mut id: Id) -> Result<Option<Names>> {
+    let (mut inner, mut is_moved, mut seen) = (Names::new(), false, BTreeSet::new());
+    while id != Id::Root && store.remote(id)?.is_none() {
+        // The last synced places need not form a tree.
+        let Some(place) = store.base(id)?.and_then(|base| base.place).filter(|_| seen.insert(id)) else {
+            return Ok(None);
+        };
+        is_moved |= store.local(id)?.is_some_and(|local| local.place != place && !local.place.is_aside());
+        id = place.parent;
+        inner.push(place.name);
+    }
+    let outer = if is_moved { store.remote_names(id)? } else { None };
+    Ok(outer.map(|outer| outer.into_iter().chain(inner.into_iter().rev()).collect()))
 }
 
 impl Engine {
@@ -91,28 +122,45 @@ impl Engine {
         Ok(())
     }
 
-    /// A rename without evidence looks like a deletion and a new folder, which would be open to the whole space.
+    /// Asks before the files of a restricted folder are uploaded into a new one, which would be open to the whole space.
     async fn restriction_question(&mut self, is_confirmed: bool) -> Result<Option<Question>> {
-        let mut page = self.store.directories_deleted_here(Id::Root)?;
-        // Without a new file or folder, nothing of a deleted one is uploaded.
-        if page.is_empty() || !self.store.has_new_nodes()? {
-            return Ok(None);
+        // A rename without evidence looks like a deletion and a new folder. Without new nodes, nothing is uploaded.
+        if !self.store.directories_deleted_here(Id::Root)?.is_empty() && self.store.has_new_nodes()? {
+            let found =
+                self.find_restricted(is_confirmed, Store::directories_deleted_here, Store::remote_names);
+            if let Some(names) = found.await? {
+                return Ok(Some(restricted_folder_gone(&names)));
+            }
         }
+        // A move counts more than the server's deletion, so the folder would be created again at its new path.
+        let found = self.find_restricted(is_confirmed, Store::directories_deleted_there, path_before_move);
+        Ok(found.await?.as_ref().map(restricted_folder_returns))
+    }
+
+    /// The first of some directories that is restricted at its `path` on the server. Those without one are skipped.
+    async fn find_restricted(
+        &mut self,
+        is_confirmed: bool,
+        page_after: fn(&Store, Id) -> Result<Vec<Id>>,
+        path: fn(&Store, Id) -> Result<Option<Names>>,
+    ) -> Result<Option<Names>> {
+        let mut page = page_after(&self.store, Id::Root)?;
         while let Some(&last) = page.last() {
             let mut asked = Vec::new();
-            for id in page.iter().filter(|id| !is_confirmed && !self.guard.cleared.contains(id)) {
-                // A directory without a path is no longer in the space.
-                asked.extend(self.store.remote_names(*id)?);
+            for &id in page.iter().filter(|id| !self.guard.cleared.contains(id)) {
+                asked.extend(path(&self.store, id)?.map(|names| (id, names)));
             }
-            if !asked.is_empty() {
-                let paths = asked.iter().map(|names| key_of(names, true)).collect();
+            if !is_confirmed && !asked.is_empty() {
+                let paths = asked.iter().map(|(_, names)| key_of(names, true)).collect();
                 let found = self.means.api.find_restricted(&self.means.space, paths).await?;
-                if let Some((names, _)) = asked.iter().zip(found).find(|(_, is_restricted)| *is_restricted) {
-                    return Ok(Some(restricted_folder_gone(names)));
+                if let Some(((_, names), _)) =
+                    asked.iter().zip(found).find(|(_, is_restricted)| *is_restricted)
+                {
+                    return Ok(Some(names.clone()));
                 }
             }
-            self.guard.cleared.extend(page);
-            page = self.store.directories_deleted_here(last)?;
+            self.guard.cleared.extend(asked.into_iter().map(|(id, _)| id));
+            page = page_after(&self.store, last)?;
         }
         Ok(None)
     }
