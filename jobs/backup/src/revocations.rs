@@ -1,6 +1,7 @@
 //! Finds what was revoked after a restored point, by comparing its grants with those at the end of the backup.
 
 mod grants;
+mod locks;
 
 use crate::{BackupError, Origin, Part, Recovery, Scratch, show_time};
 use grants::Grants;
@@ -50,7 +51,8 @@ impl Revocations {
         Ok(found)
     }
 
-    async fn add(&mut self, Part { origin, state }: &Part, scratch: &Scratch) -> Result<(), BackupError> {
+    async fn add(&mut self, part: &Part, scratch: &Scratch) -> Result<(), BackupError> {
+        let Part { origin, state } = part;
         if let Some(cause) =
             origin.repository.loss_after(&origin.catalog, origin.catalog.chains.len() - 1).await?
         {
@@ -67,7 +69,7 @@ impl Revocations {
         for (number, chains) in Vec::from_iter(sites).into_iter().enumerate() {
             let first = match number {
                 0 => Some(original.clone()),
-                _ => self.read(origin, &chains[0], chains[0].first_index, scratch).await?,
+                _ => self.read(part, &chains[0], chains[0].first_index, scratch).await?,
             };
             let Some(before) = first else { continue };
             if number > 0 {
@@ -80,7 +82,7 @@ impl Revocations {
                     .extend(unsure.map(|text| format!("by an earlier restore or just after it: {text}")));
             }
             for chain in chains.iter().rev() {
-                if let Some(after) = self.read(origin, chain, chain.end().index, scratch).await? {
+                if let Some(after) = self.read(part, chain, chain.end().index, scratch).await? {
                     commands.extend(restored.carry_over(&before, &after, &mut self.report));
                     break;
                 }
@@ -97,7 +99,7 @@ impl Revocations {
     /// The grants at `index`, or before the first damage. `None` unless that is after the restored position.
     async fn read(
         &mut self,
-        origin: &Origin,
+        Part { origin, state }: &Part,
         chain: &Chain,
         index: u64,
         scratch: &Scratch,
@@ -114,6 +116,9 @@ impl Revocations {
         }
         self.note_keys(replay.state.state())?;
         let is_later = chain.position(replay.state.applied()) > origin.position();
+        if is_later {
+            self.report.to_review.extend(locks::tightened(state.state(), replay.state.state())?);
+        }
         Ok(is_later.then(|| Grants::read(replay.state.state())).transpose()?)
     }
 

@@ -233,3 +233,43 @@ fn a_restore_outlasts_a_quota_and_a_restart_and_names_a_damaged_file() {
     backup::until_reported(&server, "backup_history_lost");
     assert!((0..10).all(|n| server.client().get(&format!("/box/{n}")) == noise(n, SIZE)));
 }
+
+#[test]
+fn restores_name_the_versions_and_the_later_locks_that_they_leave_out() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let [data, target, new] = ["data", "target", "new"].map(|name| dir.path().join(name));
+    let server = Server::start(&data, &OPTIONS);
+    let client = server.client();
+    for bucket in ["/box", "/calm"] {
+        assert_eq!(
+            client.with_headers("PUT", bucket, &[("x-amz-bucket-object-lock-enabled", "true")], b"").status,
+            200
+        );
+        for (key, text) in [("kept", "1"), ("kept", "2"), ("purged", "1"), ("purged", "2")] {
+            client.put(&format!("{bucket}/{key}"), text.as_bytes());
+        }
+    }
+    backup::enable(&server, &target, &[]);
+    let then = backup::now(&server);
+    let (_, oldest) = versions(&client, "box", "purged").pop().expect("a version");
+    assert_eq!(client.request("DELETE", "/box/purged", &[("versionId", &oldest)], b"").status, 204);
+    let hold = b"<LegalHold><Status>ON</Status></LegalHold>";
+    assert_eq!(client.request("PUT", "/box/kept", &[("legal-hold", "")], hold).status, 200);
+    backup::wait(&server);
+
+    let restore = |to: &str| {
+        backup::order(&server, &["restore", "box", "--at", &then, "--to", to])["notes"].to_string()
+    };
+    let said = restore("box");
+    assert!(said.contains("Earlier versions of some files were left out"), "{said}");
+    for _ in ["first", "repeated"] {
+        assert!(!restore("fresh").contains("left out"));
+    }
+    assert_eq!(versions(&client, "fresh", "").len(), 4);
+
+    let said = backup::Offsite::of(&server, &target).recover(&new, &["--drill", "--at", &then]);
+    assert!(
+        said.contains("objects in bucket box got a legal hold") && !said.contains("bucket calm"),
+        "{said}"
+    );
+}

@@ -60,6 +60,8 @@ pub(super) struct Copied {
     pub versions: u64,
     pub bytes: u64,
     pub failure: Option<String>,
+    /// The destination has its own history of the file, which lacks an earlier version of the backup.
+    pub lacks_history: bool,
 }
 
 impl Copied {
@@ -192,7 +194,11 @@ impl Copier {
             let Some(done_from) =
                 wanted.iter().position(is_last).filter(|at| *at > 0 || last != after.as_deref())
             else {
-                return self.restore_over(&view, &key, &*self.backed_up(file, wanted[0])?, &present).await;
+                let lacks_history = self.lacks_any(&key, file, &wanted[1..]).await?;
+                let copied =
+                    self.restore_over(&view, &key, &*self.backed_up(file, wanted[0])?, &present).await?;
+                // A finished restore of this position has written all of them, under new IDs.
+                return Ok(Copied { lacks_history: lacks_history && !is_last(&wanted[0]), ..copied });
             };
             wanted = &wanted[..done_from];
             copied.failure =
@@ -218,6 +224,26 @@ impl Copier {
             }
         }
         Ok(copied)
+    }
+
+    /// Whether the destination lacks one of these versions of a file.
+    async fn lacks_any(
+        &self,
+        key: &[u8],
+        file: &File,
+        versions: &[VersionName],
+    ) -> Result<bool, BackupError> {
+        for name in versions {
+            if self.backed_up(file, *name)?.extra.marker {
+                continue;
+            }
+            let (_, found) =
+                self.gateway.lookup(&self.job.to_bucket, Some((key.to_vec(), Some(*name)))).await?;
+            if !matches!(found, LookedUp::Found(_)) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// The key has a history of its own, so only the backup's current version can be added.

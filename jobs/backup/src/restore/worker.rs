@@ -58,6 +58,9 @@ fn needs_operator(error: &BackupError) -> bool {
         || rejection_of(error).is_some_and(|rejection| !passes(rejection))
 }
 
+const HISTORY_LEFT_OUT: &str = "Earlier versions of some files were left out, because the destination has its own history of \
+                                them. To get those versions, restore to a new folder or bucket.";
+
 /// The job's next files after a key, each with all its versions.
 fn files_after(
     opened: &Opened,
@@ -198,6 +201,9 @@ impl Restorer {
                 }
                 let copied = copied?;
                 copied.failure.into_iter().for_each(|cause| job.note_failure(&key, cause));
+                if copied.lacks_history && !job.notes.iter().any(|note| note == HISTORY_LEFT_OUT) {
+                    job.notes.push(HISTORY_LEFT_OUT.to_owned());
+                }
                 (job.files_done, job.after) = (job.files_done + 1, hex::encode(key));
                 (job.versions, job.bytes) = (job.versions + copied.versions, job.bytes + copied.bytes);
                 job.fetched_bytes += copier.source.fetched_bytes.swap(0, Ordering::Relaxed);

@@ -123,6 +123,7 @@ async fn follow(client: &AdminClient, json: bool, mut job: RestoreJob) -> Result
                 "the record of this restore is gone: see \"holdfast audit list --action restore\"",
             );
         };
+        now.notes.iter().skip(job.notes.len()).for_each(|note| eprintln!("{note}"));
         job = now;
     }
     print(json, &json!(job), &show(&job));
