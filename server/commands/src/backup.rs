@@ -27,7 +27,6 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use std::{
     collections::BTreeMap,
-    io::Write,
     time::{Duration, Instant},
 };
 
@@ -116,9 +115,7 @@ fn connect(server: TargetOptions) -> Result<AdminClient, SystemError> {
 }
 
 fn print(json: bool, value: &Value, text: &str) {
-    // The reader of a pipe may have seen enough.
-    let _closed =
-        if json { writeln!(std::io::stdout(), "{value:#}") } else { writeln!(std::io::stdout(), "{text}") };
+    crate::operator::print_line(if json { &format!("{value:#}") } else { text });
 }
 
 fn change(limits: &LimitArgs) -> BackupLimitsChange {

@@ -23,7 +23,7 @@ use serde_json::json;
 use std::{
     convert::Infallible,
     fmt::Display,
-    io::{IsTerminal, Write},
+    io::IsTerminal,
     path::Path,
     time::{Duration, Instant},
 };
@@ -187,7 +187,7 @@ fn print(line: impl Display) {
     if std::io::stderr().is_terminal() {
         eprint!("\r\x1b[K");
     }
-    let _unread = writeln!(std::io::stdout(), "{line}");
+    crate::operator::print_line(line);
 }
 
 fn print_problem(json: bool, problem: &Problem<'_>) {

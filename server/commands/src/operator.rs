@@ -43,6 +43,7 @@ use holdfast_server_node::system::{SystemError, io_at, refuse};
 use hyper::Method;
 use serde::Serialize;
 use serde_json::json;
+pub(crate) use show::print_line;
 use show::{DEVICES, GROUPS, JOBS, say};
 use std::{
     io::Read,

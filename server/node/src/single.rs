@@ -8,6 +8,7 @@ mod setup;
 
 use crate::{
     cluster::{self, DEVICES_MAX, Ports},
+    logging::announce,
     recover,
     system::{SystemError, io_at, lock, refuse},
 };
@@ -218,26 +219,26 @@ impl SingleHost {
         let kept = data.join(credentials::FILE);
         let recovery = data.join(credentials::RECOVERY_FILE);
         if self.new_keys && !is_logged && !self.rotated.load(Ordering::Relaxed) {
-            println!("S3 root key, saved in {}:", kept.display());
-            println!("  export AWS_ACCESS_KEY_ID={}", self.keys.access_key);
-            println!("  export AWS_SECRET_ACCESS_KEY={}", self.keys.secret_key);
-            println!("  export AWS_DEFAULT_REGION=us-east-1");
-            println!(
+            announce!("S3 root key, saved in {}:", kept.display());
+            announce!("  export AWS_ACCESS_KEY_ID={}", self.keys.access_key);
+            announce!("  export AWS_SECRET_ACCESS_KEY={}", self.keys.secret_key);
+            announce!("  export AWS_DEFAULT_REGION=us-east-1");
+            announce!(
                 "\nBack up {} to another machine. Recovering lost metadata needs it.\n",
                 recovery.display()
             );
         } else {
             if is_logged {
-                println!(
+                announce!(
                     "Back up {} to another machine. Recovering lost metadata needs it.",
                     recovery.display()
                 );
             }
             if self.config.keys.is_none() {
-                println!("S3 root key:       {}", kept.display());
+                announce!("S3 root key:       {}", kept.display());
             }
         }
-        println!("S3 endpoint:       {url}");
+        announce!("S3 endpoint:       {url}");
     }
 }
 

@@ -170,3 +170,20 @@ fn swapped_disks_are_sent_back_and_a_rolling_restart_waits_for_each_host() {
     assert!(succeeded && text.contains("restarted 3 hosts"), "{text}");
     check(&operator.client(&hosts[0]));
 }
+
+#[test]
+fn a_host_does_not_trade_its_address_for_a_wildcard() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let (operator, [_first, _second, mut host]) = Operator::of_three_hosts(dir.path(), "");
+    host.stop();
+    let wildcard = format!("0.0.0.0:{}", host.listen.rsplit(':').next().expect("a port"));
+    let config = fs::read_to_string(host.config()).expect("a file");
+    fs::write(host.config(), config.replace(&host.listen, &wildcard)).expect("a write");
+    host.spawn(&[]);
+    host.until_logged("The cluster knows this host as h3");
+    host.kill();
+    assert!(!operator.order(&["node", "list", "--json"]).contains(&wildcard));
+    host.add_setting(&format!("advertise = '{}'", host.listen)).expect("a write");
+    host.start(&[]);
+    operator.until_healthy();
+}

@@ -27,6 +27,7 @@ mod index_dir;
 mod layout;
 mod minio_start;
 mod outages;
+mod output;
 mod partitions;
 mod pool_set;
 mod pools;

@@ -12,9 +12,21 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use std::{fmt::Display, io::Write};
 
-/// Prints a line. Whoever reads them may have seen enough.
+/// Prints a line. Returns false if the reader of a pipe has gone. Any other failure ends the process, because the line may
+/// hold a secret that is shown only once.
+pub fn print_line(line: impl Display) -> bool {
+    match writeln!(std::io::stdout(), "{line}") {
+        Err(error) if error.kind() != std::io::ErrorKind::BrokenPipe => {
+            eprintln!("holdfast: the command has run, but its output cannot be written: {error}");
+            std::process::exit(1);
+        }
+        result => result.is_ok(),
+    }
+}
+
+/// Prints a line. The reader of a pipe may have seen enough, which ends the command.
 pub fn say(line: impl Display) {
-    if writeln!(std::io::stdout(), "{line}").is_err() {
+    if !print_line(line) {
         std::process::exit(0);
     }
 }

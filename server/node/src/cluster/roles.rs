@@ -22,6 +22,7 @@ use super::{
     watch::Watch,
 };
 use crate::{
+    logging::announce,
     monitor::{Monitor, Phase},
     single::SingleHost,
     system::{SystemError, flatten, io_at, panicked, refuse, told_to_stop},
@@ -46,6 +47,7 @@ use holdfast_meta_raft_server::{
 use holdfast_net::{Listener, Remote, Target};
 use holdfast_net_timers::Ticker;
 use holdfast_server_admin::{Admin, apply, http as admin, http::local, inspect::Inspector};
+use holdfast_server_config::values::reachable;
 use holdfast_server_config::{host::HostConfig, host_identity::HostIdentity, resources::Budgets};
 use holdfast_storage_node_maintenance::{Maintenance, OpenDevice};
 use holdfast_storage_node_server::{Foreground, ShardService};
@@ -154,7 +156,7 @@ pub async fn run(
     let ready = format!("ready host={} name={} rpc={}", host.id.0, host.config.name, host.config.listen);
     if running.node.is_some() && !serves_data {
         // A member is of use before there is a leader.
-        println!("{ready}");
+        announce!("{ready}");
     }
     let admin_address = admin.as_ref().and_then(|listener| listener.local_addr().ok());
     member::serve_admin_api(&mut running, admin);
@@ -217,7 +219,7 @@ pub async fn run(
     host.watch.monitor.set_phase(Phase::Serving);
     if serves_data {
         ready.extend(admin_address.map(|address| format!(" admin=https://{address}")));
-        println!("{ready}");
+        announce!("{ready}");
     }
     let served = async {
         match serving.as_mut() {
@@ -561,6 +563,14 @@ impl Host {
                 ));
             }
             if record.address != self.config.advertise && has_others {
+                // A renamed machine no longer finds itself in `members`, and falls back to `listen`.
+                if let (Ok(()), Err(error)) = (reachable(&record.address), reachable(&self.config.advertise))
+                {
+                    return refuse(format!(
+                        "{error}. The cluster knows this host as {} at {:?}: set `advertise` to its address",
+                        record.name, record.address
+                    ));
+                }
                 let (tls, pool) = (self.watch.tls.clone(), self.watch.pool.clone());
                 let remote = Remote::new(tls, Target::Host(self.id), record.address.clone(), pool);
                 self.history.check_not_running_at(&remote).await?;

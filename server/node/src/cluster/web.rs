@@ -1,6 +1,6 @@
 //! Tells the operator where the web app is, and how to create the first administrator.
 
-use crate::logging::output_is_logged;
+use crate::logging::{announce, output_is_logged};
 use holdfast_gateway_files::Files;
 use holdfast_kv::durable;
 use holdfast_server_config::host::HostConfig;
@@ -24,21 +24,21 @@ pub async fn announce(files: &Files, config: &HostConfig, address: SocketAddr) -
     let origin = config.door.acme.as_ref().map(|acme| acme.url(address.port()));
     let origin = origin.unwrap_or_else(|| format!("{scheme}://{reachable}"));
     let url = format!("{origin}{}", config.door.web_path);
-    println!("Web app:           {url}");
+    announce!("Web app:           {url}");
     let token = tokio::time::timeout(TOKEN_TIMEOUT, files.new_setup_token()).await;
     match token.map_err(|error| error.to_string()).and_then(|token| token.map_err(|error| error.to_string()))
     {
         Ok(Some(token)) if output_is_logged(config) => {
             match durable::replace(&file, format!("{url}/setup#{token}\n").as_bytes(), 0o600) {
-                Ok(()) => println!("The link that creates the first administrator is in {}", file.display()),
+                Ok(()) => announce!("The link that creates the first administrator is in {}", file.display()),
                 Err(error) => {
                     tracing::warn!(%error, "cannot write the setup link to {}", file.display())
                 }
             }
         }
         Ok(Some(token)) => {
-            println!("\nOpen this link to create the first administrator. It works once:");
-            println!("  {url}/setup#{token}\n");
+            announce!("\nOpen this link to create the first administrator. It works once:");
+            announce!("  {url}/setup#{token}\n");
         }
         Ok(None) => drop(std::fs::remove_file(file)),
         Err(error) => {

@@ -2,7 +2,7 @@
 
 use super::{Duties, Host, until};
 use crate::{
-    logging::output_is_logged,
+    logging::{announce, output_is_logged},
     system::{SystemError, io_at},
 };
 use futures::FutureExt;
@@ -104,7 +104,7 @@ async fn start_sync(
     host.watch.monitor.report_sync_connections(connections.clone());
     let (sync, identity) = SyncDoor::new(files, search, previews, client_packages, connections).await?;
     let listener = SyncListener::over(bound, &identity)?;
-    println!(
+    announce!(
         "Sync address:      {} (UDP and TCP)\nSync fingerprint:  {}",
         listener.address().map_err(io_at("sync"))?,
         identity.fingerprint()
