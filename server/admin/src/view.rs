@@ -176,7 +176,10 @@ impl Cluster {
                 domain: shown.pool.domain.to_string(),
                 groups: shown.pool.pg_count,
                 change: None,
-                survives: format!("any {parity} devices, any one {}", shown.pool.domain),
+                survives: match holdfast_server_health::exposed_groups(&shown) {
+                    0 => format!("any {parity} devices, any one {}", shown.pool.domain),
+                    _ => format!("any {parity} devices"),
+                },
                 hosts_may_be_down: Some(hosts),
             }
         };

@@ -152,7 +152,7 @@ impl<'a> Checks<'a> {
                 self.reasons.push(Reason::new(Code::HostUnreachable, message, action).on_host(name));
             }
         }
-        let gateways: Vec<_> = hosts.iter().filter(|(_, host)| host.roles.has(Role::Gateway)).collect();
+        let gateways: Vec<_> = hosts.iter().filter(|(id, host)| live.is_gateway(*id, host)).collect();
         if !gateways.is_empty() && !gateways.iter().any(|(id, _)| live.is_host_up(*id)) {
             let names = gateways.iter().map(|(_, host)| host.name.clone());
             let message = format!("every gateway is down: {}", some_of(names.clone()));

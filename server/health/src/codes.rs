@@ -129,7 +129,7 @@ codes! {
     CertificateExpiring "certificate_expiring" Warning true "A certificate has less than 21 days and less than a quarter of its life left.",
     MixedVersions "mixed_versions" Warning true "Hosts run different releases. An older `holdfast` command also shows this code for a reason that it does not know, with that reason's level and message.",
     Maintenance "maintenance" Warning true "A host is in [maintenance mode](../operations/disks-and-hosts.md#stop-a-host-for-maintenance).",
-    LayoutUnsafe "layout_unsafe" Warning false "One node's loss would make data unreadable, although the devices allow the failure domain `node`.",
+    LayoutUnsafe "layout_unsafe" Warning false "The loss of one unit of the pool's failure domain would make data unreadable. Or that of one node would, although the devices allow the domain `node`.",
     LayoutImprovable "layout_improvable" Advice true "The devices allow a larger failure domain.",
     LayoutBlocksWrites "layout_blocks_writes" Advice true "The pool takes no writes while one failure domain is down.",
     QuorumInOneZone "quorum_in_one_zone" Advice true "A pool is spread over zones, but one zone has half of the voters or more. Add a [witness](../operations/sites.md).",

@@ -295,7 +295,7 @@ impl<'a> Liveness<'a> {
         let mut live = Self { topology, hosts, beats, up, usable, in_backup: BTreeSet::new() };
         // Heartbeats only show that a host can call others. Its devices are of no use if no gateway can call it.
         let gateways =
-            topology.hosts.iter().filter(|(id, host)| host.roles.has(Role::Gateway) && live.is_host_up(*id));
+            topology.hosts.iter().filter(|(id, host)| live.is_gateway(*id, host) && live.is_host_up(*id));
         let gateways: Vec<HostId> = gateways.map(|(id, _)| *id).collect();
         let is_cut_off = |host: &HostId| {
             let mut others = gateways.iter().filter(|gateway| *gateway != host).peekable();
@@ -370,6 +370,11 @@ impl<'a> Liveness<'a> {
     /// The hosts that are up and not revoked.
     pub(super) fn hosts_up(&self) -> impl Iterator<Item = &(HostId, Host)> {
         self.topology.hosts.iter().filter(|(id, host)| !host.revoked && self.is_host_up(*id))
+    }
+
+    /// Whether the host serves clients while it is up.
+    pub fn is_gateway(&self, id: HostId, host: &Host) -> bool {
+        host.roles.has(Role::Gateway) && !self.host_facts(id).is_some_and(|facts| facts.without_gateway)
     }
 
     /// Whether the host is up and runs its metadata member.

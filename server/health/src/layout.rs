@@ -57,7 +57,10 @@ impl Spread {
 
 pub(super) fn check(facts: &Facts) -> Vec<Reason> {
     let topology = &facts.topology;
-    let current = topology.pools().flat_map(|pool| [wider_domain(&pool), blocked_writes(&pool)]).flatten();
+    let current = topology
+        .pools()
+        .flat_map(|pool| [broken_domain(&pool).or_else(|| wider_domain(&pool)), blocked_writes(&pool)])
+        .flatten();
     current
         .chain(topology.retired_pools().map(|old| changing(&old)))
         .chain(quorum_in_one_zone(facts))
@@ -86,6 +89,30 @@ fn changing(old: &PoolShown<'_>) -> Reason {
     let (name, profile, domain) = (pool_name(old), old.pool.profile, old.pool.domain);
     let message = format!("{name} is changing: some data is still stored as {profile} over {domain}s");
     Reason::new(Code::PoolChanging, message, "wait; `holdfast pool list` shows the progress")
+}
+
+/// The groups that would not survive the loss of one unit of the pool's own failure domain, as after a host has moved.
+pub fn exposed_groups(pool: &PoolShown<'_>) -> usize {
+    // A restore leaves the old site's devices in the table until the refill has replaced them.
+    let is_present = |id| pool.devices.get(id).is_some_and(|device| device.duty != Duty::Removed);
+    let is_settled = pool.groups.iter().all(|(_, pg)| pg.devices.iter().all(is_present));
+    if is_settled { Spread::of(pool, pool.pool.domain).exposed_groups } else { 0 }
+}
+
+fn broken_domain(pool: &PoolShown<'_>) -> Option<Reason> {
+    let (groups, domain) = (Some(exposed_groups(pool)).filter(|groups| *groups > 0)?, pool.pool.domain);
+    let message = format!(
+        "{} has the failure domain {domain}, but {groups} placement groups do not survive the loss of one {domain}",
+        pool_name(pool)
+    );
+    let action = match Spread::of(pool, domain).fits {
+        true => "wait until they have moved; `holdfast job list` shows the progress".to_owned(),
+        false => format!(
+            "check each host's `place`, add a {domain}, or choose a smaller domain: {}",
+            set_command(pool, "--domain DOMAIN")
+        ),
+    };
+    Some(Reason::new(Code::LayoutUnsafe, message, action))
 }
 
 /// Reports the next larger failure domain that the devices could carry.

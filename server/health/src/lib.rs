@@ -35,6 +35,7 @@ pub mod tolerance;
 pub use codes::Code;
 pub use facts::{Facts, GroupState, Liveness};
 pub use faults::Fault;
+pub use layout::exposed_groups;
 
 use codes::Severity;
 use faults::Part;

@@ -1,10 +1,11 @@
 //! Tests of the health model on made-up clusters.
 
 use super::{
-    Code, Facts, Level, assess,
+    Code, Facts, Level, Liveness, assess,
     capacity::Capacity,
     impact::{Impact, Loss},
     limits::{check_new_device, check_new_host},
+    tolerance,
 };
 use holdfast_core::{
     ids::{DeviceId, HostId, Incarnation},
@@ -87,6 +88,29 @@ fn the_layout_is_a_problem_only_if_a_safer_one_fits() {
     let health = assess(&grown);
     assert!(health.find(Code::LayoutUnsafe).unwrap().action.contains("holdfast pool set --domain node"));
     assert_eq!(health.problems().len(), 1);
+}
+
+#[test]
+fn a_host_that_moves_into_the_rack_of_another_ends_the_promise_for_racks() {
+    let mut facts = cluster(3, 2, "3+3", FailureDomain::Node);
+    facts.topology.pool.as_mut().unwrap().domain = FailureDomain::Rack;
+    for (racks, is_unsafe) in [(["a", "b", "c"], false), (["a", "b", "b"], true)] {
+        for (_, device) in &mut facts.topology.devices {
+            racks[device.host.0 as usize - 1].clone_into(&mut device.place.rack);
+        }
+        let action = assess(&facts).find(Code::LayoutUnsafe).map(|reason| reason.action.clone());
+        assert_eq!(action.is_some_and(|action| action.contains("add a rack")), is_unsafe);
+    }
+}
+
+#[test]
+fn only_hosts_that_run_a_gateway_count_as_one() {
+    let mut facts = cluster(3, 2, "3+3", FailureDomain::Node);
+    for host in &mut facts.heartbeats.hosts[1..] {
+        host.facts = Some(HostFacts { without_gateway: true, ..HostFacts::default() });
+    }
+    assert_eq!(["h1", "h2"].map(|host| lose(&facts, &[host]).ok), [false, true]);
+    assert_eq!(tolerance::of_cluster(&facts, &Liveness::new(&facts.topology, &facts.heartbeats)), 0);
 }
 
 #[test]

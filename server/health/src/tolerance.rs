@@ -1,10 +1,7 @@
 //! How many hosts may be down at once, whichever they are. It is judged from the real placement table.
 
 use crate::{Facts, Liveness, partitions};
-use holdfast_core::{
-    ids::{DeviceId, HostId},
-    roles::Role,
-};
+use holdfast_core::ids::{DeviceId, HostId};
 use holdfast_meta_raft_machine::{
     ask::{PoolShown, Topology},
     records::Pg,
@@ -30,7 +27,7 @@ pub fn of_cluster(facts: &Facts, live: &Liveness<'_>) -> usize {
         let up = if of.is_unavailable() { 0 } else { of.members.len() - of.down.len() };
         up.saturating_sub(of.members.len() / 2 + 1)
     });
-    let gateways = live.hosts_up().filter(|(_, host)| host.roles.has(Role::Gateway)).count();
+    let gateways = live.hosts_up().filter(|(id, host)| live.is_gateway(*id, host)).count();
     quorums.chain([gateways.saturating_sub(1)]).fold(data.min().unwrap_or(0), usize::min)
 }
 

@@ -114,6 +114,7 @@ impl Monitor {
             release: env!("CARGO_PKG_VERSION").to_owned(),
             out_after_ms: config.out_after.as_millis() as u64,
             scrub_period_ms: config.scrub_period.as_millis() as u64,
+            without_gateway: !config.roles.has(Role::Gateway),
             has_key_service: config.vault.is_some(),
             meta_path: config.data.join("meta").display().to_string(),
             ..HostFacts::default()

@@ -14,7 +14,7 @@ pub(super) fn of(reason: &Reason) -> Text {
         Code::NoPool => "the storage is not set up yet",
         Code::PlacementStuck => "data cannot move to the disks where it belongs",
         Code::PoolChanging => "stored data is being converted to new storage settings",
-        Code::LayoutUnsafe => "the data is not spread over the hosts",
+        Code::LayoutUnsafe => "the data is not spread widely enough",
         Code::BackupDamaged => "parts of the backup are missing or damaged",
         Code::BackupPacksLost => "some data is damaged both here and in the backup",
         Code::BackupRefilling => "the disks are being refilled from the backup after a restore",
@@ -52,7 +52,7 @@ fn effect(code: Code) -> &'static str {
             "A repair, or the removal of a disk, cannot finish until there are more disks or more room"
         }
         Code::PoolChanging => "Older files keep their former protection until that ends",
-        Code::LayoutUnsafe => "Files could not be read while a single host is down",
+        Code::LayoutUnsafe => "Files could not be read while a single host, rack or zone is down",
         Code::BackupDamaged | Code::BackupDrillFailed => {
             "A restore from the backup could be incomplete or fail"
         }
