@@ -28,7 +28,7 @@ const SYNC_CONNECTIONS_BASE: u64 = 20_000;
 const SYNC_CONNECTIONS_DEFAULT_MAX: u64 = 200_000;
 const CONNECTIONS_MAX: u32 = 1_000_000;
 
-/// The range of the default number of HTTP connections.
+/// The range of the default number of HTTP connections, if the limit of open files allows it.
 const HTTP_CONNECTIONS_DEFAULT: RangeInclusive<u64> = 4096..=200_000;
 
 /// With fewer, the shares of one address would round down to nothing.
@@ -172,10 +172,11 @@ impl File<'_> {
     }
 }
 
-/// One for each MiB, which a fast client's buffers can reach, and three quarters of the open files.
+/// One for each MiB, which a fast client's buffers can reach. The disks keep a quarter of the open files, and at least 512.
 fn default_http_connections(memory: u64, open_files: u64) -> u32 {
     let (min, max) = HTTP_CONNECTIONS_DEFAULT.into_inner();
-    (memory / MIB).min(open_files / 4 * 3).clamp(min, max) as u32
+    let files = open_files.saturating_sub((open_files / 4).max(512));
+    (memory / MIB).clamp(min, max).min(files).max(HTTP_CONNECTIONS_MIN.into()) as u32
 }
 
 /// Above the base, connections get about a fifth of the memory and half of the open files: one over WebSocket needs a file.
@@ -263,7 +264,7 @@ mod tests {
         assert_eq!(defaults, [10_485, 20_000, 65_536, 30_000, 200_000]);
         assert_eq!(
             hosts.map(|(memory, files)| default_http_connections(memory, files)),
-            [4096, 4096, 16_384, 16_384, 200_000]
+            [4096, 512, 16_384, 16_384, 200_000]
         );
         assert_eq!(default_http_connections(24 * GIB, 20_000), 15_000);
         assert_eq!(read("sync_connections = 500").expect("valid").budgets_for(GIB).sync_connections, 500);

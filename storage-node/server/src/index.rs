@@ -118,6 +118,7 @@ fn open(
 ) -> Result<(FsStore, Recovered), DeviceError> {
     let io = |source| DeviceError::Io { path: dir.to_owned(), source };
     location::finish_move(dir).map_err(io)?;
+    options.dir.iter().try_for_each(|root| location::relink(root, dir)).map_err(io)?;
     let Some(root) = options.dir.as_ref().filter(|root| !location::is_in(root, dir)) else {
         return open_in_place(dir, incarnation, options);
     };
@@ -218,6 +219,12 @@ mod tests {
         check(None);
         check(Some(&second));
         assert_eq!(std::fs::read_dir(&first).expect("a listing").count(), 0);
+
+        // The same disk at another path.
+        for (from, to) in [(&second, &first), (&first, &second)] {
+            std::fs::rename(from, to).expect("a rename");
+            check(Some(to));
+        }
 
         std::fs::remove_dir_all(&second).expect("a removal");
         let error = open(Some(&second)).err().expect("the disk may only be unmounted").to_string();

@@ -31,6 +31,18 @@ pub fn is_in(root: &Path, device: &Path) -> bool {
     parent.is_some() && parent == root.canonicalize().ok()
 }
 
+/// Points a dangling link at the index of the same name in `root`, whose disk is then mounted at a new path.
+pub fn relink(root: &Path, device: &Path) -> io::Result<()> {
+    let lost = target(device).filter(|_| device.join(INDEX).try_exists().is_ok_and(|exists| !exists));
+    let found = lost.and_then(|lost| root.join(lost.file_name()?).canonicalize().ok());
+    let Some(found) = found else { return Ok(()) };
+    let new = device.join("index.new");
+    let _left_by_a_crash = fs::remove_file(&new);
+    symlink(found, &new)?;
+    fs::rename(new, device.join(INDEX))?;
+    durable::sync_dir(device)
+}
+
 /// Moves the closed index of `device` into `root`, or makes an empty one there.
 pub fn move_to(root: &Path, device: &Path, incarnation: Incarnation) -> io::Result<()> {
     let now = UNIX_EPOCH.elapsed().unwrap_or_default().as_nanos();
