@@ -234,6 +234,11 @@ impl Lab {
         format!("{}.254", self.subnet)
     }
 
+    /// An address on this machine for a second site, outside the lab's network.
+    pub(crate) fn standby_address(&self) -> String {
+        format!("127{}.1", self.subnet.trim_start_matches("10"))
+    }
+
     fn build(&mut self, program: &Path) -> Result<(), String> {
         let (bridge, gate) = (self.tag.clone(), format!("{}/24", self.own_address()));
         run("ip", &["addr", "add", &gate, "dev", &bridge])?;
@@ -306,6 +311,21 @@ impl Lab {
             text += "shutdown_delay = '2s'\n";
         }
         server.configure(&text, &server.dir, self.layout.disks(*role))
+    }
+
+    /// A stopped second instance of a host, in the same network namespace and with other ports. Its directories are empty.
+    pub(crate) fn twin(&self, at: usize) -> Result<harness::Host, String> {
+        let Host { name, namespace, server, .. } = &self.hosts[at];
+        let mut twin = harness::Host::new(&server.program, &self.dir.join("twins"), name);
+        (twin.namespace, twin.timeout) = (Some(namespace.clone()), SOON);
+        let [from, to] = [&server.dir, &twin.dir].map(|dir| dir.display().to_string());
+        let mut config =
+            fs::read_to_string(server.config()).map_err(|it| it.to_string())?.replace(&from, &to);
+        for port in [RPC, S3, METRICS, SYNC, WEB] {
+            config = config.replace(&format!(":{port}'"), &format!(":{}'", port + 100));
+        }
+        let written = fs::create_dir_all(&twin.dir).and_then(|()| fs::write(twin.config(), config));
+        written.map(|()| twin).map_err(|error| error.to_string())
     }
 
     fn found(&mut self) -> harness::Result {

@@ -11,7 +11,7 @@ pub enum Layout {
     /// The same, with clocks and disks that can have lasting faults.
     #[value(skip)]
     FaultyRacks,
-    /// Three hosts with all roles and two disks each, which also serve people and can have lasting faults.
+    /// Eight hosts with three disks each and the default pool, which also serve people and can have lasting faults.
     #[value(skip)]
     Office,
     /// 8+4 on eight hosts with three disks each; stops several hosts, and keeps one away from a nearly full pool
@@ -25,8 +25,7 @@ impl Layout {
     pub(crate) fn roles(self) -> &'static [(Role, usize)] {
         match self {
             Self::Racks | Self::FaultyRacks => &[(Role::Meta, 3), (Role::Storage, 6), (Role::Gateway, 2)],
-            Self::Office => &[(Role::All, 3)],
-            Self::EightHosts => &[(Role::All, 5), (Role::Storage, 3)],
+            Self::Office | Self::EightHosts => &[(Role::All, 5), (Role::Storage, 3)],
             Self::TwoSites => &[(Role::All, 4), (Role::Meta, 1)],
         }
     }
@@ -35,8 +34,7 @@ impl Layout {
     pub(crate) fn host(self, role: Role, number: usize, at: usize) -> (String, usize) {
         match self {
             Self::Racks | Self::FaultyRacks => (format!("{}-{number}", role.name()), (number - 1) % 3 + 1),
-            Self::Office => (format!("host-{number}"), 1),
-            Self::EightHosts => (format!("host-{at}"), 1),
+            Self::Office | Self::EightHosts => (format!("host-{at}"), 1),
             Self::TwoSites if role == Role::Meta => ("witness".to_owned(), 3),
             // Neighbours are in different sites, so that each kind of client works in both.
             Self::TwoSites => (format!("host-{number}"), (number - 1) % 2 + 1),
@@ -52,10 +50,9 @@ impl Layout {
     pub(crate) fn disks(self, role: Role) -> usize {
         match role {
             Role::Meta | Role::Gateway => 0,
+            Role::Storage | Role::All if matches!(self, Self::Racks | Self::FaultyRacks) => 1,
             // With only two, no placement could give a host more than its share of a group.
-            Role::Storage | Role::All if self.has_outages() => 3,
-            Role::Storage => 1,
-            Role::All => 2,
+            Role::Storage | Role::All => 3,
         }
     }
 

@@ -65,7 +65,7 @@ fn prepare(it: &mut Scenario<'_>, plan: &Plan) -> Result<(), String> {
 }
 
 /// Waits until `look` is true. It gives `None` if a command has failed.
-fn until_seen(
+pub fn until_seen(
     it: &Scenario<'_>,
     what: &str,
     look: impl Fn(&Scenario<'_>) -> Option<bool>,
@@ -78,13 +78,13 @@ fn until_seen(
 }
 
 /// Whether all groups are clean, and no pack awaits a repair.
-fn is_clean(status: &Value) -> Option<bool> {
+pub fn is_clean(status: &Value) -> Option<bool> {
     let mut groups = status["groups"].as_object()?.iter();
     Some(groups.all(|(state, count)| state == "clean" || count == 0) && status["degraded_packs"] == 0)
 }
 
 /// Waits until all disks serve and nothing is left to move, and checks the spread.
-fn settle(it: &mut Scenario<'_>) -> Result<(), String> {
+pub fn settle(it: &mut Scenario<'_>) -> Result<(), String> {
     until_seen(it, "all disks to serve, clean groups and an empty repair plan", |it| {
         let is_at_rest = || {
             let status = it.lab.status()?;

@@ -1,6 +1,6 @@
 //! `holdfast-chaos rehearse`: an organization's year, with the real programs.
 //!
-//! Three hosts start on an earlier release, and are upgraded while programs and people use them through a load balancer.
+//! Eight hosts start on an earlier release, and are upgraded while programs and people use them through a load balancer.
 //! The other events follow in a random order. After each, the cluster must become healthy by itself, and every computer
 //! must have exactly the files that people saved.
 
@@ -10,7 +10,10 @@ mod office;
 mod people;
 mod programs;
 mod report;
+mod restricted;
 mod site;
+mod snapshots;
+mod standby;
 
 use crate::{
     Client, Lab,
@@ -18,7 +21,7 @@ use crate::{
     lasting::{LASTING, Scenario},
     layout::Layout,
     load::Load,
-    paths, retention,
+    outages, paths, retention,
     run::{add_partitions, create_buckets},
 };
 use clap::builder::PossibleValuesParser;
@@ -44,12 +47,15 @@ const OFFICE_FAILURES_MAX: u64 = 1;
 type Event = fn(&mut Year) -> Result<(), String>;
 
 /// What happens after the upgrade.
-const EVENTS: [(&str, Event); 13] = [
+const EVENTS: [(&str, Event); 17] = [
     ("sick-disk", |year| year.lasting_fault(&["slow-disk", "hung-disk", "unreadable-disk"])),
     ("damage", hardware::damage),
     ("replace-disk", hardware::replace_disk),
     ("full-pool", hardware::fill_pool),
     ("crash", hardware::crash),
+    ("absent-host", hardware::absent_host),
+    ("revert", snapshots::revert),
+    ("clone", snapshots::clone),
     ("add-host", hardware::add_host),
     ("one-clock", |year| year.lasting_fault(&["leader-clock"])),
     ("all-clocks", |year| year.lasting_fault(&["all-clocks"])),
@@ -58,10 +64,11 @@ const EVENTS: [(&str, Event); 13] = [
     ("infection", people::infection),
     ("replace-keys", site::replace_keys),
     ("lose-site", site::lose),
+    ("standby", standby::move_there_and_back),
 ];
 
 /// Requests may fail during these.
-const OUTAGES: [&str; 2] = ["full-pool", "lose-site"];
+const OUTAGES: [&str; 3] = ["full-pool", "lose-site", "standby"];
 
 #[derive(Debug, clap::Args)]
 pub struct Options {
@@ -121,6 +128,7 @@ struct Year {
     backup: PathBuf,
     /// Keys that must never work again, each with its description.
     revoked: Vec<(&'static str, Client)>,
+    restricted: Option<restricted::Folder>,
     /// The current event's actions and observations, for the report.
     steps: Vec<String>,
     report: Report,
@@ -159,6 +167,7 @@ impl Year {
             hf,
             backup,
             revoked: Vec::new(),
+            restricted: None,
             steps: Vec::new(),
             report: Report { seed: options.seed, ..Report::default() },
         })
@@ -171,7 +180,8 @@ impl Year {
             events =
                 options.events.iter().filter_map(|name| EVENTS.into_iter().find(|it| it.0 == name)).collect();
         }
-        let first: [(&str, Event); 2] = [("start", |_| Ok(())), ("upgrade", site::upgrade)];
+        let first: [(&str, Event); 3] =
+            [("start", |_| Ok(())), ("upgrade", site::upgrade), ("restrict", restricted::set_up)];
         let all = first.into_iter().chain(events).chain([("end", Self::check_cleanup as Event)]);
         let result = all.into_iter().try_for_each(|(name, event)| self.happen(name, event));
         let Self { office, programs, load, lab, mut report, .. } = self;
@@ -221,12 +231,7 @@ impl Year {
         let before = self.load.done();
         until("the load to make progress", || self.load.done() > before + 5)?;
         self.report.files = self.office.lock().settle()?;
-        for (what, client) in &self.revoked {
-            let status = client.try_request("GET", "/", &[], &[], b"").map(|response| response.status);
-            if !matches!(status, Ok(403)) {
-                return Err(format!("{what} must be refused, but got {status:?}"));
-            }
-        }
+        check_access(&self.revoked, self.restricted.as_ref())?;
         for host in &self.lab.hosts {
             let (memory_mib, files) = resources(host.server.pid()).ok_or_else(|| host.server.log_tail())?;
             self.report.memory_mib = self.report.memory_mib.max(memory_mib);
@@ -245,9 +250,7 @@ impl Year {
         self.lab.order(&["backup", "wait", "--timeout", "3m"])?;
         self.lab.order(&["backup", "verify"])?;
         site::drill(self)?;
-        until("all packs to be whole", || {
-            self.lab.status().is_some_and(|status| status["degraded_packs"] == 0)
-        })
+        self.scenario(outages::settle)
     }
 
     /// Uses the steps that the lasting faults are made of.
@@ -268,6 +271,17 @@ impl Year {
         let (_, inject) = LASTING.iter().find(|(known, _)| Some(known) == name).ok_or("no such fault")?;
         self.scenario(inject)
     }
+}
+
+/// Revoked keys are refused, and the restricted folder is closed.
+fn check_access(revoked: &[(&str, Client)], restricted: Option<&restricted::Folder>) -> Result<(), String> {
+    for (what, client) in revoked {
+        let status = client.try_request("GET", "/", &[], &[], b"").map(|response| response.status);
+        if !matches!(status, Ok(403)) {
+            return Err(format!("{what} must be refused, but got {status:?}"));
+        }
+    }
+    restricted.into_iter().try_for_each(restricted::Folder::check)
 }
 
 /// The peak memory in MiB and the open files of a process, if it runs.

@@ -3,7 +3,7 @@
 use crate::{
     Lab,
     harness::process::Daemon,
-    lab::{S3, command, until},
+    lab::{Role, S3, command, until},
 };
 use std::{fs, net::TcpStream};
 
@@ -19,9 +19,9 @@ pub fn start(lab: &Lab) -> Result<Daemon, String> {
             ["bind", port] => config += &format!("bind {own}{port}\n"),
             ["server", "gateway-1", address] => {
                 let port = address.rsplit(':').next().unwrap_or_default();
-                config.extend(
-                    lab.hosts.iter().map(|host| format!("server {} {}:{port}\n", host.name, host.address)),
-                );
+                let gateways = lab.hosts.iter().filter(|host| host.role.has(Role::Gateway));
+                config.extend(gateways.map(|host| format!("server {} {}:{port}\n", host.name, host.address)));
+                config += &format!("server standby {}:{port}\n", lab.standby_address());
             }
             ["server", ..] => {}
             _ => config += &format!("{line}\n"),

@@ -5,13 +5,14 @@ use crate::{
     harness::process::pause,
     lab::{Role, run, until},
     nemesis::{Fault, empty},
+    outages::{is_clean, settle, until_seen},
     retention::put,
     workload::object_body,
 };
 use std::{fs, time::Duration};
 
 /// Objects whose deletion makes room in a full pool.
-const BALLAST_OBJECTS: u64 = 30;
+const BALLAST_OBJECTS: u64 = 120;
 const BALLAST_BYTES: usize = 3_600_000;
 
 /// Waits until `ok-to-stop` approves of a host.
@@ -24,7 +25,7 @@ fn begin(year: &mut Year, fault: &Fault) -> Result<(), String> {
     fault.begin(&mut year.lab, &mut year.random)
 }
 
-/// A host with all roles is killed, and stays away until its shards are given up.
+/// A host with all roles is killed, and returns when its rebuild may have begun.
 pub fn crash(year: &mut Year) -> Result<(), String> {
     let at = year.scenario(|it| it.pick(Role::All, None));
     begin(year, &Fault::Kill(at))?;
@@ -32,6 +33,23 @@ pub fn crash(year: &mut Year) -> Result<(), String> {
     pause(Duration::from_secs(10));
     year.lab.start(at)?;
     year.scenario(|it| it.until_recovered(&["host_down", "device_out"]))
+}
+
+/// A host stays away until its shards are rebuilt on the others. The spread must be even again after its return.
+pub fn absent_host(year: &mut Year) -> Result<(), String> {
+    let at = year.scenario(|it| it.pick(Role::Storage, None));
+    begin(year, &Fault::Kill(at))?;
+    year.scenario(|it| {
+        until_seen(it, "the rebuild to end", |it| {
+            let disks = it.lab.devices(at);
+            let is_out = !disks.is_empty() && disks.iter().all(|disk| disk["duty"] == "out");
+            Some(is_out && is_clean(&it.lab.status()?)?)
+        })?;
+        it.note("its shards are rebuilt, and it returns".to_owned());
+        it.until_serving()?;
+        it.lab.start(at)?;
+        settle(it)
+    })
 }
 
 /// Bytes flip on a disk. No read may return them, and a scrub must repair them.
@@ -78,8 +96,8 @@ pub fn add_host(year: &mut Year) -> Result<(), String> {
     until("the new disk to get data", || {
         year.lab.device(at).is_some_and(|it| it["live"].as_u64() > Some(0))
     })?;
-    year.note(format!("{} joins with one disk, and gets its share", year.lab.hosts[at].name));
-    year.scenario(|it| it.until_recovered(&["groups_moving"]))
+    year.note(format!("{} joins, and gets its share", year.lab.hosts[at].name));
+    year.scenario(settle)
 }
 
 /// Other files take all room on the disks. Reads go on, and deleting objects brings writes back.

@@ -6,7 +6,7 @@ use super::{
 };
 use crate::{
     Client, Lab,
-    client::{exchange, timestamp},
+    client::{Response, exchange, timestamp},
     harness::process::pause,
     lab::{S3, SYNC, WEB},
     retention::put,
@@ -16,14 +16,14 @@ use serde_json::{Value, json};
 use std::{fs, path::Path, time::Duration};
 
 /// The space's owner. The computer `studio` has her mount, and is never infected.
-const OWNER: &str = "ada";
+pub const OWNER: &str = "ada";
 
 fn create_user(lab: &Lab, user: &str) -> Result<(), String> {
     with_password(lab.hosts[0].server.command().args(["user", "create", user, "--password-stdin"])).map(drop)
 }
 
 /// A client with a new key of the user, through the load balancer.
-fn s3_client(lab: &Lab, user: &str) -> Result<Client, String> {
+pub fn s3_client(lab: &Lab, user: &str) -> Result<Client, String> {
     let (access, secret) = create_key(lab, user)?;
     Ok(Client::with_keys(&format!("{}:{S3}", lab.own_address()), &access, &secret))
 }
@@ -33,27 +33,44 @@ fn new_computer(lab: &Lab, hf: &Path, user: &str, name: &str, kind: Kind) -> Res
     computer.log_in(&format!("{}:{SYNC}", lab.own_address()), user).map(|()| computer)
 }
 
-/// Signs in to the web app, and returns its URL with a new app password.
-fn app_url(lab: &Lab, user: &str) -> Result<String, String> {
-    let address = format!("{}:{WEB}", lab.own_address());
-    let post = |path: &str, cookie: &str, body: Value| {
-        let body = body.to_string();
+/// A user who is signed in to the web app.
+pub struct Browser {
+    address: String,
+    cookie: String,
+}
+
+impl Browser {
+    pub fn sign_in(lab: &Lab, user: &str) -> Result<Self, String> {
+        let browser = Self { address: format!("{}:{WEB}", lab.own_address()), cookie: String::new() };
+        let session = browser.send("POST", "/session", &json!({ "user": user, "password": PASSWORD }))?;
+        let cookie = session.headers.get("set-cookie").and_then(|cookie| cookie.split(';').next());
+        Ok(Self { cookie: cookie.ok_or_else(|| session.text())?.to_owned(), ..browser })
+    }
+
+    /// Sends a request that must succeed.
+    pub fn send(&self, method: &str, path: &str, body: &Value) -> Result<Response, String> {
+        let (Self { address, cookie }, body) = (self, body.to_string());
         let head = format!(
-            "POST /api/v1{path} HTTP/1.1\r\nhost: {address}\r\nconnection: close\r\nx-holdfast-csrf: 1\r\n\
+            "{method} /api/v1{path} HTTP/1.1\r\nhost: {address}\r\nconnection: close\r\nx-holdfast-csrf: 1\r\n\
              cookie: {cookie}\r\ncontent-type: application/json\r\ncontent-length: {}\r\n\r\n",
             body.len()
         );
-        exchange(&address, head.as_bytes(), body.as_bytes(), false)
-            .map_err(|error| format!("{path}: {error}"))
-    };
-    let session = post("/session", "", json!({ "user": user, "password": PASSWORD }))?;
-    let cookie = session.headers.get("set-cookie").and_then(|cookie| cookie.split(';').next());
-    let cookie = cookie.ok_or_else(|| session.text())?;
+        match exchange(address, head.as_bytes(), body.as_bytes(), false) {
+            Ok(response) if response.status < 300 => Ok(response),
+            other => Err(format!("{method} {path}: {:?}", other.map(|response| response.text()))),
+        }
+    }
+}
+
+/// The web app's URL with a new app password.
+fn app_url(lab: &Lab, user: &str) -> Result<String, String> {
+    let browser = Browser::sign_in(lab, user)?;
     // The user's own space is the top of the app's folder.
-    post("/spaces", cookie, json!({ "name": "photos" }))?;
-    let created = post("/account/app-passwords", cookie, json!({ "name": "app" }))?;
+    browser.send("POST", "/spaces", &json!({ "name": "photos" }))?;
+    let created = browser.send("POST", "/account/app-passwords", &json!({ "name": "app" }))?;
     let fields: Value = serde_json::from_slice(&created.body).unwrap_or_default();
-    Ok(format!("http://{user}:{}@{address}", fields["password"].as_str().ok_or_else(|| created.text())?))
+    let password = fields["password"].as_str().ok_or_else(|| created.text())?;
+    Ok(format!("http://{user}:{password}@{}", browser.address))
 }
 
 /// Creates an encrypted space, and the people who work in it.

@@ -6,16 +6,21 @@ use crate::{
     harness::process::{Daemon, pause},
     lab::{command, run, until},
     nemesis::empty,
+    outages::settle,
     retention::put,
 };
-use std::{fs, path::PathBuf, time::Duration};
+use std::{
+    fs,
+    path::{Path, PathBuf},
+    time::Duration,
+};
 
 const KMS_KEY: &str = "ledger";
 
 /// The recovery key's copy off site, in the lab's directory.
 const RECOVERY_KEY: &str = "offsite-recovery.key";
 
-fn path_in(lab: &Lab, name: &str) -> String {
+pub fn path_in(lab: &Lab, name: &str) -> String {
     lab.dir.join(name).display().to_string()
 }
 
@@ -41,9 +46,14 @@ pub fn enable_backup(lab: &Lab, name: &str) -> Result<PathBuf, String> {
 }
 
 /// Runs `holdfast recover` on the backup, with nothing but the key that was kept off site.
-fn recover(lab: &Lab, backup: &std::path::Path, args: &[&str]) -> Result<String, String> {
-    let (url, key) = (backup.display().to_string(), path_in(lab, RECOVERY_KEY));
-    lab.order(&[&["recover", "--from-backup", &url, "--key", &key], args].concat())
+pub fn recover(lab: &Lab, backup: &Path, args: &[&str]) -> Result<String, String> {
+    let command = recover_args(lab, backup);
+    lab.order(&Vec::from_iter(command.iter().map(String::as_str).chain(args.iter().copied())))
+}
+
+pub fn recover_args(lab: &Lab, backup: &Path) -> [String; 5] {
+    ["recover", "--from-backup", &backup.display().to_string(), "--key", &path_in(lab, RECOVERY_KEY)]
+        .map(str::to_owned)
 }
 
 pub fn drill(year: &mut Year) -> Result<(), String> {
@@ -100,7 +110,7 @@ pub fn upgrade(year: &mut Year) -> Result<(), String> {
     ));
     year.office.lock().computers.iter_mut().try_for_each(|computer| computer.upgrade(&year.hf))?;
     year.note("the clients are upgraded");
-    Ok(())
+    year.scenario(settle)
 }
 
 /// Replaces the cluster's keys and an encryption key, and starts the new backup that this needs.
@@ -155,30 +165,39 @@ pub fn lose(year: &mut Year) -> Result<(), String> {
     drop(office);
     year.note("all hosts, disks and the operator's identity are lost");
     year.note(restored);
-    year.lab.order(&["backup", "resume-jobs"])?;
-    year.lab.order(&["time", "confirm"])?;
-    until("the refill", || {
-        year.lab.order_json(&["backup", "status"]).is_ok_and(|it| it["refill"].is_null())
-    })?;
+    finish_restore(|args| year.lab.order(args))?;
     year.note("the disks are refilled");
     year.scenario(|it| it.until_serving())?;
     year.programs.resume(&year.lab)
 }
 
+/// The last steps of a restore, with `order` for the new site's operator.
+pub fn finish_restore(order: impl Fn(&[&str]) -> Result<String, String>) -> Result<(), String> {
+    order(&["backup", "resume-jobs"])?;
+    order(&["time", "confirm"])?;
+    until("the refill", || {
+        let status = order(&["backup", "status", "--json"]).unwrap_or_default();
+        serde_json::from_str::<serde_json::Value>(&status).is_ok_and(|it| it["refill"].is_null())
+    })
+}
+
+/// Starts the restored first host, lets the others join, and waits until every gateway answers.
+pub fn start_restored(lab: &mut Lab) -> Result<(), String> {
+    lab.start(0)?;
+    (1..lab.hosts.len()).try_for_each(|at| lab.join(at))?;
+    let answers = |gateway| lab.client(gateway).try_request("HEAD", "/objects-0", &[], &[], b"");
+    until("the gateways", || (0..lab.gateways().len()).all(|at| answers(at).is_ok_and(|it| it.status == 200)))
+}
+
 /// Returns the line that names the restored time.
-fn restore(lab: &mut Lab, backup: &std::path::Path) -> Result<String, String> {
+fn restore(lab: &mut Lab, backup: &Path) -> Result<String, String> {
     for host in &lab.hosts {
         host.mounts.iter().chain([&host.server.path("data")]).try_for_each(|dir| empty(dir))?;
     }
     fs::remove_dir_all(path_in(lab, "operator")).map_err(|error| error.to_string())?;
     // Without `--force`, the command would wait for two minutes of silence from the old site.
     let output = recover(lab, backup, &["--config", &lab.hosts[0].server.config(), "--force"])?;
-    lab.start(0)?;
-    (1..lab.hosts.len()).try_for_each(|at| lab.join(at))?;
-    let answers = |gateway| lab.client(gateway).try_request("HEAD", "/objects-0", &[], &[], b"");
-    until("the gateways", || {
-        (0..lab.gateways().len()).all(|at| answers(at).is_ok_and(|it| it.status == 200))
-    })?;
+    start_restored(lab)?;
     let line = output.lines().find(|line| line.starts_with("Restored to"));
     line.map(|line| line.trim_end_matches(". Next steps:").to_owned())
         .ok_or_else(|| format!("the restore names no time: {output}"))
