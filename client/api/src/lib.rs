@@ -601,8 +601,14 @@ impl Server for Api {
         }
     }
 
-    async fn find_restricted(&self, space: &str, paths: Vec<Vec<u8>>) -> Result<Vec<bool>> {
-        match self.call(Asked::FindRestricted(FindRestricted { space: space.to_owned(), paths })).await {
+    async fn find_restricted(
+        &self,
+        space: &str,
+        paths: Vec<Vec<u8>>,
+        with_closed: bool,
+    ) -> Result<Vec<bool>> {
+        let call = FindRestricted { space: space.to_owned(), paths, with_closed };
+        match self.call(Asked::FindRestricted(call)).await {
             Ok(Reply::Had(found)) => Ok(found.known),
             Ok(_) => unexpected(),
             // An older server does not know the call, and has no restricted folders.

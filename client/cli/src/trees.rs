@@ -122,10 +122,10 @@ pub async fn check_copy(api: &Api, from: &Place, to: &Place) -> Result<()> {
     let key = |path: &str| format!("{path}/").into_bytes();
     for some in walk(api, from, async |_, _| Ok(())).await?.chunks(CHANGES) {
         let found =
-            api.find_restricted(&from.space, some.iter().map(|(path, _)| key(path)).collect()).await?;
+            api.find_restricted(&from.space, some.iter().map(|(path, _)| key(path)).collect(), false).await?;
         for ((path, _), _) in some.iter().zip(found).filter(|(_, is_restricted)| *is_restricted) {
             let copy = below(&to.path, path[from.path.len()..].trim_start_matches('/'));
-            if api.find_restricted(&to.space, vec![key(copy.trim_end_matches('/'))]).await? != [true] {
+            if api.find_restricted(&to.space, vec![key(copy.trim_end_matches('/'))], true).await? != [true] {
                 return plain(format!(
                     "{}:{path} is a restricted folder, and its copy would be open: first create and restrict {}:{copy}",
                     from.space, to.space

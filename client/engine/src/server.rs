@@ -50,8 +50,13 @@ pub trait Server: Send + Sync {
     /// Which of these files the space's history holds. A server that cannot tell finds none.
     async fn find_versions(&self, space: &str, files: Vec<SoughtFile>) -> Result<Vec<FoundVersion>>;
 
-    /// Which of these folders are restricted. A server without restricted folders gives no answers.
-    async fn find_restricted(&self, _space: &str, _paths: Vec<Vec<u8>>) -> Result<Vec<bool>> {
+    /// Which of these folders are restricted, and open to the user unless `with_closed`. A server without restricted folders gives no answers.
+    async fn find_restricted(
+        &self,
+        _space: &str,
+        _paths: Vec<Vec<u8>>,
+        _with_closed: bool,
+    ) -> Result<Vec<bool>> {
         Ok(Vec::new())
     }
 

@@ -109,8 +109,8 @@ fn affected_keys(identities: &Identities, owner: &str, access: AccessChange) -> 
 
 /// The roles that a hand-over to `to` writes. Without any, all members of a group that owns the bucket are its managers.
 ///
-/// Managers open every restricted folder. So if there is one, the listed members keep their roles, and the new group takes
-/// the old one's. After a single owner, it only edits.
+/// Managers open every restricted folder. So if there is one, the listed members keep their roles, and a group that had
+/// none only edits.
 pub(crate) fn members_after(
     identities: &Identities,
     bucket: BucketId,
@@ -121,8 +121,8 @@ pub(crate) fn members_after(
         return BTreeMap::new();
     }
     let mut members = BTreeMap::from_iter(teams::members(identities, bucket, &config.owner));
-    let role = members.remove(&config.owner).unwrap_or(TeamRole::Editor);
-    members.entry(to.to_owned()).and_modify(|own| *own = role.max(*own)).or_insert(role);
+    members.remove(&config.owner);
+    members.entry(to.to_owned()).or_insert(TeamRole::Editor);
     members
 }
 

@@ -115,7 +115,7 @@ fn connect(server: TargetOptions) -> Result<AdminClient, SystemError> {
 }
 
 fn print(json: bool, value: &Value, text: &str) {
-    crate::operator::print_line(if json { &format!("{value:#}") } else { text });
+    crate::operator::print_line(if json { format!("{value:#}") } else { text.to_owned() });
 }
 
 fn change(limits: &LimitArgs) -> BackupLimitsChange {

@@ -23,7 +23,7 @@ use serde_json::json;
 use std::{
     convert::Infallible,
     fmt::Display,
-    io::IsTerminal,
+    io::{IsTerminal, Write},
     path::Path,
     time::{Duration, Instant},
 };

@@ -212,9 +212,9 @@ impl Store {
         self.ids(sql, params![number(after), PAGE])
     }
 
-    /// A page of the synced directories that are here, and that the server no longer shows.
+    /// A page of the synced directories that the server no longer shows.
     pub fn directories_deleted_there(&self, after: Id) -> Result<Vec<Id>> {
-        let sql = "SELECT open.id FROM open CROSS JOIN synced USING (id) CROSS JOIN local USING (id)
+        let sql = "SELECT open.id FROM open CROSS JOIN synced USING (id)
             WHERE open.id > ? AND synced.class = 0 AND NOT EXISTS (SELECT 1 FROM remote WHERE remote.id = open.id)
             ORDER BY open.id LIMIT ?";
         self.ids(sql, params![number(after), PAGE])

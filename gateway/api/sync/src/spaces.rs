@@ -41,7 +41,7 @@ impl Session {
 
     pub(super) async fn find_restricted(&self, stream: &mut Stream, call: FindRestricted) -> Answer {
         let at = self.at(&call.space).await?;
-        let known = call.paths.iter().map(|path| at.is_readable_restricted_folder(path)).collect();
+        let known = call.paths.iter().map(|path| at.is_restricted_folder(path, call.with_closed)).collect();
         say(stream, Reply::Had(Had { known })).await
     }
 

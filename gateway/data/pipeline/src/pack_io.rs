@@ -194,11 +194,12 @@ impl Shared {
         class: WriteClass,
         flush: Flush,
     ) -> Result<Written, EngineError> {
-        let id = sealed.domain.pool();
+        let (id, mut was_full) = (sealed.domain.pool(), false);
         for _ in 0..PLACEMENT_RETRIES {
             let (profile, quorum) = (group.pool.profile(), group.pool.profile().write_quorum());
             let since = SystemTime::now();
             let attempt = self.write_to_live_zones(&sealed, &group, unavailable, class, flush).await;
+            was_full = attempt.full;
             match attempt.outcome {
                 WriteOutcome::Durable { missing } => {
                     return Ok(Written { sealed, profile, epoch: group.epoch, missing, since });
@@ -239,7 +240,8 @@ impl Shared {
                 }
             }
         }
-        Err(EngineError::BelowQuorum { durable: 0, quorum: group.pool.profile().write_quorum() })
+        let quorum = group.pool.profile().write_quorum();
+        Err(if was_full { EngineError::Full } else { EngineError::BelowQuorum { durable: 0, quorum } })
     }
 
     /// Writes one chunk as a pack of a given name; `None` where that name's placement group does not take it, or, where it

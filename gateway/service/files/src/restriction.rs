@@ -80,12 +80,13 @@ impl Space {
         self.auth.folder_access(&key).or(self.bucket.is_restricted(&key).then_some(FolderAccess::Editor))
     }
 
-    /// Whether `path`, which ends with a slash, has a list of its own, and the caller may read its content. The folder may
-    /// be in the trash, or have left the path.
-    pub fn is_readable_restricted_folder(&self, path: &[u8]) -> bool {
+    /// Whether `path`, which ends with a slash, has a list of its own. The folder may be in the trash, or have left the
+    /// path. The caller must be able to read its content, or `with_closed` to see its name.
+    pub fn is_restricted_folder(&self, path: &[u8], with_closed: bool) -> bool {
         let key = self.to_key(path);
+        let is_only_named = self.auth.clearance().is_some_and(|it| it.closes(&key) && !it.hides(&key));
         self.restrictions_around(&key).iter().any(|record| record.path.as_ref() == Some(&key))
-            && self.is_allowed(Operation::Read, Some(&key))
+            && (with_closed && is_only_named || self.is_allowed(Operation::Read, Some(&key)))
     }
 
     /// The restricted folders at and below the key of a folder that are not in the trash.

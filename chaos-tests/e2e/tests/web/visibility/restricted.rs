@@ -378,16 +378,19 @@ fn a_device_asks_before_its_rename_brings_a_restricted_folder_back_open() {
     let company = Company::new();
     let Company { world, alice, .. } = &company;
     ok(set_member(alice, "hana", "editor"));
-    for path in ["office/legal/secret-case", "vault/secret-key"] {
-        alice.put("plans", path, b"secret!");
+    alice.put("plans", "vault/secret-key", b"secret!");
+    for folder in ["office/legal", "board", "audit"] {
+        alice.put("plans", &format!("{folder}/secret-case"), b"secret!");
+        ok(try_restrict(alice, "plans", folder, &[("hana", "editor")]));
     }
-    ok(try_restrict(alice, "plans", "office/legal", &[("hana", "editor")]));
     ok(try_restrict(alice, "plans", "vault", &[]));
     let mut device = world.device_of("hana", "laptop");
     device.run(&["sync", "add", "plans", &device.root.display().to_string()]);
     device.start();
     device.wait();
-    let cases: [(&str, &str, &dyn Fn()); 2] = [
+    let cases: [(&str, &str, &dyn Fn()); 4] = [
+        ("board", "mv board council", &|| drop(ok(try_restrict(alice, "plans", "board", &[])))),
+        ("audit", "cp -r audit review; rm -r audit", &|| delete(alice, "plans", "audit")),
         ("office/legal", "mv office/legal office/law", &|| {
             assert_eq!(move_to(alice, ("plans", "office/legal"), ("plans", "vault/legal")), 200);
         }),
@@ -401,7 +404,7 @@ fn a_device_asks_before_its_rename_brings_a_restricted_folder_back_open() {
         there();
         device.start();
         let question = String::from_utf8_lossy(&device.output(&["sync", "wait"]).stderr).into_owned();
-        assert!(question.contains(&format!("{folder:?} is gone from the server")), "{question}");
+        assert!(question.contains(&format!("{folder:?} is gone from")), "{question}");
         device.run(&["sync", "confirm", "--undo"]);
         device.wait();
         company.assert_closed();
@@ -427,9 +430,7 @@ fn neither_a_copy_with_hf_nor_a_hand_over_opens_a_restricted_folder() {
     for group in ["design", "merged"] {
         ok(admin.admin("POST", &format!("/user-groups/{group}/add-member"), json!({ "user": "bob" })));
     }
-    for (member, role) in [("alice", "manager"), ("group:design", "editor")] {
-        world.operate(&["team", "set", "plans", member, role]);
-    }
+    world.operate(&["team", "set", "plans", "alice", "manager"]);
     for to in ["group:merged", "group:design", "alice", "group:merged"] {
         ok(admin.admin("POST", "/buckets/plans/hand-over", json!({ "to": to })));
         if to != "alice" {

@@ -43,25 +43,33 @@ fn restricted_folder_returns(names: &Names) -> Question {
     Question {
         kind: QuestionKind::RestrictedFolderGone,
         summary: format!(
-            "the restricted folder {:?} is gone from the server, and has another path on this computer",
+            "the restricted folder {:?} is gone from the server, and its files may be in another folder on this computer",
             shown(names)
         ),
-        advice: "run \"hf sync confirm --undo\" to remove it here too. Your new and edited files then move to \
-                 .holdfast/unsent in this folder. Or run \"hf sync confirm\" to upload it as a new folder, which does not \
-                 get its restriction"
+        advice: "run \"hf sync confirm --undo\" to keep the server's state. Your new and edited files then move to \
+                 .holdfast/unsent in this folder. Or run \"hf sync confirm\" to upload the files without its restriction"
             .to_owned(),
     }
 }
 
-/// Where the server had a directory that it no longer shows, if that or one around it that is gone too was moved here.
-fn path_before_move(store: &Store, mut id: Id) -> Result<Option<Names>> {
+/// The side on which a synced directory is gone.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Gone {
+    Here,
+    There,
+}
+
+/// Where the server had a directory that it no longer shows, if its files may be uploaded to another path. That is so if it
+/// or a vanished one around it was moved here, or if it is gone here too while new nodes wait.
+fn path_before_move(store: &Store, mut id: Id, has_new_nodes: bool) -> Result<Option<Names>> {
     let (mut inner, mut is_moved, mut seen) = (Names::new(), false, BTreeSet::new());
     while id != Id::Root && store.remote(id)?.is_none() {
         // The last synced places need not form a tree.
         let Some(place) = store.base(id)?.and_then(|base| base.place).filter(|_| seen.insert(id)) else {
             return Ok(None);
         };
-        is_moved |= store.local(id)?.is_some_and(|local| local.place != place && !local.place.is_aside());
+        is_moved |=
+            store.local(id)?.map_or(has_new_nodes, |local| local.place != place && !local.place.is_aside());
         id = place.parent;
         inner.push(place.name);
     }
@@ -123,36 +131,45 @@ impl Engine {
     }
 
     /// Asks before the files of a restricted folder are uploaded into a new one, which would be open to the whole space.
-    async fn restriction_question(&mut self, is_confirmed: bool) -> Result<Option<Question>> {
-        // A rename without evidence looks like a deletion and a new folder. Without new nodes, nothing is uploaded.
-        if !self.store.directories_deleted_here(Id::Root)?.is_empty() && self.store.has_new_nodes()? {
-            let found =
-                self.find_restricted(is_confirmed, Store::directories_deleted_here, Store::remote_names);
-            if let Some(names) = found.await? {
-                return Ok(Some(restricted_folder_gone(&names)));
+    async fn restriction_question(&mut self, mut is_confirmed: bool) -> Result<Option<Question>> {
+        for gone in [Gone::Here, Gone::There] {
+            let Some(names) = self.find_restricted(gone, false).await? else { continue };
+            // An answer covers one question.
+            if !std::mem::take(&mut is_confirmed) {
+                let ask = if gone == Gone::Here { restricted_folder_gone } else { restricted_folder_returns };
+                return Ok(Some(ask(&names)));
             }
+            self.find_restricted(gone, true).await?;
         }
-        // A move counts more than the server's deletion, so the folder would be created again at its new path.
-        let found = self.find_restricted(is_confirmed, Store::directories_deleted_there, path_before_move);
-        Ok(found.await?.as_ref().map(restricted_folder_returns))
+        Ok(None)
     }
 
-    /// The first of some directories that is restricted at its `path` on the server. Those without one are skipped.
-    async fn find_restricted(
-        &mut self,
-        is_confirmed: bool,
-        page_after: fn(&Store, Id) -> Result<Vec<Id>>,
-        path: fn(&Store, Id) -> Result<Option<Names>>,
-    ) -> Result<Option<Names>> {
+    /// The first restricted directory that is gone, and whose files may be uploaded elsewhere. The others are cleared,
+    /// and with `is_confirmed` all.
+    async fn find_restricted(&mut self, gone: Gone, is_confirmed: bool) -> Result<Option<Names>> {
+        let page_after = if gone == Gone::Here {
+            Store::directories_deleted_here
+        } else {
+            Store::directories_deleted_there
+        };
         let mut page = page_after(&self.store, Id::Root)?;
+        let has_new_nodes = !page.is_empty() && self.store.has_new_nodes()?;
         while let Some(&last) = page.last() {
             let mut asked = Vec::new();
             for &id in page.iter().filter(|id| !self.guard.cleared.contains(id)) {
-                asked.extend(path(&self.store, id)?.map(|names| (id, names)));
+                let path = match gone {
+                    // A rename without evidence looks like a deletion and a new folder.
+                    Gone::Here if has_new_nodes => self.store.remote_names(id)?,
+                    Gone::Here => return Ok(None),
+                    // A move counts more than the server's deletion, so the folder would be created again.
+                    Gone::There => path_before_move(&self.store, id, has_new_nodes)?,
+                };
+                asked.extend(path.map(|names| (id, names)));
             }
             if !is_confirmed && !asked.is_empty() {
                 let paths = asked.iter().map(|(_, names)| key_of(names, true)).collect();
-                let found = self.means.api.find_restricted(&self.means.space, paths).await?;
+                let found =
+                    self.means.api.find_restricted(&self.means.space, paths, gone == Gone::There).await?;
                 if let Some(((_, names), _)) =
                     asked.iter().zip(found).find(|(_, is_restricted)| *is_restricted)
                 {
