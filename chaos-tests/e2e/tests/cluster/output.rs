@@ -25,8 +25,12 @@ fn a_server_starts_and_serves_although_its_log_is_full_or_stalled() {
     for [stdout, stderr] in streams {
         let dir = tempfile::tempdir().expect("a temporary directory");
         let host = Host::new(dir.path(), "one", "");
-        let keys = format!("access_key = '{ACCESS_KEY}'\nsecret_key = '{SECRET_KEY}'");
-        host.configure_single(&keys, 3);
+        let secret = dir.path().join("secret");
+        std::fs::write(&secret, SECRET_KEY).expect("a write");
+        host.configure_single(
+            &format!("access_key = '{ACCESS_KEY}'\nsecret_key_file = '{}'", secret.display()),
+            3,
+        );
         let mut command = Command::new(holdfast());
         command.args(["server", "--config", &host.config()]).envs(resource_settings());
         let mut server = KillOnDrop(command.stdout(stdout).stderr(stderr).spawn().expect("it runs"));

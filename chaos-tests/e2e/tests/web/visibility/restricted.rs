@@ -389,7 +389,10 @@ fn a_device_asks_before_its_rename_brings_a_restricted_folder_back_open() {
     device.start();
     device.wait();
     let cases: [(&str, &str, &dyn Fn()); 4] = [
-        ("board", "mv board council", &|| drop(ok(try_restrict(alice, "plans", "board", &[])))),
+        ("board", "mv board council", &|| {
+            ok(try_restrict(alice, "plans", "board", &[]));
+            delete(alice, "plans", "board");
+        }),
         ("audit", "cp -r audit review; rm -r audit", &|| delete(alice, "plans", "audit")),
         ("office/legal", "mv office/legal office/law", &|| {
             assert_eq!(move_to(alice, ("plans", "office/legal"), ("plans", "vault/legal")), 200);
