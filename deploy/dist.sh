@@ -22,6 +22,8 @@ SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git -C "$repo" log -1 --format=%ct 2>/d
 export SOURCE_DATE_EPOCH
 "$repo/deploy/packages.sh" dist
 
+# Apart from the quicker build of `make run`, so that neither replaces the other.
+optimized=$(realpath -m "${CARGO_TARGET_DIR:-$repo/target}/optimized")
 build() (
     cd "$repo"
     make --no-print-directory setup web
@@ -29,11 +31,14 @@ build() (
     [ -z "$(git status --porcelain)" ] || HOLDFAST_COMMIT+=-dirty
     ROCKSDB_LIB_DIR=$(deploy/rocksdb.sh)
     export HOLDFAST_COMMIT ROCKSDB_LIB_DIR ROCKSDB_STATIC=1
-    # The same selection as `make build`, so that only the crates that read HOLDFAST_COMMIT compile again.
-    cargo build --release --locked --workspace --bin holdfast --bin hf --bin holdfast-chaos
+    # Small requests are up to a tenth faster with every crate fully optimized and with LTO. Cargo has no option that drops
+    # the profile's exceptions, so each is overridden.
+    mapfile -t levels < <(sed -n '/^\[profile.release.package\]/,/^\[profile.dev\]/s/^\([^ #]*\.opt-level\) = .*/--config=profile.release.package.\1=3/p' Cargo.toml)
+    CARGO_PROFILE_RELEASE_OPT_LEVEL=3 CARGO_PROFILE_RELEASE_LTO=thin cargo build "${levels[@]}" --release --locked \
+        --target-dir "$optimized" -p holdfast-server -p holdfast-client-cli --bin holdfast --bin hf
 )
 [ -n "${HOLDFAST_BIN_DIR:-}" ] || build
-bin=$(realpath "${HOLDFAST_BIN_DIR:-${CARGO_TARGET_DIR:-$repo/target}/release}")
+bin=$(realpath "${HOLDFAST_BIN_DIR:-$optimized/release}")
 programs=(holdfast hf)
 [ "${formats[*]}" != hf-deb ] || programs=(hf)
 for name in "${programs[@]}"; do
