@@ -339,6 +339,11 @@ impl<S: Store, N: SnapshotSource> RaftLog<S, N> {
         &self.members.voters
     }
 
+    /// The voters of a configuration that is being left. A majority of them is needed to leave it.
+    pub fn outgoing_voters(&self) -> &[u64] {
+        &self.members.voters_outgoing
+    }
+
     /// Whether nobody else has a vote, not even in a configuration that is being left.
     pub fn is_only_voter(&self, member: MemberId) -> bool {
         self.members.voters == [member.0] && self.members.voters_outgoing.is_empty()

@@ -114,6 +114,8 @@ pub struct GroupStatus {
     pub term: u64,
     pub voters: Vec<u64>,
     pub learners: Vec<u64>,
+    /// Members that are losing their vote. The group may need them to agree on that.
+    pub leaving: Vec<u64>,
     /// Learners that have nearly all of the log.
     pub caught_up: Vec<MemberId>,
     pub applied: u64,
@@ -542,6 +544,8 @@ impl Driver {
             status.voters = log.voters().to_vec();
             status.learners = log.learners().to_vec();
         }
+        status.leaving =
+            log.outgoing_voters().iter().copied().filter(|id| !log.voters().contains(id)).collect();
         status.caught_up.clear();
         if !status.learners.is_empty() {
             status.caught_up = self.pump.learners_within(100);

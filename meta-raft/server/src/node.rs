@@ -506,7 +506,7 @@ impl MetaHandle {
     /// Whether a host belongs to the group, with a vote or without.
     pub fn is_member(&self, host: HostId) -> bool {
         let status = self.inner.status.read().unwrap_or_else(PoisonError::into_inner);
-        status.voters.contains(&host.0) || status.learners.contains(&host.0)
+        [&status.voters, &status.learners, &status.leaving].iter().any(|members| members.contains(&host.0))
     }
 
     pub fn leads(&self) -> bool {

@@ -58,7 +58,8 @@ impl NetPeers {
     /// Speaks with the members of a topology from now on: where they were last `heard` to be, if they were.
     pub fn set_from(&self, topology: &Topology, members: &[u64], heard: impl Fn(HostId) -> Option<String>) {
         let meant = |(id, host): &&(HostId, Host)| {
-            host.roles.has(Role::Meta) && (!host.revoked || members.contains(&id.0))
+            // A member that has lost its role still counts for the majority that removes it.
+            members.contains(&id.0) || (host.roles.has(Role::Meta) && !host.revoked)
         };
         let members = topology.hosts.iter().filter(meant);
         let address = |(id, host): &(HostId, Host)| (*id, heard(*id).unwrap_or_else(|| host.address.clone()));
@@ -178,7 +179,7 @@ impl MetaService {
         HealthNow {
             leader: status.leader.map_or(0, |leader| leader.0),
             term: status.term,
-            voters: status.voters,
+            voters: [status.voters, status.leaving].concat(),
             learners: status.learners,
             applied: status.applied,
             hosts: Vec::new(),

@@ -126,7 +126,7 @@ impl Steward {
         // A member that just joined knows nobody by itself: it was told from outside.
         if !topology.hosts.is_empty() {
             let status = self.meta.status();
-            let members = [status.voters, status.learners].concat();
+            let members = [status.voters, status.learners, status.leaving].concat();
             self.peers.set_from(topology, &members, |id| self.beats.address(id));
         }
     }

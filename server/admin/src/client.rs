@@ -181,6 +181,14 @@ impl AdminClient {
     pub async fn rotate_recovery_key(&self) -> Result<PathBuf, AdminError> {
         let dir = target::recovery_key_dir(self.require_local("cluster recovery-key")?)?;
         let path = dir.join(credentials::RECOVERY_FILE);
+        // Two commands would overwrite each other's new key.
+        let lock = std::fs::File::open(&dir).map_err(file_error(&dir))?;
+        if let Err(std::fs::TryLockError::WouldBlock) = lock.try_lock() {
+            return fail(
+                Code::Conflict,
+                "another command is replacing the recovery key: use the key that it makes",
+            );
+        }
         // The old key stays in place until the cluster has accepted the new one.
         let fresh = dir.join(format!("{}.new", credentials::RECOVERY_FILE));
         let keyring = credentials::make_recovery(&fresh).map_err(file_error(&fresh))?;

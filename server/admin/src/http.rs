@@ -14,6 +14,7 @@ pub mod console;
 mod content;
 mod durability;
 mod events;
+mod exclusive;
 mod groups;
 mod health;
 mod history;

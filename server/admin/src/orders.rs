@@ -21,7 +21,7 @@ use holdfast_meta_raft_machine::{
     records::{ClassPool, Device, Duty, Host, Job, Pool, PoolSpec, Settings},
 };
 use holdfast_meta_raft_planner::{default_groups, layouts::Hardware};
-use holdfast_meta_raft_server::disks_of_devices;
+use holdfast_meta_raft_server::{MetaError, disks_of_devices};
 use holdfast_net::{Remote, Target};
 use holdfast_proto as proto;
 use holdfast_proto::call::Method;
@@ -35,6 +35,9 @@ type Said = Result<String, AdminError>;
 
 /// Longer than a host waits for its disk, so that its error arrives.
 const ACKNOWLEDGE_TIMEOUT: Duration = Duration::from_secs(35);
+
+/// A member normally loses its vote within a few seconds.
+const LEAVE_TIMEOUT: Duration = Duration::from_secs(20);
 
 impl Admin {
     /// Asks a device's host to reset its count of read errors.
@@ -232,6 +235,7 @@ impl Cluster {
             self.set_duty(id, Duty::Removed, force).await?;
         }
         self.order(Command::RevokeHost { id: host }).await?;
+        self.until_vote_ends(host, node).await?;
         Ok(format!("{node} was removed from the cluster and can be unplugged"))
     }
 
@@ -280,6 +284,26 @@ impl Cluster {
                 others.len()
             ),
         )
+    }
+
+    /// Waits until the metadata no longer counts on a host, so that it can be stopped.
+    async fn until_vote_ends(&self, host: HostId, name: &str) -> Result<(), AdminError> {
+        let wait = async {
+            loop {
+                match self.meta.health().await {
+                    Ok(health) if !health.voters.contains(&host.0) => return,
+                    // This request runs on the revoked host itself.
+                    Err(MetaError::Refused(_)) => return,
+                    Ok(_) | Err(_) => tokio::time::sleep(Duration::from_millis(200)).await,
+                }
+            }
+        };
+        tokio::time::timeout(LEAVE_TIMEOUT, wait).await.or_else(|_| {
+            let text = format!(
+                "{name} is being removed, but still has a vote: keep it running until \"holdfast meta members\" no longer lists it"
+            );
+            fail(Code::QuorumAtRisk, text)
+        })
     }
 
     /// Makes a pool: the first one, or one for the objects of a storage class.
@@ -351,13 +375,19 @@ impl Cluster {
         }
         self.check_members_left(id, host).await?;
         let roles = record.roles.without(Role::Meta);
-        if roles == Roles::NONE {
-            self.order(Command::RevokeHost { id }).await?;
+        let is_last_role = roles == Roles::NONE;
+        self.order(if is_last_role {
+            Command::RevokeHost { id }
+        } else {
+            Command::ChangeRoles { id, roles }
+        })
+        .await?;
+        self.until_vote_ends(id, host).await?;
+        if is_last_role {
             return Ok(format!(
                 "{host} was removed from the metadata group, and from the cluster because it had no other role"
             ));
         }
-        self.order(Command::ChangeRoles { id, roles }).await?;
         Ok(format!("{host} was removed from the metadata group: remove the role meta from its configuration"))
     }
 

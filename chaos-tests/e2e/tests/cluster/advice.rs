@@ -161,6 +161,7 @@ fn swapped_disks_are_sent_back_and_a_rolling_restart_waits_for_each_host() {
         let count = || names.iter().filter(|name| is_ordered(name)).count();
         eventually("the next host's turn", || count() > done);
         assert!(is_ordered(&host.name), "the hosts restart in the order of their IDs");
+        operator.refused(&["ok-to-stop", &names[(done + 1) % 3]]);
         host.stop();
         pause(Duration::from_secs(1));
         assert_eq!(count(), done + 1, "a second host was restarted while {} is down", host.name);
@@ -168,6 +169,7 @@ fn swapped_disks_are_sent_back_and_a_rolling_restart_waits_for_each_host() {
     }
     let (succeeded, text) = rolling.join().expect("the command ends");
     assert!(succeeded && text.contains("restarted 3 hosts"), "{text}");
+    assert_eq!(operator.json(&["maintenance", "list"]), serde_json::json!([]));
     check(&operator.client(&hosts[0]));
 }
 

@@ -2,6 +2,7 @@
 
 mod acme;
 mod admin;
+mod administrators;
 mod advice;
 mod apply;
 mod audit;

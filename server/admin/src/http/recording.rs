@@ -1,5 +1,6 @@
 //! The layer that records requests in the audit log.
 
+use super::exclusive;
 use crate::{AdminError, Code, audit::Origin};
 use axum::{
     body::{Body, to_bytes},
@@ -115,6 +116,7 @@ pub async fn record<F: Future<Output = Response>>(
     }
     // The command line names its own action. Only code in this process can add one to a request.
     let action = head.extensions.get::<Action>().cloned().unwrap_or(action);
+    let resource = exclusive::resource_of(&head.method, head.uri.path());
     let work = async {
         let response = serve(Request::from_parts(head, Body::from(body))).await;
         if response.status().is_success() {
@@ -128,9 +130,16 @@ pub async fn record<F: Future<Output = Response>>(
         let error = error.map_or_else(|| head.status.to_string(), str::to_owned);
         Err((Response::from_parts(head, Body::from(body)), error))
     };
-    match meta.audited(action, work, |(_, error)| error.clone()).await {
-        Ok(Ok(response) | Err((response, _))) => response,
-        Err(error) => AdminError::from(error).into_response(),
+    // The lease is outside, so that the audit entry is stored with the change itself.
+    let audited = async {
+        match meta.audited(action, work, |(_, error)| error.clone()).await {
+            Ok(Ok(response) | Err((response, _))) => response,
+            Err(error) => AdminError::from(error).into_response(),
+        }
+    };
+    match resource {
+        Some(resource) => exclusive::run(meta, &resource, Box::pin(audited)).await.into_response(),
+        None => audited.await,
     }
 }
 

@@ -3,9 +3,14 @@
 use super::{Connection, show::say};
 use crate::args::RestartArgs;
 use holdfast_core::text::in_one_line;
-use holdfast_server_admin::{AdminError, client::encoded};
-use holdfast_server_health::{impact::Impact, model::Node};
+use holdfast_server_admin::{AdminError, Code, client::encoded, health::MaintenanceWindow};
+use holdfast_server_health::{
+    impact::Impact,
+    model::{Node, Said},
+};
 use holdfast_server_node::system::{SystemError, io_at, panicked, refuse};
+use hyper::Method;
+use serde_json::json;
 use std::{
     cell::Cell,
     process::Command,
@@ -16,6 +21,11 @@ const PACE: Duration = Duration::from_secs(1);
 
 /// Checks that must pass in a row. Meanwhile gateways and load balancers notice that the last host is back.
 const PASSES: u32 = 4;
+
+/// How long a host stays in maintenance if this command is interrupted.
+const RESERVATION: Duration = Duration::from_mins(5);
+
+const REASON: &str = "node restart";
 
 /// Stands for the host's name in the command.
 const PLACEHOLDER: &str = "{}";
@@ -60,12 +70,61 @@ impl Connection {
         command: &[String],
         timeout: Duration,
     ) -> Result<(), SystemError> {
-        let may_stop = async || {
-            let impact: Impact = self.client.get(&format!("/v1/nodes/{}/ok-to-stop", encoded(name))).await?;
-            let causes = Vec::from_iter(impact.reasons.iter().map(|reason| in_one_line(&reason.message)));
-            Ok((!impact.ok).then(|| format!("without it, {}", causes.join("; "))))
+        let began = Instant::now();
+        // `ok-to-stop` counts hosts in maintenance as stopped. So of two commands, at least one sees the other.
+        loop {
+            let left = timeout.saturating_sub(began.elapsed());
+            self.until(&format!("{name} may stop"), left, async || self.obstacle_to_stop(name).await).await?;
+            self.reserve(name, true).await?;
+            if matches!(self.obstacle_to_stop(name).await, Ok(None)) {
+                break;
+            }
+            self.reserve(name, false).await?;
+            tokio::time::sleep(PACE.mul_f64(rand::random())).await;
+        }
+        let renew = async {
+            loop {
+                tokio::time::sleep(RESERVATION / 4).await;
+                let _ = self.reserve(name, true).await;
+            }
         };
-        self.until(&format!("{name} may stop"), timeout, may_stop).await?;
+        let result = tokio::select! {
+            result = self.run_restart(name, command, timeout) => result,
+            never = renew => never,
+        };
+        if let Err(error) = self.reserve(name, false).await {
+            self.progress(&format!("{name} stays in maintenance for a few minutes: {error}"));
+        }
+        result
+    }
+
+    async fn obstacle_to_stop(&self, name: &str) -> Result<Option<String>, AdminError> {
+        let impact: Impact = self.client.get(&format!("/v1/nodes/{}/ok-to-stop", encoded(name))).await?;
+        let causes = Vec::from_iter(impact.reasons.iter().map(|reason| in_one_line(&reason.message)));
+        Ok((!impact.ok).then(|| format!("without it, {}", causes.join("; "))))
+    }
+
+    /// Starts or ends a host's maintenance. A window that an administrator has opened stays as it is.
+    async fn reserve(&self, name: &str, on: bool) -> Result<(), AdminError> {
+        let windows: Vec<MaintenanceWindow> = self.client.get("/v1/maintenance").await?;
+        if windows.iter().any(|window| window.host == name && window.reason != REASON) {
+            return Ok(());
+        }
+        let order = json!({ "duration": format!("{}s", RESERVATION.as_secs()), "reason": REASON });
+        let method = if on { Method::PUT } else { Method::DELETE };
+        match self.client.send::<Said>(method, &format!("/v1/maintenance/{}", encoded(name)), &order).await {
+            Err(error) if error.code() != Code::UpgradeRequired => Err(error),
+            _ => Ok(()),
+        }
+    }
+
+    /// Runs the command, and waits until the host is back.
+    async fn run_restart(
+        &self,
+        name: &str,
+        command: &[String],
+        timeout: Duration,
+    ) -> Result<(), SystemError> {
         let look = async || {
             let nodes: Vec<Node> = self.client.get("/v1/nodes").await?;
             Ok::<_, AdminError>(nodes.into_iter().find(|node| node.name == name && node.state == "up"))
