@@ -4,9 +4,11 @@ import base64
 import datetime
 import hashlib
 import hmac
+import io
 import json
 import random
 import re
+import tarfile
 import threading
 import time
 import urllib.error
@@ -842,6 +844,23 @@ def forms():
     kind = alice.generate_presigned_post(bucket, "in/bent", {"Content-Type": "text/pl\nain"}, [["starts-with", "$Content-Type", ""]])
     body, headers = form(kind["fields"], b"x")
     assert send("POST", f"{endpoint}/{bucket}", headers, body)[0] == 400
+    guards = [("If-None-Match", "*", 412), ("If-Match", '"00"', 412), ("x-amz-write-offset-bytes", "7", 400)]
+    for name, value, status in guards:
+        guarded = alice.generate_presigned_post(bucket, "in/k", {name: value}, [{name: value}])
+        body, headers = form(guarded["fields"], b"other")
+        assert send("POST", f"{endpoint}/{bucket}", headers, body)[0] == status, name
+        body, headers = form(made["fields"], b"other")
+        assert send("POST", f"{endpoint}/{bucket}", headers | {name: value}, body)[0] == status, name
+    # A presigned archive stays in the folder of its key.
+    unpack = {"snowball-auto-extract": "true"}
+    url = alice.generate_presigned_url("put_object", {"Bucket": bucket, "Key": "mine/all.tar", "Metadata": unpack})
+    for name, status in [("in/k", 403), ("mine/a", 200)]:
+        archive = io.BytesIO()
+        with tarfile.open(fileobj=archive, mode="w") as packed:
+            packed.addfile(tarfile.TarInfo(name))
+        assert send("PUT", url, {"x-amz-meta-snowball-auto-extract": "true"}, archive.getvalue())[0] == status, name
+    alice.delete_object(Bucket=bucket, Key="mine/a")
+    assert read(alice, bucket, "in/k") == b"content"
     assert post(key="out/k") == 403
     assert post(acl="private") == 403
     assert post(b"x" * 101) == 400

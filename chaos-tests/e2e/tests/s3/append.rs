@@ -161,7 +161,12 @@ fn locks_quotas_and_policies_hold_for_appends() {
 
     let allow =
         serde_json::json!({"Effect": "Allow", "Action": "s3:PutObject", "Resource": "arn:aws:s3:::box/*"});
-    let writer = user_with(&server, &dir.path().join("data"), &[allow]);
+    let read = serde_json::json!({"Effect": "Allow", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::box/scanned"});
+    let writer = user_with(&server, &dir.path().join("data"), &[allow, read]);
+    client.put("/box/scanned", b"a");
+    assert_eq!(said(&writer.append("/box/scanned", 1, &[], b"b")), "200");
+    client.with_headers("PUT", "/box/scanned", &[("x-amz-tagging", "scan=clean")], b"a");
+    assert_eq!(said(&writer.append("/box/scanned", 1, &[], b"b")), "403 AccessDenied");
     for offset in [5, 6] {
         assert_eq!(said(&writer.append("/box/secret", offset, &[], b"x")), "403 AccessDenied");
     }

@@ -24,21 +24,40 @@ fn a_history_moves_to_a_free_key_and_stays_if_the_key_is_taken() {
         client.with_headers("PUT", "/docs/in/a b+\u{e9}", &attributes, &content).headers["etag"].clone();
     // A move needs no quota.
     server.order(&["quota", "bucket", "docs", "--size", "400kB"]);
-    assert_eq!(said(&client.rename("in/a%20b%2B%C3%A9", "/docs/out/deep/b", &[])), "200");
-    assert_eq!((client.list("docs", ""), versions(&client, "docs")), (vec!["out/deep/b".to_owned()], (2, 0)));
+    assert_eq!(said(&client.rename("in/a%20b%2B%C3%A9", "/docs/in/b", &[])), "200");
+    assert_eq!((client.list("docs", ""), versions(&client, "docs")), (vec!["in/b".to_owned()], (2, 0)));
     let version = [("versionId", first.headers["x-amz-version-id"].as_str())];
-    assert_eq!(client.request("GET", "/docs/out/deep/b", &version, b"").text(), "first");
+    assert_eq!(client.request("GET", "/docs/in/b", &version, b"").text(), "first");
 
     client.put("/docs/taken", b"earlier");
-    assert!(client.rename("/docs/out/deep/b", "/docs/taken", &[]).text().contains("uota"));
+    assert!(client.rename("/docs/in/b", "/docs/taken", &[]).text().contains("uota"));
     server.order(&["quota", "bucket", "docs", "--size", "1MB"]);
-    assert_eq!(said(&client.rename("/docs/out/deep/b", "/docs/taken", &[])), "200");
+    assert_eq!(said(&client.rename("/docs/in/b", "/docs/taken", &[])), "200");
     assert_eq!((client.list("docs", ""), versions(&client, "docs")), (vec!["taken".to_owned()], (4, 1)));
     assert!(client.get("/docs/taken") == content);
     let kept =
         ["etag", "x-amz-meta-by", "x-amz-tagging-count"].map(|name| head(&client, "/docs/taken", name));
     assert_eq!(kept, [&etag, "till", "1"]);
-    assert_eq!(said(&client.rename("out/deep/b", "/docs/again", &[])), "404 NoSuchKey");
+    assert_eq!(said(&client.rename("in/b", "/docs/again", &[])), "404 NoSuchKey");
+}
+
+#[test]
+fn an_objects_age_starts_again_under_a_rule_that_expires_it_sooner() {
+    let (_dir, server) = with_secret();
+    let client = server.client();
+    let rule = "<LifecycleConfiguration><Rule><ID>r</ID><Status>Enabled</Status><Filter><Prefix>bin/</Prefix></Filter>\
+                <Expiration><Days>5</Days></Expiration></Rule></LifecycleConfiguration>";
+    assert_eq!(said(&client.request("PUT", "/box", &[("lifecycle", "")], rule.as_bytes())), "200");
+    let time_of = |key: &str| client.request("GET", "/box", &[("prefix", key)], b"").elements("LastModified");
+    let written = time_of("secret");
+    eventually("the clock has moved on", || {
+        client.put("/box/later", b"");
+        time_of("later") > written
+    });
+    assert_eq!(said(&client.rename("secret", "/box/kept/a", &[])), "200");
+    assert_eq!(time_of("kept/a"), written);
+    assert_eq!(said(&client.rename("kept/a", "/box/bin/a", &[])), "200");
+    assert!(time_of("bin/a") > written);
 }
 
 #[test]
@@ -125,7 +144,8 @@ fn a_rename_needs_the_rights_of_a_copy_and_a_deletion_and_opens_no_history() {
         ("staff/a", "out/b", true),
         ("audit/b", "audit/c", true),
         ("staff/b", "staff/c", true),
-        ("free/a", "out/c", false),
+        ("free/a", "out/c", true),
+        ("free/b", "free/c", false),
     ] {
         owner.with_headers("PUT", &format!("/box/{from}"), &[("x-amz-tagging", "class=secret")], b"draft");
         owner.put(&format!("/box/{from}"), b"text");

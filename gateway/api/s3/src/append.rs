@@ -14,6 +14,7 @@ use crate::{
     locks::NOT_HELD,
     minio::{self, snowball},
     objects::{self, check_key, check_length, declared_length, empty_body, refuse_unknown, refuse_version},
+    rename::check_destination,
     upload_checksums::joined,
     versions::written_version,
 };
@@ -194,6 +195,8 @@ async fn extend(
     if base.bytes + length > OBJECT_BYTES_MAX {
         return Err(error::rejection(&Rejection::TooLarge));
     }
+    // Policies may trust an object's tags or ACL, and the new bytes get them.
+    check_destination(&scene, key, &object.extra)?;
     let wanted = extra_of(door, &scene, &headers, bucket, key)?;
     let sent = attributes(attribute_fields!(input), scene.headers())?;
     if let Some(name) = changed_attribute(&headers, (&sent, &wanted), object) {

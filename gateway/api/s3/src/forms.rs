@@ -52,7 +52,10 @@ const HEADERS: [&str; 14] = [
     "x-amz-website-redirect-location",
 ];
 
-/// The same of those that begin so.
+/// Headers or fields that keep an upload from replacing an object. They apply as in a PUT, or are refused.
+const GUARDS: [&str; 3] = ["if-match", "if-none-match", crate::append::OFFSET];
+
+/// Prefixes of further fields that count as headers.
 const HEADERS_OF: [&str; 3] = [METADATA, "x-amz-server-side-encryption", CHECKSUM];
 
 /// Marks an upload that came by a form.
@@ -86,7 +89,7 @@ fn tags_as_header(xml: &str) -> S3Result<String> {
 /// What a form says in its fields, where a request says it in headers. Of its own, those count that say who asks.
 fn headers_of(fields: &Fields, own: &HeaderMap) -> S3Result<HeaderMap> {
     let mut headers = HeaderMap::new();
-    for name in [USER_AGENT, REFERER] {
+    for name in [USER_AGENT, REFERER].into_iter().chain(GUARDS.map(HeaderName::from_static)) {
         own.get(&name).and_then(|value| headers.insert(name, value.clone()));
     }
     let mut say = |name: &str, value: &str| -> S3Result<()> {
@@ -98,8 +101,9 @@ fn headers_of(fields: &Fields, own: &HeaderMap) -> S3Result<HeaderMap> {
     };
     let is_said = |name: &str, value: &str| !value.is_empty() || name.starts_with(METADATA);
     for (name, value) in fields.iter().filter(|(name, value)| is_said(name, value)) {
-        let is_header =
-            HEADERS.contains(&name.as_str()) || HEADERS_OF.iter().any(|start| name.starts_with(start));
+        let is_header = HEADERS.contains(&name.as_str())
+            || GUARDS.contains(&name.as_str())
+            || HEADERS_OF.iter().any(|start| name.starts_with(start));
         match name.as_str() {
             "acl" => say("x-amz-acl", value)?,
             "tagging" => say("x-amz-tagging", &tags_as_header(value)?)?,

@@ -188,6 +188,11 @@ pub fn refuse_version(uri: &Uri) -> S3Result<()> {
     }
 }
 
+/// A key up to and with its last slash.
+pub fn folder_of(key: &str) -> &str {
+    &key[..key.rfind('/').map_or(0, |at| at + 1)]
+}
+
 pub fn empty_body() -> StreamingBlob {
     StreamingBlob::from(s3s::Body::empty())
 }

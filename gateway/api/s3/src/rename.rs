@@ -10,22 +10,24 @@ use crate::{
     error::{self, Detailed, argument},
     extras::header,
     minio,
-    objects::{check_key, refuse_version},
+    objects::{check_key, folder_of, refuse_version},
     versions::written_version,
 };
 use holdfast_boxed::boxed;
-use holdfast_core::codec;
+use holdfast_core::{codec, ids::BucketId};
 use holdfast_gateway_bucket::{
-    Action,
+    Action, BucketView,
     auth::{Carried, requester},
     classes::class_of,
+    lifecycle::rules::{Day, expiry},
     write::carried_over,
 };
 use holdfast_gateway_pipeline::engine::EngineError;
 use holdfast_meta_raft_machine::{
-    ask::{LookedUp, Object, RenameReceipt},
+    ask::{LookedUp, Object, RenameReceipt, VersionListing},
     cluster_version::APPEND_AND_RENAME,
     command::{Command, Condition, Receipt, Rejection, Rename},
+    list::{ListRequest, VersionItem},
     records::{ACL, Extra, Versioning},
 };
 use hyper::{HeaderMap, StatusCode, Uri};
@@ -188,7 +190,7 @@ async fn source_key(door: &S3Door, scene: &Scene) -> S3Result<String> {
 }
 
 /// Authorizes the destination as for a request that writes the object there with its present attributes.
-fn check_destination(scene: &Scene, key: &str, object: &Extra) -> S3Result<()> {
+pub fn check_destination(scene: &Scene, key: &str, object: &Extra) -> S3Result<()> {
     let encoded = |text: &str| utf8_percent_encode(text, NON_ALPHANUMERIC).to_string();
     let tags = object.tags.iter().map(|(name, value)| format!("{}={}", encoded(name), encoded(value)));
     let tags = Some(tags.collect::<Vec<_>>().join("&")).filter(|tags| !tags.is_empty());
@@ -207,6 +209,27 @@ fn may_move_history(source: &Scene, from: &str, to: &str) -> bool {
     source.may_read(from, true).is_ok()
         && source.may_delete(from, true)
         && !source.separates(from, to, Carried::Versions)
+}
+
+/// Whether a move would take earlier versions to another folder. Applications keep their customers apart by folder, with
+/// session policies that no request here can see.
+async fn exposes_history(door: &S3Door, bucket: BucketId, from: &str, to: &str) -> S3Result<bool> {
+    if folder_of(from) == folder_of(to) {
+        return Ok(false);
+    }
+    let wanted = ListRequest { prefix: from.into(), max: 2, ..ListRequest::default() };
+    let page = door.ask(VersionListing { bucket, wanted, after: None }).await?;
+    Ok(matches!(page.items.get(1), Some(VersionItem::Version(second)) if second.key == from.as_bytes()))
+}
+
+/// Whether the object would expire sooner at the new key if it kept its time.
+fn expires_sooner(bucket: &BucketView, object: &Object, from: &str, to: &str) -> bool {
+    let Object { version, extra, .. } = object;
+    let at = |key: &str| {
+        expiry(&bucket.lifecycle, key.as_bytes(), version.bytes, &extra.tags, version.modified_ms, Day::REAL)
+            .map_or(u64::MAX, |(at, _)| at)
+    };
+    at(to) < at(from)
 }
 
 #[boxed]
@@ -280,9 +303,10 @@ pub async fn rename_object(
             author: scene.author().to_document(),
             receipt,
         };
-        let history_stays =
-            bucket.config.versioning != Versioning::Off && !may_move_history(&source, from, to);
-        if destination != LookedUp::NoKey || history_stays {
+        let history_stays = bucket.config.versioning != Versioning::Off
+            && (!may_move_history(&source, from, to)
+                || exposes_history(door, bucket.bucket.id, from, to).await?);
+        if destination != LookedUp::NoKey || history_stays || expires_sooner(bucket, object, from, to) {
             let origin = ("Copy", request.extensions.get());
             rename =
                 door.prepare(&scene, to, origin, None, carried_over(&object.extra)).await?.replace_by(rename);

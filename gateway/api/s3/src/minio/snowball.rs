@@ -10,7 +10,7 @@ use crate::{
     digest::Expected,
     error,
     http::header,
-    objects::{self, check_key, check_length, declared_length, empty_body},
+    objects::{self, check_key, check_length, declared_length, empty_body, folder_of},
 };
 use bytes::Bytes;
 use futures::{StreamExt, TryStreamExt, stream};
@@ -152,8 +152,14 @@ pub async fn unpack(
     let prefix = header(&request.headers, PREFIX)?.unwrap_or_default();
     let objects = objects_in(&archive.into(), prefix, !super::is_true(&request.headers, IGNORE_DIRECTORIES))?;
     let scene = Arc::new(door.refreshed(&scene).await?.with_headers(headers_of_objects(scene.headers())));
+    // Whoever holds a presigned URL has less than its signer's rights.
+    let is_presigned = ["X-Amz-Signature", "Signature"].iter().any(|name| scene.query().get(name).is_some());
+    let folder = if is_presigned { folder_of(&request.input.key) } else { "" };
     for key in objects.keys() {
         check_key(key)?;
+        if !key.starts_with(folder) {
+            return Err(s3_error!(AccessDenied, "A presigned URL unpacks only into the folder of its key"));
+        }
         if !scene.may_write(key) {
             return Err(error::denied());
         }
