@@ -97,7 +97,10 @@ pub(crate) async fn answer(session: &Session, path: &str) -> Answer {
 /// overwrite. The app reads it from the folder that it syncs, which can be any.
 async fn fingerprint(session: &Session, branch: Option<&Arc<Branch>>) -> Result<String> {
     let bucket = branch.map_or(0, |branch| branch.space.bucket().bucket.id.0);
-    Ok(format!("{:x}-{bucket:x}", session.files.gateway().history_id().await?))
+    Ok(format!(
+        "{:x}-{bucket:x}",
+        holdfast_gateway_identity::history_id::current(session.files.gateway().meta()).await?
+    ))
 }
 
 /// The entries of a folder, without those whose names only S3 can express.

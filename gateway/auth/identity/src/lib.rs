@@ -30,6 +30,7 @@ pub mod external_keys;
 mod global;
 pub mod groups;
 pub mod guests;
+pub mod history_id;
 pub mod iam;
 pub mod iam_admin;
 mod identities;

@@ -213,17 +213,6 @@ impl Gateway {
         Ok(Some(self.buckets.keep(view)))
     }
 
-    /// A number that changes when the metadata is recovered or restored from a backup, and so may have lost changes.
-    ///
-    /// A recovery moves the bucket counter to the clock, at about 2^20 for each second. Otherwise the number changes only
-    /// once in a million new buckets.
-    ///
-    /// # Errors
-    /// If the metadata service does not answer.
-    pub async fn history_id(&self) -> Result<u64> {
-        Ok(self.meta().ask(HeaderNow {}).await?.unwrap_or_default().next_bucket >> 20)
-    }
-
     /// Sets a marker document on a bucket, unless the bucket has it already.
     pub(crate) async fn set_marker(&self, bucket: &BucketView, name: &str) -> Result<()> {
         let has = |view: &BucketView| {

@@ -12,6 +12,7 @@ use holdfast_core::{
 use holdfast_gateway_backup::{show_time, store::Location};
 use holdfast_gateway_identity::{
     change::put_remote,
+    history_id,
     targets::{Remote, is_same_store},
 };
 use holdfast_meta_raft_archive::backup::OpenedKeys;
@@ -57,7 +58,12 @@ impl TakeOver<'_> {
         let meta = Meta::Local(node.handle());
         end_hand_over(&meta).await?;
         match is_handed_over {
-            true => take_over_without_loss(node, id, host, returning.recoveries()).await?,
+            true => {
+                // With another number, Nextcloud's apps would upload what others have deleted.
+                let history = history_id::current(&meta).await?;
+                take_over_without_loss(node, id, host, returning.recoveries()).await?;
+                history_id::keep(&meta, history).await?;
+            }
             false => take_over(node, id, host, returning.recoveries()).await?,
         }
         if read_only {

@@ -98,9 +98,10 @@ async fn only_the_data_of_the_old_site_remains() {
     let (id, host, generation) =
         (HostId(1001), single_host_record().unwrap(), Generation { number: 2, site: 9 });
     let (location, keys, returning) = (&location, &keys, &Return::default());
+    let history = history_id::current(&meta).await.unwrap();
     TakeOver {
         id,
-        host,
+        host: host.clone(),
         location,
         keys,
         generation,
@@ -126,4 +127,14 @@ async fn only_the_data_of_the_old_site_remains() {
 
     assert_eq!(save_remote(&meta, &new).await.unwrap(), "offsite");
     assert_eq!(save_remote(&meta, &access("http://other.invalid", "new")).await.unwrap(), "backup");
+
+    // Clients learn of a restore that may have lost changes, and of no other.
+    let restored = history_id::current(&meta).await.unwrap();
+    assert_ne!(restored, history);
+    let (id, generation) = (HostId(2001), Generation { number: 3, site: 10 });
+    let (time_ms, read_only, is_handed_over) = (0, false, true);
+    let hand_over =
+        TakeOver { id, host, location, keys, generation, time_ms, read_only, is_handed_over, returning };
+    hand_over.run(&node).await.unwrap();
+    assert_eq!(history_id::current(&meta).await.unwrap(), restored);
 }
