@@ -261,12 +261,19 @@ impl Uploader {
         self.tasks.spawn(async move { (bytes, prepare::run(&tree, entries).await) });
     }
 
-    /// The later due time of a file that was refused, or that has the name of a temporary file.
+    /// The later due time of a file that was refused, is the log of an open database, or has the name of a temporary file.
     fn delay_of(&self, store: &Store, entry: &Entry) -> Result<Option<i64>> {
         if let Some(retry_ms) = self.tree.uploads.retry_time(entry.id) {
             return Ok(Some(retry_ms));
         }
         let changed_ns = entry.posix.ctime_ns.unwrap_or_default();
+        // On the server, the log of an open database could end up beside somebody else's version of that database.
+        if let Some(name) = entry.name.strip_suffix(b"-wal")
+            && changed_ns > self.tree.uploads.hurried_ns()
+            && store.child(entry.parent, name)?.is_some_and(|database| store.is_being_written(database.id))
+        {
+            return Ok(Some(clock_ms() + RETRY.as_millis() as i64));
+        }
         let age_ms = (now_ns() - changed_ns) / 1_000_000;
         let waits = (0..TEMPORARY_DELAY_MS).contains(&age_ms)
             && changed_ns > self.tree.uploads.hurried_ns()

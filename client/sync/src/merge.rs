@@ -6,6 +6,7 @@
 //! nodes of one name all but one get another, unless they are the same.
 
 use crate::{
+    databases::{self, JOURNALS, beside, files_at},
     names::{conflicted, is_copy_of, start_of_copies},
     tree::{Id, Kind, Node, Place, Tree, TreeError},
 };
@@ -118,6 +119,28 @@ pub struct Merged {
 
 /// Merges any three trees. `next_fresh` is above all numbers of fresh nodes in them.
 pub fn merge(trees: Trees, conflicts: Conflicts, label: Label<'_>, next_fresh: u64) -> Merged {
+    let mut apart = BTreeSet::new();
+    if ![&trees.local, &trees.remote].into_iter().any(databases::has_journals) {
+        return merge_with(trees, &apart, conflicts, label, next_fresh);
+    }
+    loop {
+        let merged = merge_with(trees.clone(), &apart, conflicts, label, next_fresh);
+        let mixed = databases::mixed(&merged);
+        if mixed.is_subset(&apart) {
+            return merged;
+        }
+        apart.extend(mixed);
+    }
+}
+
+/// Merges so that the local databases in `apart` become conflicted copies, with their journals.
+fn merge_with(
+    trees: Trees,
+    apart: &BTreeSet<Id>,
+    conflicts: Conflicts,
+    label: Label<'_>,
+    next_fresh: u64,
+) -> Merged {
     let mut work = Work {
         trees,
         conflicts,
@@ -129,8 +152,10 @@ pub fn merge(trees: Trees, conflicts: Conflicts, label: Label<'_>, next_fresh: u
         renumbered: Vec::new(),
         crowded: BTreeSet::new(),
     };
+    let copies = Vec::from_iter(apart.iter().map(|id| work.detach_database(*id)));
     work.tell_apart();
     work.merge_nodes();
+    copies.iter().for_each(|files| work.name_database_copy(files));
     loop {
         let came_back = work.bring_parents_back();
         if !work.break_cycles() && !came_back {
@@ -225,6 +250,46 @@ impl Work<'_> {
             // until it has gone, it is nobody's new file.
             self.trees.synced.extend(outdated.map(|base| (fresh, base)));
         }
+    }
+
+    /// Makes a local database and its journals new files, and the server's too. Returns the local ones, the database first.
+    fn detach_database(&mut self, id: Id) -> Vec<(&'static [u8], Id)> {
+        let Trees { local, remote, synced, .. } = &mut self.trees;
+        let Some(place) = local.get(id).map(|node| node.place.clone()) else { return Vec::new() };
+        let there = remote.get(id).map_or(&place, |node| &node.place);
+        // A journal that was deleted here belongs to the server's database all the same.
+        for (theirs, _) in files_at(remote, there).into_values().filter(|(id, _)| !local.contains(*id)) {
+            synced.remove(&theirs);
+        }
+        let files = files_at(local, &place);
+        let detach = |(suffix, (id, _))| {
+            self.trees.synced.remove(&id);
+            (suffix, if matches!(id, Id::Fresh(_)) { id } else { self.renumber(id) })
+        };
+        files.into_iter().map(detach).collect()
+    }
+
+    /// Gives a database the name of a conflicted copy, and its journals the names that belong to that.
+    fn name_database_copy(&mut self, files: &[(&[u8], Id)]) {
+        let Some(place) = files.first().and_then(|(_, id)| Some(self.wanted.get(id)?.place.clone())) else {
+            return;
+        };
+        let taken: BTreeSet<&Place> =
+            self.wanted.values().map(|node| &node.place).chain(&self.trees.reserved).collect();
+        let copy = |number| Place {
+            parent: place.parent,
+            name: conflicted(&place.name, false, self.label.0, number),
+        };
+        let is_free = |copy: &Place| {
+            !taken.contains(copy) && JOURNALS.iter().all(|end| !taken.contains(&beside(copy, end)))
+        };
+        let Some(copy) = (1..u32::MAX).map(copy).find(is_free) else { return };
+        for (suffix, id) in files {
+            if let Some(node) = self.wanted.get_mut(id) {
+                node.place = beside(&copy, suffix);
+            }
+        }
+        self.crowded.insert(place);
     }
 
     /// Whether a local file or link is all that it was when both sides agreed.

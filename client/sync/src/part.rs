@@ -5,6 +5,7 @@
 //! taken in, and merged again.
 
 use crate::{
+    databases::{JOURNALS, beside, database_of},
     merge::{Base, Conflicts, Label, Merged, Trees, merge},
     names::start_of_copies,
     tree::{Id, Node, Place, Tree, TreeError},
@@ -163,7 +164,13 @@ impl<F: Forest> Gathered<'_, F> {
             let parent = was.get(&place.parent).filter(|_| side == Side::Local);
             Place { parent: *parent.unwrap_or(&place.parent), name: place.name.clone() }
         };
+        let databases = databases_in_question(before, merged);
         for (side, tree) in [(Side::Local, &before.local), (Side::Remote, &before.remote)] {
+            for place in &databases {
+                for suffix in JOURNALS.into_iter().chain([&b""[..]]) {
+                    missing.extend(self.forest.at(side, &of_whole(side, &beside(place, suffix)))?);
+                }
+            }
             for (id, node) in tree.iter().filter(|(_, node)| node.kind.is_directory()) {
                 let now = *named.get(&id).filter(|_| side == Side::Local).unwrap_or(&id);
                 // One that is not what the server has under its name takes with it what is in it.
@@ -214,6 +221,21 @@ impl<F: Forest> Gathered<'_, F> {
         }
         Ok(())
     }
+}
+
+/// The places at which a database and its journals must be merged together. Files that only one side has ever had are left
+/// out, so that a first sync needs no more lookups.
+fn databases_in_question(before: &Trees, merged: &Merged) -> BTreeSet<Place> {
+    let mut places = merged.crowded.clone();
+    for tree in [&merged.trees.local, &merged.trees.remote, &merged.tree] {
+        for (id, Node { place, .. }) in tree.iter().filter(|(_, node)| !node.kind.is_directory()) {
+            match database_of(&place.name) {
+                Some(name) => places.extend([Place { parent: place.parent, name: name.to_vec() }]),
+                None => places.extend(before.synced.contains_key(&id).then(|| place.clone())),
+            }
+        }
+    }
+    places
 }
 
 /// Trees in memory.

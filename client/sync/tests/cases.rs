@@ -112,6 +112,45 @@ fn a_copy_is_not_called_like_a_directory_that_is_not_selected() {
 }
 
 #[test]
+fn a_database_and_its_journals_come_from_one_side() {
+    let cases = [
+        // A crashed program's log meets another version.
+        ("1 d=x", "1 d=x 100 d-wal=w", "1 d=y", "C-wal=w C=x d=y"),
+        ("1 d=x", "1 d=y", "1 d=x 2 d-wal=w", "C=y d-wal=w d=x"),
+        ("1 d=x", "1 d=y 100 d-journal=j", "1 d=z", "C-journal=j C=y d=z"),
+        ("1 d=x 2 d-wal=w", "1 d=x 2 d-wal=u", "1 d=x 2 d-wal=v", "C-wal=u C=x d-wal=v d=x"),
+        // One side has applied the log, and the other has changed the database.
+        ("1 d=x 2 d-wal=w", "1 d=y", "1 d=z 2 d-wal=w", "C=y d-wal=w d=z"),
+        ("1 d=x 2 d-wal=w", "1 d=z 2 d-wal=w", "1 d=y", "C-wal=w C=z d=y"),
+        ("1 d=x", "1 d=x 100 d-wal=w", "", "C-wal=w C=x"),
+        ("", "100 d=x 101 d-wal=w", "1 d=y", "C-wal=w C=x d=y"),
+        // Changes on one side only are no conflict.
+        ("1 d=x", "1 d=y 100 d-wal=w", "1 d=x", "d-wal=w d=y"),
+        ("1 d=x 2 d-wal=w", "1 d=x 2 d-wal=w", "1 d=y", "d=y"),
+        ("1 d=x 2 d-wal=w", "1 d=y", "1 d=x 2 d-wal=w", "d=y"),
+        ("", "100 d=x 101 d-wal=w", "1 d=x 2 d-wal=w", "d-wal=w d=x"),
+    ];
+    for (synced, local, remote, expected) in cases {
+        let expected = expected.replace('C', "d (conflicted copy, L)");
+        let (trees, case) = (trees(synced, local, remote), format!("{synced} | {local} | {remote}"));
+        // Whichever file's change is merged first brings the others along.
+        for (seed, _) in trees.local.iter().chain(trees.remote.iter()) {
+            let part = merge_part(&trees, [seed], Conflicts::Copy, Label("L"), 1000).expect("trees");
+            if expected.contains("copy") && trees.synced.contains_key(&seed) {
+                assert_eq!(arrived(&part.merged), expected, "{case}, from {seed:?}");
+            }
+        }
+        let first = merge(trees, Conflicts::Copy, Label("L"), 1000);
+        assert_eq!(arrived(&first), expected, "{case}");
+        // The client stops before it has renamed anything.
+        let again = merge(first.trees, Conflicts::Copy, Label("L"), first.next_fresh);
+        assert_eq!(arrived(&again), expected, "{case}, again");
+    }
+    let in_new_folder = merged("", "100 f/ 101 f/d=x 102 f/d-wal=w", "1 f/ 2 f/d=y");
+    assert_eq!(in_new_folder, "f/ f/d (conflicted copy, L)-wal=w f/d (conflicted copy, L)=x f/d=y");
+}
+
+#[test]
 fn three_names_go_round() {
     assert_eq!(merged("1 a=x 2 b=y 3 c=z", "1 b=x 2 c=y 3 a=z", "1 a=x 2 b=y 3 c=z"), "a=z b=x c=y");
 }

@@ -156,6 +156,57 @@ fn a_database_and_its_changes_come_together() {
 }
 
 #[test]
+fn a_conflict_keeps_a_database_with_its_log_and_waits_until_it_is_closed() {
+    let world = World::new();
+    let [mut a, b] = world.devices(["laptop", "desk"]);
+    let open = |device: &Device, sql: &str| {
+        let book = rusqlite::Connection::open(device.path("book.db")).expect("it opens");
+        book.execute_batch(sql).expect("it is written");
+        book
+    };
+    let line = "INSERT INTO lines VALUES ('a');";
+    let books = |device: &Device| {
+        let paths = common::files(&device.root).into_iter();
+        let count = |path| {
+            let book = rusqlite::Connection::open(path).expect("it opens");
+            book.query_row("SELECT count(*) FROM lines", [], |row| row.get(0)).expect("it is read")
+        };
+        let is_book = |path: &std::path::PathBuf| {
+            path.parent() == Some(&device.root) && path.extension().is_some_and(|end| end == "db")
+        };
+        paths.filter(is_book).map(count).collect::<BTreeSet<i64>>()
+    };
+    fs::create_dir_all(&a.root).expect("it is there");
+    drop(open(&a, "CREATE TABLE lines (text TEXT NOT NULL) STRICT"));
+    agree(&[&a, &b]);
+
+    let held = open(&a, "SELECT * FROM lines");
+    drop(open(&b, line));
+    b.wait();
+    held.execute_batch(&line.repeat(2)).expect("it is written");
+    a.refused(&["sync", "wait", "--timeout", "60"]);
+    held.execute_batch(line).expect("the database has not moved");
+    drop(held);
+    agree(&[&a, &b]);
+    assert_eq!(books(&b), [1, 3].into());
+
+    drop(open(&a, "PRAGMA journal_mode = WAL"));
+    agree(&[&a, &b]);
+    a.kill();
+    // As after a crash, the log stays.
+    let crashed = open(&a, &line.repeat(10));
+    crashed
+        .set_db_config(rusqlite::config::DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true)
+        .expect("it is set");
+    drop(crashed);
+    drop(open(&b, &line.repeat(20)));
+    b.wait();
+    a.start();
+    agree(&[&a, &b]);
+    assert_eq!(books(&b), [3, 11, 21].into());
+}
+
+#[test]
 fn a_database_with_a_journal_arrives_whole_when_it_is_quiet() {
     let world = World::new();
     let [a, b] = world.devices(["laptop", "desk"]);

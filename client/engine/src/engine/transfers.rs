@@ -6,7 +6,6 @@ use super::{
 };
 use crate::{
     chunks,
-    databases::database_of,
     disk::Temporary,
     driver::Driver,
     error::{Error, Result},
@@ -15,7 +14,7 @@ use crate::{
     store::Left,
 };
 use futures::future::BoxFuture;
-use holdfast_client_sync::{Content, Id, Place, Side};
+use holdfast_client_sync::{Content, Id, Place, Side, database_of};
 use std::{
     collections::BTreeMap,
     future::poll_fn,

@@ -2,7 +2,7 @@
 
 use crate::engine::{Engine, apply::fetch::Fetched, apply::heirs::close_up, push::remote::id_of, vain::Goes};
 use crate::{
-    databases::check_closed,
+    databases::{check_closed, check_movable},
     disk::{ALONE, Temporary, UNTIL_CLOSED},
     error::{Error, Result, plain},
     git,
@@ -469,6 +469,9 @@ impl Engine {
                 let known = self.known(id, &here);
                 if !is_directory && self.would_show_file(id, &here, &goal) {
                     return Err(changed());
+                }
+                if !is_directory {
+                    check_movable(&self.means.disk, &here).map_err(failed)?;
                 }
                 let moved = self.means.disk.relocate(&here, &goal).map_err(failed)?;
                 Ok(Some(match moved {

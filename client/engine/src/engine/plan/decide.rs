@@ -103,6 +103,15 @@ impl Engine {
         for (_, to) in &part.merged.renumbered {
             self.store.set_base(*to, state.trees.synced.get(to))?;
         }
+        // With its base, a file of the server's that has no local counterpart any more would look deleted here.
+        for id in part
+            .before
+            .synced
+            .keys()
+            .filter(|id| part.ids.contains(id) && !state.trees.synced.contains_key(id))
+        {
+            self.store.set_base(*id, None)?;
+        }
         self.state = state;
         Ok(Merged::All(Box::new(part)))
     }

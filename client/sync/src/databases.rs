@@ -1,0 +1,79 @@
+//! An SQLite database and its journals make sense only together, so a merge never combines those of the two sides.
+//!
+//! They are recognized by their names. Other files with such names get a needless conflicted copy at worst.
+
+use crate::{
+    merge::Merged,
+    tree::{Content, Id, Kind, Place, Tree},
+};
+use holdfast_core::manifest::content_of;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// What follows a database's name in the names of its journals.
+pub const JOURNALS: [&[u8]; 2] = [b"-wal", b"-journal"];
+
+/// The database whose changes are in a file of this name, if it is one.
+pub fn database_of(name: &[u8]) -> Option<&[u8]> {
+    JOURNALS.into_iter().find_map(|end| name.strip_suffix(end)).filter(|base| !base.is_empty())
+}
+
+/// A database's file and its journals that are not empty, by what follows the database's name.
+pub(crate) type Files = BTreeMap<&'static [u8], (Id, Content)>;
+
+pub(crate) fn has_journals(tree: &Tree) -> bool {
+    tree.iter().any(|(_, node)| database_of(&node.place.name).is_some())
+}
+
+pub(crate) fn beside(place: &Place, suffix: &[u8]) -> Place {
+    Place { parent: place.parent, name: [&place.name, suffix].concat() }
+}
+
+/// The files of the database at `place`. There are none if no file is there.
+pub(crate) fn files_at(tree: &Tree, place: &Place) -> Files {
+    let file = |suffix: &'static [u8]| {
+        let id = tree.at(&beside(place, suffix))?;
+        let Kind::File { content } = tree.get(id)?.kind else { return None };
+        Some((suffix, (id, content)))
+    };
+    let Some(database) = file(b"") else { return Files::new() };
+    let empty = Content(content_of([]));
+    let journals = JOURNALS.into_iter().filter_map(file).filter(|(_, (_, content))| *content != empty);
+    journals.chain([database]).collect()
+}
+
+/// Every file that is no journal counts as a database here.
+fn databases(tree: &Tree) -> Vec<Files> {
+    let places = tree.iter().map(|(_, node)| &node.place).filter(|place| database_of(&place.name).is_none());
+    places.map(|place| files_at(tree, place)).filter(|files| !files.is_empty()).collect()
+}
+
+fn contents(files: &Files) -> Vec<(&'static [u8], Content)> {
+    files.iter().map(|(suffix, (_, content))| (*suffix, *content)).collect()
+}
+
+/// The local databases that `merged` mixes with the server's, or parts from a journal that only this side has.
+/// Each is given by the id that its file had before the merge.
+pub(crate) fn mixed(merged: &Merged) -> BTreeSet<Id> {
+    let trees = &merged.trees;
+    let (local, wanted) = (databases(&trees.local), databases(&merged.tree));
+    let whole: BTreeSet<_> = local.iter().chain(&databases(&trees.remote)).map(contents).collect();
+    let kept: BTreeSet<_> = wanted.iter().map(contents).collect();
+    let in_mixtures: BTreeSet<Id> = (wanted.iter().filter(|files| !whole.contains(&contents(files))))
+        .flat_map(|files| files.values().map(|(id, _)| *id))
+        .collect();
+    let is_unsent = |(suffix, (id, content)): (&&[u8], &(Id, Content))| {
+        let synced = trees.synced.get(id).and_then(|base| base.kind.as_ref()?.content());
+        !suffix.is_empty() && synced != Some(*content)
+    };
+    let is_mixed = |files: &&Files| {
+        files.values().any(|(id, _)| in_mixtures.contains(id))
+            || (files.iter().any(is_unsent) && !kept.contains(&contents(files)))
+    };
+    let before = |id| merged.renumbered.iter().rfold(id, |id, (from, to)| if *to == id { *from } else { id });
+    local
+        .iter()
+        .filter(is_mixed)
+        .filter_map(|files| files.values().next())
+        .map(|(id, _)| before(*id))
+        .collect()
+}
