@@ -51,29 +51,27 @@ fn contents(files: &Files) -> Vec<(&'static [u8], Content)> {
     files.iter().map(|(suffix, (_, content))| (*suffix, *content)).collect()
 }
 
-/// The local databases that `merged` mixes with the server's, or parts from a journal that only this side has.
+/// The databases that `merged` mixes from both sides, or of which it drops a journal that a change needs.
 /// Each is given by the id that its file had before the merge.
 pub(crate) fn mixed(merged: &Merged) -> BTreeSet<Id> {
     let trees = &merged.trees;
-    let (local, wanted) = (databases(&trees.local), databases(&merged.tree));
-    let whole: BTreeSet<_> = local.iter().chain(&databases(&trees.remote)).map(contents).collect();
+    let [local, remote, wanted] = [&trees.local, &trees.remote, &merged.tree].map(databases);
+    let whole: BTreeSet<_> = local.iter().chain(&remote).map(contents).collect();
     let kept: BTreeSet<_> = wanted.iter().map(contents).collect();
     let in_mixtures: BTreeSet<Id> = (wanted.iter().filter(|files| !whole.contains(&contents(files))))
         .flat_map(|files| files.values().map(|(id, _)| *id))
         .collect();
-    let is_unsent = |(suffix, (id, content)): (&&[u8], &(Id, Content))| {
-        let synced = trees.synced.get(id).and_then(|base| base.kind.as_ref()?.content());
-        !suffix.is_empty() && synced != Some(*content)
+    let loses_change = |files: &Files, other: &Tree| {
+        let is_news = |(id, content): &(Id, Content)| {
+            let synced = trees.synced.get(id).and_then(|base| base.kind.as_ref()?.content());
+            ![synced, other.get(*id).and_then(|node| node.kind.content())].contains(&Some(*content))
+        };
+        files.len() > 1 && files.values().any(is_news) && !kept.contains(&contents(files))
     };
-    let is_mixed = |files: &&Files| {
-        files.values().any(|(id, _)| in_mixtures.contains(id))
-            || (files.iter().any(is_unsent) && !kept.contains(&contents(files)))
-    };
+    let is_mixed = |files: &Files| files.values().any(|(id, _)| in_mixtures.contains(id));
+    let id_of = |files: &Files| files.values().next().map(|(id, _)| *id);
     let before = |id| merged.renumbered.iter().rfold(id, |id, (from, to)| if *to == id { *from } else { id });
-    local
-        .iter()
-        .filter(is_mixed)
-        .filter_map(|files| files.values().next())
-        .map(|(id, _)| before(*id))
-        .collect()
+    let here = local.iter().filter(|files| is_mixed(files) || loses_change(files, &trees.remote));
+    let there = remote.iter().filter(|files| loses_change(files, &trees.local));
+    here.filter_map(id_of).map(before).chain(there.filter_map(id_of)).collect()
 }

@@ -255,13 +255,12 @@ impl Work<'_> {
     /// Makes a local database and its journals new files, and the server's too. Returns the local ones, the database first.
     fn detach_database(&mut self, id: Id) -> Vec<(&'static [u8], Id)> {
         let Trees { local, remote, synced, .. } = &mut self.trees;
-        let Some(place) = local.get(id).map(|node| node.place.clone()) else { return Vec::new() };
-        let there = remote.get(id).map_or(&place, |node| &node.place);
+        let Some(there) = remote.get(id).or(local.get(id)).map(|node| &node.place) else { return Vec::new() };
         // A journal that was deleted here belongs to the server's database all the same.
         for (theirs, _) in files_at(remote, there).into_values().filter(|(id, _)| !local.contains(*id)) {
             synced.remove(&theirs);
         }
-        let files = files_at(local, &place);
+        let files = local.get(id).map(|node| files_at(local, &node.place)).unwrap_or_default();
         let detach = |(suffix, (id, _))| {
             self.trees.synced.remove(&id);
             (suffix, if matches!(id, Id::Fresh(_)) { id } else { self.renumber(id) })

@@ -123,6 +123,7 @@ fn a_database_and_its_journals_come_from_one_side() {
         ("1 d=x 2 d-wal=w", "1 d=y", "1 d=z 2 d-wal=w", "C=y d-wal=w d=z"),
         ("1 d=x 2 d-wal=w", "1 d=z 2 d-wal=w", "1 d=y", "C-wal=w C=z d=y"),
         ("1 d=x", "1 d=x 100 d-wal=w", "", "C-wal=w C=x"),
+        ("1 d=x 2 d-wal=w", "", "1 d=x 2 d-wal=v", "d-wal=v d=x"),
         ("", "100 d=x 101 d-wal=w", "1 d=y", "C-wal=w C=x d=y"),
         // Changes on one side only are no conflict.
         ("1 d=x", "1 d=y 100 d-wal=w", "1 d=x", "d-wal=w d=y"),

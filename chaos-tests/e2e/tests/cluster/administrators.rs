@@ -26,8 +26,8 @@ fn simultaneous_changes_see_each_other_and_members_leave_down_to_one() {
         let changes = [format!("--size {round}GB"), format!("--objects {round}000")];
         assert_eq!(race(&operator, changes.map(|change| format!("quota bucket box {change}"))), 2);
         let quota = operator.json(&["quota", "bucket", "box"]);
-        assert_eq!(quota["bytes"]["limit"], round * 1_000_000_000);
-        assert_eq!(quota["objects"]["limit"], round * 1000);
+        assert_eq!(quota[0]["limit"], round * 1_000_000_000);
+        assert_eq!(quota[1]["limit"], round * 1000);
     }
 
     // The last step needs the vote of the member that leaves.
