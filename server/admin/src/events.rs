@@ -3,7 +3,7 @@
 use crate::{Admin, AdminError, Code};
 use holdfast_gateway_bucket::versions::version_id;
 pub use holdfast_gateway_identity::targets::EventFormat;
-use holdfast_gateway_identity::{change, targets::Webhook};
+use holdfast_gateway_identity::{change, history_id, targets::Webhook};
 use holdfast_meta_raft_machine::{
     ask::{BucketNamed, JournalFrom},
     records::{Change, JournalRecord},
@@ -112,6 +112,9 @@ pub struct Changes {
     pub next: u64,
     /// Records in between are gone: the reader must compare what it has with a listing.
     pub gap: bool,
+    /// Changes when the bucket is created again or the metadata is restored. Earlier values of `next` then mean nothing.
+    #[serde(default)]
+    pub journal: String,
 }
 
 #[derive(Deserialize, IntoParams)]
@@ -177,6 +180,7 @@ impl Admin {
             next: page.records.last().map_or(page.next, |(number, _)| number + 1),
             // Or the bucket is another one of that name.
             gap: first > wanted.from || wanted.from > page.next,
+            journal: format!("{:x}-{:x}", history_id::current(&meta).await?, bucket.0),
         })
     }
 }

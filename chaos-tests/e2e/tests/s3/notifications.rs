@@ -33,6 +33,34 @@ pub fn told(dir: &Path, arguments: &[&str]) -> (Server, Hook, Client) {
 }
 
 #[test]
+fn a_renamed_rule_keeps_its_waiting_events() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let (_server, hook, client) = told(dir.path(), &[]);
+    let rule = |id| configure_as(&client, "news", "hook", id, "<Event>s3:ObjectCreated:*</Event>");
+    assert_eq!(rule("first"), 200);
+    hook.refuses.store(u32::MAX, std::sync::atomic::Ordering::SeqCst);
+    client.put("/news/a", b"x");
+    assert_eq!(rule("second"), 200);
+    hook.refuses.store(0, std::sync::atomic::Ordering::SeqCst);
+    eventually("the event came", || hook.events().contains(&pair("ObjectCreated:Put", "a")));
+}
+
+#[test]
+fn a_new_bucket_of_the_same_name_has_another_journal() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let (server, _hook, client) = told(dir.path(), &[]);
+    let journal = || {
+        let page = server.order(&["webhook", "changes", "news", "--json"]);
+        serde_json::from_str::<serde_json::Value>(&page).expect("JSON")["journal"].clone()
+    };
+    let first = journal();
+    assert_eq!(journal(), first);
+    assert_eq!(client.request("DELETE", "/news", &[], b"").status, 204);
+    client.create_bucket("news");
+    assert_ne!(journal(), first);
+}
+
+#[test]
 fn a_password_in_a_targets_url_is_sent_and_never_shown() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let (server, hook, client) = told(dir.path(), &[]);

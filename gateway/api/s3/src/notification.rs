@@ -11,7 +11,7 @@ use holdfast_gateway_bucket::{
 };
 use holdfast_gateway_identity::{Who, targets::Webhook};
 use holdfast_meta_raft_machine::{
-    ask::{HeaderNow, UsageOf},
+    ask::{CursorOf, HeaderNow, UsageOf},
     command::{Command, FORGOTTEN},
     records::NOTIFICATION,
 };
@@ -169,8 +169,14 @@ pub async fn put_bucket_notification_configuration(
     let next_version = door.ask_in(id, HeaderNow {}).await?.map_or(0, |header| header.next_version);
     let usage = door.ask(UsageOf { bucket: id }).await?.unwrap_or_default();
     for new in wanted.iter().filter(|wanted| !has(&known, wanted)) {
-        let (cursor, fresh) = cursors(&new.id);
-        for (name, position) in [(cursor, usage.journal_next), (fresh, next_version)] {
+        let mut start = [usage.journal_next, next_version];
+        // A rule that replaces others for the same target takes over their waiting events.
+        for old in known.iter().filter(|old| old.target == new.target && !has(&wanted, old)) {
+            for (name, start) in <[String; 2]>::from(cursors(&old.id)).into_iter().zip(&mut start) {
+                *start = door.ask(CursorOf { bucket: id, name }).await?.map_or(*start, |at| at.min(*start));
+            }
+        }
+        for (name, position) in <[String; 2]>::from(cursors(&new.id)).into_iter().zip(start) {
             door.run(Command::NoteCursor { bucket: id, name, position }).await?;
         }
     }
