@@ -24,6 +24,9 @@ const SILENCE: Duration = Duration::from_secs(4);
 /// How long the start waits for the server if there are stored names to show instead.
 const START_WAIT: Duration = Duration::from_secs(3);
 
+/// The setting with the id and the owner of the space that is the top folder.
+const TOP_SPACE: &str = "top-space";
+
 /// Set in the `space` number of a folder.
 const FOLDER_BIT: u64 = 1 << 63;
 
@@ -34,6 +37,7 @@ pub async fn start(tree: &Tree, selection: Option<&str>) -> Result<()> {
         for space in tree.store.read(Store::spaces)? {
             tree.remove_space(space.id).await?;
         }
+        tree.store.write(|store| store.set_setting(TOP_SPACE, ""))?;
         tree.store.write(|store| store.set_setting("selection", wanted))?;
     }
     let first = async {
@@ -157,6 +161,19 @@ async fn refresh(tree: &Tree, selection: Option<&str>) -> Result<()> {
 /// Makes the space or folder `name` the top folder.
 async fn select(tree: &Tree, name: &str) -> Result<()> {
     let target = resolve(&tree.api, name).await?;
+    if let Some(target) = target.as_ref().filter(|target| !target.owner.is_empty()) {
+        // Anybody can take the name of a deleted space. Programs would save their files into that person's space.
+        let first = tree.store.read(|store| store.setting(TOP_SPACE))?.unwrap_or_default();
+        let is_namesake = |(id, owner): (&str, &str)| id != target.id.to_string() && owner != target.owner;
+        if first.split_once(' ').is_some_and(is_namesake) {
+            keep_only(tree, &[]).await?;
+            return plain(format!(
+                "{name} was deleted, and is now the name of a space of {}: to use that one, unmount and mount again",
+                target.owner
+            ));
+        }
+        tree.store.write(|store| store.set_setting(TOP_SPACE, &format!("{} {}", target.id, target.owner)))?;
+    }
     keep_only(tree, target.as_slice()).await?;
     match target {
         Some(target) => tree.store.write(|store| store.set_top_space(&target)),

@@ -222,6 +222,23 @@ fn strangers_viewers_and_revoked_passwords_are_refused() {
 }
 
 #[test]
+fn an_address_never_leads_to_another_share() {
+    let world = World::new();
+    let (browser, bobs_browser) = (Web::alice(&world), Web::new_user(&world, "bob"));
+    let (alice, bob) = (browser.program("alice"), bobs_browser.program("bob"));
+    for folder in ["first", "second"] {
+        expect(201, &alice, "MKCOL", &format!("docs/{folder}"), b"");
+        expect(201, &alice, "MKCOL", &format!("docs/{folder}/team"), b"");
+        expect(201, &alice, "PUT", &format!("docs/{folder}/team/plan"), folder.as_bytes());
+        share(&browser, &format!("{folder}/team"), "bob", "editor");
+        assert_eq!(expect(200, &bob, "GET", "team%20(alice)/plan", b"").body, b"first");
+    }
+    expect(204, &alice, "DELETE", "docs/first", b"");
+    expect(404, &bob, "GET", "team%20(alice)/plan", b"");
+    assert!(listing(&bob, "").contains("/dav/team%20%28alice%2C%20"));
+}
+
+#[test]
 fn a_failed_upload_leaves_the_old_file() {
     let world = World::new();
     world.operate(&["user", "quota", "alice", "100000"]);

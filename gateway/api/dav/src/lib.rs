@@ -12,6 +12,7 @@ mod locks;
 mod properties;
 mod propfind;
 mod session;
+mod share_names;
 mod spelling;
 
 use bytes::Bytes;

@@ -4,11 +4,13 @@ use crate::{
     PREFIX,
     error::{Failure, Result, fail},
     propfind::PropertyName,
+    share_names,
 };
 use dav_server::davpath::DavPath;
 use holdfast_boxed::boxed;
+use holdfast_gateway_bucket::GatewayError;
 use holdfast_gateway_common::BasePath;
-use holdfast_gateway_files::{Caller, CustomProperties, Entry, Files, Locks, Space, SpaceOverview};
+use holdfast_gateway_files::{Caller, CustomProperties, Entry, Files, Locks, Space};
 use hyper::{Method, StatusCode};
 use std::{
     collections::HashMap,
@@ -59,21 +61,6 @@ impl Location {
 fn dav_path(url_path: &str, prefix: &str) -> Result<DavPath> {
     let path = DavPath::new(url_path).and_then(|mut path| path.set_prefix(prefix).map(|()| path));
     path.or_else(|_| fail(StatusCode::BAD_REQUEST, "a path must be percent-encoded and start with /dav/"))
-}
-
-/// The names of spaces in `/dav/`. A shared folder or file is `NAME (OWNER)`, which no bucket can be called.
-/// If two would have the same name, both get their number, so that neither takes the other's name later.
-fn folder_names(spaces: Vec<SpaceOverview>) -> Vec<(String, String)> {
-    let mut counts = HashMap::new();
-    for space in spaces.iter().filter(|space| space.id.contains('@')) {
-        *counts.entry((&space.name, &space.owner)).or_insert(0) += 1;
-    }
-    let name = |SpaceOverview { id, name, owner, .. }: &SpaceOverview| match id.rsplit_once('@') {
-        None => name.clone(),
-        Some(_) if counts[&(name, owner)] == 1 => format!("{name} ({owner})"),
-        Some((_, number)) => format!("{name} ({owner}, {number})"),
-    };
-    spaces.iter().map(|space| (name(space), space.id.clone())).collect()
 }
 
 /// What dav-server's callbacks cannot see of the request.
@@ -136,7 +123,9 @@ impl Session {
     /// The name in `/dav/` and the id of each space.
     #[boxed]
     pub async fn spaces(&self) -> Result<Vec<(String, String)>> {
-        Ok(folder_names(self.files.space_overview(&self.caller).await?))
+        let spaces = self.files.space_overview(&self.caller).await?;
+        let names = share_names::of(self.files.gateway().meta(), &self.caller.user, &spaces).await;
+        Ok(names.map_err(GatewayError::from)?)
     }
 
     #[boxed]

@@ -12,19 +12,22 @@ use crate::{
     Caller, Files, OnConflict, Operation, Placed, Placement, Space,
     content::write::{Body, StoredFile},
     fail,
-    tree::paths::{ATTEMPTS, explain, first_change, kept_changing, lost_race},
+    tree::paths::{ATTEMPTS, Node, explain, first_change, kept_changing, lost_race, split},
 };
 use base64::{Engine as _, prelude::BASE64_URL_SAFE_NO_PAD};
 use bytes::Bytes;
 use futures::Stream;
-use holdfast_core::{ids::UploadId, limits::PARTS_MAX};
+use holdfast_core::{
+    ids::{NodeId, UploadId},
+    limits::PARTS_MAX,
+};
 use holdfast_gateway_bucket::{
     ErrorKind, GatewayError, Result, encryption::Encryption, lifecycle::RESUMABLE_UPLOAD,
 };
 use holdfast_gateway_pipeline::{digest::BodyDigest, engine::new_upload_id, upload::BoxError};
 use holdfast_meta_raft_machine::{
-    ask::{PartsOf, UploadWith},
-    cluster_version::ATOMIC_UPLOAD_COMMITS,
+    ask::{KeyOfNode, PartsOf, UploadWith},
+    cluster_version::{ATOMIC_UPLOAD_COMMITS, NODE_INDEX},
     command::{Command, NewContent, Outcome, Rejection, Request},
     quotas::Limit,
     records::{Attributes, Etag, Extra, Part, Versioning},
@@ -64,6 +67,9 @@ struct Plan {
     /// Whether it holds a [`ChunkedUpload`](crate::ChunkedUpload), whose parts are not pieces.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     chunked: bool,
+    /// The folder that the file goes into, if it existed at the start.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    folder: Option<u64>,
 }
 
 /// An unfinished upload, opened by the user who started it.
@@ -126,7 +132,12 @@ impl Space {
         // The pieces count towards the quota beside the file that they replace.
         self.room_for(file.bytes, None).await?;
         let encryption = self.encryption_over(replaced).await?;
+        let folder = match self.node_at(split(path).0).await? {
+            Some(Node::Folder(node)) if path.contains(&b'/') => Some(node.0),
+            Some(_) | None => None,
+        };
         let plan = Plan {
+            folder,
             user: self.caller.user.clone(),
             space: self.name.clone(),
             piece_bytes,
@@ -308,8 +319,27 @@ impl Upload {
             extra: Extra::default(),
         };
         let content = NewContent::Segments(parts.into_iter().flat_map(|(_, part)| part.segments).collect());
-        let (space, path, placement) = (&self.space, self.path.as_slice(), self.plan.file.placement());
+        let (space, path, placement) = (&self.space, &self.present_path().await?, self.plan.file.placement());
         self.commit(Completion { space, path, placement, file: &file, content: &content }).await
+    }
+
+    /// Follows the folder if it was moved, because other people may read what has its old name.
+    async fn present_path(&self) -> Result<Vec<u8>> {
+        let Some(node) = self.plan.folder.map(NodeId) else { return Ok(self.path.clone()) };
+        let space = &self.space;
+        if space.gateway().is_before(NODE_INDEX).await? {
+            return Ok(self.path.clone());
+        }
+        match space.gateway().meta().ask(KeyOfNode { node }).await?.0 {
+            None => Ok(self.path.clone()),
+            Some((bucket, key)) if bucket == space.bucket.bucket.id && key.starts_with(&space.base) => {
+                Ok([&space.to_path(key), split(&self.path).1].concat())
+            }
+            Some(_) => fail(
+                ErrorKind::Conflict,
+                "the folder was moved elsewhere during the upload: upload the file again",
+            ),
+        }
     }
 
     /// Whether a file in `space` can refer to this upload's segments.

@@ -92,3 +92,26 @@ fn a_revoked_share_disappears_and_its_unsent_edits_are_saved() {
     assert_eq!(s3.get("/docs/team/plan"), b"sent");
     assert_eq!(bob.run(&["cat", "bob/own"]), "own", "edits in other spaces are uploaded");
 }
+
+#[test]
+fn a_mount_does_not_follow_its_name_to_another_persons_space() {
+    if !has_fuse() {
+        return;
+    }
+    let world = World::new();
+    let (alice, bob) = (world.device("laptop"), world.device_of("bob", "bobs"));
+    alice.run(&["spaces", "create", "lab"]);
+    let mount = Mount::at(&alice, "cloud");
+    mount.start(&["lab"]);
+    alice.run(&["spaces", "delete", "lab", "--with-files"]);
+    bob.run(&["spaces", "create", "lab"]);
+    bob.run(&["share", "lab", "alice", "--role", "editor"]);
+    eventually("the mount says so", || mount.status().to_string().contains("a space of bob"));
+    assert!(fs::write(mount.path("plan"), "private").is_err());
+
+    alice.run(&["unmount", &mount.top]);
+    mount.start(&["lab"]);
+    mount.write("plan", "shared");
+    mount.wait_until_uploaded();
+    assert_eq!(bob.run(&["cat", "lab/plan"]), "shared");
+}

@@ -4,8 +4,8 @@ use crate::support::{Service, kind, names, write};
 use bytes::Bytes;
 use futures::{Stream, TryStreamExt, future::join_all, stream};
 use holdfast_gateway_files::{
-    Change, Checksum, ChunkedUpload, ErrorKind, NewSpace, OnConflict, Placement, Properties, Result, Role,
-    Space, WriteOptions,
+    Change, Checksum, ChunkedUpload, ErrorKind, NewSpace, NewUpload, OnConflict, Placement, Properties,
+    Result, Role, Space, WriteOptions,
 };
 use holdfast_gateway_identity::groups;
 use holdfast_gateway_pipeline::upload::BoxError;
@@ -53,6 +53,22 @@ async fn staged(service: &Service, user: &str, space: &Space, name: &str) -> Chu
     send(&upload, "2", " world").await.expect("a chunk");
     send(&upload, "1", "hello").await.expect("a chunk");
     upload
+}
+
+#[tokio::test]
+async fn an_upload_follows_its_folder() {
+    let service = Service::start().await;
+    let docs = service.docs().await;
+    let make = || docs.apply(vec![Change::MakeDirectory { path: "client".into() }]);
+    let node = make().await.expect("a folder")[0].node;
+    let file = NewUpload { bytes: TEXT.len() as u64, mtime_ns: None, on_conflict: OnConflict::KeepBoth };
+    let upload = docs.start_upload(b"client/offer", file).await.expect("an upload");
+    upload.write_piece(1, None, body(TEXT)).await.expect("a piece");
+    docs.apply(vec![Change::Move { node, from: "client".into(), to: "acme".into() }]).await.expect("a move");
+    make().await.expect("another folder of that name");
+    upload.complete().await.expect("the file");
+    assert_eq!(content(&docs, "acme/offer").await, TEXT);
+    assert!(docs.stat(b"client/offer").await.expect("an answer").is_none());
 }
 
 #[tokio::test]
