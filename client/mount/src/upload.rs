@@ -268,8 +268,10 @@ impl Uploader {
         }
         let changed_ns = entry.posix.ctime_ns.unwrap_or_default();
         // On the server, the log of an open database could end up beside somebody else's version of that database.
+        // Once a log is there, it must keep up with the database.
         if let Some(name) = entry.name.strip_suffix(b"-wal")
             && changed_ns > self.tree.uploads.hurried_ns()
+            && entry.server.as_ref().is_none_or(|server| server.bytes == 0)
             && store.child(entry.parent, name)?.is_some_and(|database| store.is_being_written(database.id))
         {
             return Ok(Some(clock_ms() + RETRY.as_millis() as i64));

@@ -12,12 +12,14 @@ use std::collections::{BTreeMap, BTreeSet};
 /// What follows a database's name in the names of its journals.
 pub const JOURNALS: [&[u8]; 2] = [b"-wal", b"-journal"];
 
+pub(crate) const SUFFIX_MAX: usize = JOURNALS[1].len();
+
 /// The database whose changes are in a file of this name, if it is one.
 pub fn database_of(name: &[u8]) -> Option<&[u8]> {
     JOURNALS.into_iter().find_map(|end| name.strip_suffix(end)).filter(|base| !base.is_empty())
 }
 
-/// A database's file and its journals that are not empty, by what follows the database's name.
+/// A database's file and its journals, by what follows the database's name.
 pub(crate) type Files = BTreeMap<&'static [u8], (Id, Content)>;
 
 pub(crate) fn has_journals(tree: &Tree) -> bool {
@@ -36,15 +38,18 @@ pub(crate) fn files_at(tree: &Tree, place: &Place) -> Files {
         Some((suffix, (id, content)))
     };
     let Some(database) = file(b"") else { return Files::new() };
-    let empty = Content(content_of([]));
-    let journals = JOURNALS.into_iter().filter_map(file).filter(|(_, (_, content))| *content != empty);
-    journals.chain([database]).collect()
+    JOURNALS.into_iter().filter_map(file).chain([database]).collect()
 }
 
-/// Every file that is no journal counts as a database here.
+/// Every file that is no journal counts as a database here. An empty journal counts as none.
 fn databases(tree: &Tree) -> Vec<Files> {
     let places = tree.iter().map(|(_, node)| &node.place).filter(|place| database_of(&place.name).is_none());
-    places.map(|place| files_at(tree, place)).filter(|files| !files.is_empty()).collect()
+    let empty = Content(content_of([]));
+    let without_empty = |mut files: Files| {
+        files.retain(|suffix, (_, content)| suffix.is_empty() || *content != empty);
+        files
+    };
+    places.map(|place| without_empty(files_at(tree, place))).filter(|files| !files.is_empty()).collect()
 }
 
 fn contents(files: &Files) -> Vec<(&'static [u8], Content)> {

@@ -6,8 +6,8 @@
 //! nodes of one name all but one get another, unless they are the same.
 
 use crate::{
-    databases::{self, JOURNALS, beside, files_at},
-    names::{conflicted, is_copy_of, start_of_copies},
+    databases::{self, JOURNALS, SUFFIX_MAX, beside, files_at},
+    names::{NAME_MAX, conflicted, conflicted_within, is_copy_of, start_of_copies},
     tree::{Id, Kind, Node, Place, Tree, TreeError},
 };
 use std::collections::{BTreeMap, BTreeSet};
@@ -277,7 +277,7 @@ impl Work<'_> {
             self.wanted.values().map(|node| &node.place).chain(&self.trees.reserved).collect();
         let copy = |number| Place {
             parent: place.parent,
-            name: conflicted(&place.name, false, self.label.0, number),
+            name: conflicted_within(NAME_MAX - SUFFIX_MAX, &place.name, false, self.label.0, number),
         };
         let is_free = |copy: &Place| {
             !taken.contains(copy) && JOURNALS.iter().all(|end| !taken.contains(&beside(copy, end)))

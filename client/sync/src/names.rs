@@ -12,12 +12,23 @@ const LABEL_MAX: usize = 80;
 /// The `number`th name for a conflicted copy of `name`: `report (conflicted copy, laptop, 2026-11-23).odt`. It is no longer
 /// than a name may be; what must go of it goes from before the mark. A copy of a copy is marked once.
 pub fn conflicted(name: &[u8], is_directory: bool, label: &str, number: u32) -> Vec<u8> {
+    conflicted_within(NAME_MAX, name, is_directory, label, number)
+}
+
+/// [`conflicted`], in at most `bytes_max` bytes.
+pub(crate) fn conflicted_within(
+    bytes_max: usize,
+    name: &[u8],
+    is_directory: bool,
+    label: &str,
+    number: u32,
+) -> Vec<u8> {
     let (stem, extension) = unmarked(name, is_directory);
     let label: String = label.chars().filter(|c| !c.is_control() && *c != '/').collect();
     let label = String::from_utf8_lossy(cut(label.as_bytes(), LABEL_MAX)).into_owned();
     let again = if number > 1 { format!(" {number}") } else { String::new() };
     let mark = [MARK, label.as_bytes(), b")", again.as_bytes()].concat();
-    let room = NAME_MAX.saturating_sub(mark.len() + extension.len());
+    let room = bytes_max.saturating_sub(mark.len() + extension.len());
     [cut(stem, room), &mark, extension].concat()
 }
 

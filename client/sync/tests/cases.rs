@@ -147,6 +147,10 @@ fn a_database_and_its_journals_come_from_one_side() {
         let again = merge(first.trees, Conflicts::Copy, Label("L"), first.next_fresh);
         assert_eq!(arrived(&again), expected, "{case}, again");
     }
+    let long = "n".repeat(228);
+    let copies =
+        merged(&format!("1 {long}=x"), &format!("1 {long}=x 100 {long}-journal=j"), &format!("1 {long}=y"));
+    assert!(copies.contains("L)-journal=j") && copies.find("=j") <= Some(255), "{copies}");
     let in_new_folder = merged("", "100 f/ 101 f/d=x 102 f/d-wal=w", "1 f/ 2 f/d=y");
     assert_eq!(in_new_folder, "f/ f/d (conflicted copy, L)-wal=w f/d (conflicted copy, L)=x f/d=y");
 }

@@ -39,6 +39,12 @@ const ACKNOWLEDGE_TIMEOUT: Duration = Duration::from_secs(35);
 /// A member normally loses its vote within a few seconds.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(20);
 
+fn still_voting(name: &str) -> String {
+    format!(
+        "{name} is being removed, but may still have a vote: keep it running until \"holdfast meta members\" no longer lists it"
+    )
+}
+
 impl Admin {
     /// Asks a device's host to reset its count of read errors.
     pub async fn acknowledge_device(&self, device: u32) -> Said {
@@ -235,7 +241,9 @@ impl Cluster {
             self.set_duty(id, Duty::Removed, force).await?;
         }
         self.order(Command::RevokeHost { id: host }).await?;
-        self.until_vote_ends(host, node).await?;
+        if !self.until_vote_ends(host, node).await? {
+            return Ok(still_voting(node));
+        }
         Ok(format!("{node} was removed from the cluster and can be unplugged"))
     }
 
@@ -286,24 +294,21 @@ impl Cluster {
         )
     }
 
-    /// Waits until the metadata no longer counts on a host, so that it can be stopped.
-    async fn until_vote_ends(&self, host: HostId, name: &str) -> Result<(), AdminError> {
+    /// Waits until the metadata no longer counts on a host, so that it can be stopped. Returns false if this request runs
+    /// on that host, which may no longer ask.
+    async fn until_vote_ends(&self, host: HostId, name: &str) -> Result<bool, AdminError> {
         let wait = async {
             loop {
                 match self.meta.health().await {
-                    Ok(health) if !health.voters.contains(&host.0) => return,
-                    // This request runs on the revoked host itself.
-                    Err(MetaError::Refused(_)) => return,
+                    Ok(health) if !health.voters.contains(&host.0) => return true,
+                    Err(MetaError::Refused(_)) => return false,
                     Ok(_) | Err(_) => tokio::time::sleep(Duration::from_millis(200)).await,
                 }
             }
         };
-        tokio::time::timeout(LEAVE_TIMEOUT, wait).await.or_else(|_| {
-            let text = format!(
-                "{name} is being removed, but still has a vote: keep it running until \"holdfast meta members\" no longer lists it"
-            );
-            fail(Code::QuorumAtRisk, text)
-        })
+        tokio::time::timeout(LEAVE_TIMEOUT, wait)
+            .await
+            .or_else(|_| fail(Code::QuorumAtRisk, still_voting(name)))
     }
 
     /// Makes a pool: the first one, or one for the objects of a storage class.
@@ -382,7 +387,9 @@ impl Cluster {
             Command::ChangeRoles { id, roles }
         })
         .await?;
-        self.until_vote_ends(id, host).await?;
+        if !self.until_vote_ends(id, host).await? {
+            return Ok(still_voting(host));
+        }
         if is_last_role {
             return Ok(format!(
                 "{host} was removed from the metadata group, and from the cluster because it had no other role"

@@ -14,6 +14,7 @@ use serde_json::json;
 use std::{
     cell::Cell,
     process::Command,
+    sync::LazyLock,
     time::{Duration, Instant},
 };
 
@@ -26,6 +27,9 @@ const PASSES: u32 = 4;
 const RESERVATION: Duration = Duration::from_mins(5);
 
 const REASON: &str = "node restart";
+
+/// The reason in this command's maintenance windows, by which it tells them from another command's.
+static OWN_REASON: LazyLock<String> = LazyLock::new(|| format!("{REASON} {:08x}", rand::random::<u32>()));
 
 /// Stands for the host's name in the command.
 const PLACEHOLDER: &str = "{}";
@@ -99,18 +103,27 @@ impl Connection {
     }
 
     async fn obstacle_to_stop(&self, name: &str) -> Result<Option<String>, AdminError> {
+        let windows: Vec<MaintenanceWindow> = self.client.get("/v1/maintenance").await?;
+        let is_others =
+            |window: &&MaintenanceWindow| window.reason.starts_with(REASON) && window.reason != *OWN_REASON;
+        if let Some(window) = windows.iter().filter(is_others).find(|window| window.host == name) {
+            return Ok(Some(format!(
+                "another command is restarting it. If that was interrupted, its window ends at {}",
+                window.until
+            )));
+        }
         let impact: Impact = self.client.get(&format!("/v1/nodes/{}/ok-to-stop", encoded(name))).await?;
         let causes = Vec::from_iter(impact.reasons.iter().map(|reason| in_one_line(&reason.message)));
         Ok((!impact.ok).then(|| format!("without it, {}", causes.join("; "))))
     }
 
-    /// Starts or ends a host's maintenance. A window that an administrator has opened stays as it is.
+    /// Starts or ends a host's maintenance. A window that somebody else has opened stays as it is.
     async fn reserve(&self, name: &str, on: bool) -> Result<(), AdminError> {
         let windows: Vec<MaintenanceWindow> = self.client.get("/v1/maintenance").await?;
-        if windows.iter().any(|window| window.host == name && window.reason != REASON) {
+        if windows.iter().any(|window| window.host == name && window.reason != *OWN_REASON) {
             return Ok(());
         }
-        let order = json!({ "duration": format!("{}s", RESERVATION.as_secs()), "reason": REASON });
+        let order = json!({ "duration": format!("{}s", RESERVATION.as_secs()), "reason": *OWN_REASON });
         let method = if on { Method::PUT } else { Method::DELETE };
         match self.client.send::<Said>(method, &format!("/v1/maintenance/{}", encoded(name)), &order).await {
             Err(error) if error.code() != Code::UpgradeRequired => Err(error),

@@ -8,7 +8,7 @@ use crate::{
     state::{Chunks, State, key_of},
     store::Life,
 };
-use holdfast_client_sync::{Conflicts, Content, Id, Label, Part, Step, merge_part};
+use holdfast_client_sync::{Conflicts, Content, Id, Label, Part, Place, Step, database_of, merge_part};
 use holdfast_core::{ids::NodeId, manifest::content_of};
 use holdfast_proto::sync::VersionOf;
 use std::collections::{BTreeMap, BTreeSet};
@@ -121,6 +121,19 @@ impl Engine {
     pub(in crate::engine) fn hold_back(&mut self, there: &mut Vec<Step>, here: &mut Vec<Step>) -> Result<()> {
         let (State { trees, unread, .. }, late) = (&self.state, &mut self.pass.late);
         let leaves = |step: &Step| matches!(step, Step::Move { .. } | Step::Remove { .. });
+        // A large journal is in no tree while it is being read, so the merge has seen its database without it.
+        let mut databases = BTreeSet::new();
+        for id in unread.intersection(late) {
+            let Some(place) = self.store.local(*id)?.map(|local| local.place) else { continue };
+            let Some(name) = database_of(&place.name) else { continue };
+            let place = Place { parent: place.parent, name: name.to_vec() };
+            databases.extend(trees.local.at(&place).into_iter().chain(trees.remote.at(&place)));
+        }
+        for steps in [&mut *there, &mut *here] {
+            late.extend(
+                steps.extract_if(.., |step| databases.contains(&id_of(step))).map(|step| id_of(&step)),
+            );
+        }
         let mut stays = BTreeSet::new();
         if self.transfers.ways().reads() {
             stays.extend(there.iter().filter(|step| leaves(step)).map(id_of));

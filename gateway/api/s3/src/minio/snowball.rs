@@ -154,11 +154,14 @@ pub async fn unpack(
     let scene = Arc::new(door.refreshed(&scene).await?.with_headers(headers_of_objects(scene.headers())));
     // Whoever holds a presigned URL has less than its signer's rights.
     let is_presigned = ["X-Amz-Signature", "Signature"].iter().any(|name| scene.query().get(name).is_some());
-    let folder = if is_presigned { folder_of(&request.input.key) } else { "" };
+    let folder = folder_of(&request.input.key);
     for key in objects.keys() {
         check_key(key)?;
-        if !key.starts_with(folder) {
-            return Err(s3_error!(AccessDenied, "A presigned URL unpacks only into the folder of its key"));
+        if is_presigned && (folder.is_empty() || !key.starts_with(folder)) {
+            return Err(s3_error!(
+                AccessDenied,
+                "A presigned URL needs a key in a folder, and unpacks only into that folder"
+            ));
         }
         if !scene.may_write(key) {
             return Err(error::denied());

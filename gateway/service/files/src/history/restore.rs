@@ -178,18 +178,25 @@ impl Space {
             return self.undelete_entries(&[entry]).await;
         }
         let change = self.again(path.clone(), &newest, id, true).await?;
-        // SQLite would apply the log to the restored version, which damages it.
-        let log = [&path[..], b"-wal"].concat();
-        let has_log = |found: LookedUp| found.current().is_some_and(|log| log.version.bytes > 0);
-        if version.is_some() && self.look_up(&log).await.is_ok_and(has_log) {
-            fail(
-                ErrorKind::Exists,
-                "this database has a log of newer changes, in the file whose name ends with -wal: open and close the \
-                 database, or delete that file, and restore again",
-            )?;
+        if version.is_some() {
+            self.require_no_database_log(&path).await?;
         }
         let deleted = newest.extra.marker.then_some(id);
         self.bring_back(&Back { path, undelete: None, change, deleted }).await
+    }
+
+    /// SQLite would apply a database's present log to the restored version, which damages it.
+    pub(crate) async fn require_no_database_log(&self, key: &[u8]) -> Result<()> {
+        let log = [key, b"-wal"].concat();
+        let has_changes = |found: LookedUp| found.current().is_some_and(|log| log.version.bytes > 0);
+        if self.is_allowed(Operation::Read, Some(&log)) && self.look_up(&log).await.is_ok_and(has_changes) {
+            return fail(
+                ErrorKind::Exists,
+                "this database has a log of newer changes, in the file whose name ends with -wal: open and close the \
+                 database, or delete that file, and restore again",
+            );
+        }
+        Ok(())
     }
 
     /// Writes the current version of a file once more.

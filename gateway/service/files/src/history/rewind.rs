@@ -364,6 +364,9 @@ impl Rewinder {
         if !self.is_administrator {
             self.space.require_write_access()?;
         }
+        if after.is_empty() && !request.path.is_empty() {
+            self.space.require_no_database_log(&self.space.to_key(&request.path)).await?;
+        }
         let cursor = match after.strip_prefix(CURSOR_MARK) {
             Some(encoded) => match codec::decode("a rewind's position", encoded) {
                 Ok(cursor) if self.has_log().await? => Some(cursor),
