@@ -4,7 +4,12 @@ use crate::{Admin, AdminError, Cluster, Code, error::fail};
 use bytes::Bytes;
 use holdfast_core::{
     buffer::BufferPool,
+    ids::DeviceId,
     roles::{Role, Roles},
+};
+use holdfast_meta_raft_machine::{
+    command::Command,
+    records::{Device, Duty},
 };
 use holdfast_net::{NetError, Remote, Secret, Target};
 use holdfast_proto::{AddDisk, call::Method, failure, reply};
@@ -126,6 +131,11 @@ impl Admin {
         match remote.call(add, Bytes::new(), ADD_DISK_TIMEOUT).await {
             Ok((reply::Result::Devices(added), _)) => {
                 let id = added.devices.first().copied().unwrap_or_default();
+                let is_removed =
+                    |(known, device): &(DeviceId, Device)| known.0 == id && device.duty == Duty::Removed;
+                if cluster.topology.devices.iter().any(is_removed) {
+                    cluster.order(Command::SetDuty { id: DeviceId(id), duty: Duty::Serving }).await?;
+                }
                 Ok(format!("{dir} is device {id} of {node}: data is rebalanced automatically"))
             }
             Ok(_) => fail(Code::Internal, format!("{node} sent an unexpected reply: check its log")),

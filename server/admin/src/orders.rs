@@ -39,6 +39,9 @@ const ACKNOWLEDGE_TIMEOUT: Duration = Duration::from_secs(35);
 /// A member normally loses its vote within a few seconds.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(20);
 
+const KEYS_LEFT: &str = ". Its data directory holds the cluster's keys, and may hold the operator identity and the recovery key: \
+                         copy those two if you have no other copy, then erase it or run \"holdfast cluster rotate-keys\"";
+
 fn still_voting(name: &str) -> String {
     format!(
         "{name} is being removed, but may still have a vote: keep it running until \"holdfast meta members\" no longer lists it"
@@ -228,23 +231,61 @@ impl Cluster {
 
     /// Removes a host from the cluster permanently.
     pub async fn remove_node(&self, node: &str, force: bool, skip_checks: bool) -> Said {
-        let (host, _) = self.host_named(node)?;
+        let (host, record) = self.host_named(node)?;
         let devices = self.devices_of(host);
         if !force {
             self.check_empty(&format!("host {node}"), &devices)?;
         }
         self.check_members_left(host, node).await?;
         if !skip_checks {
+            self.check_gateways_left(host, node)?;
             self.check_leaving(&format!("host {node}"), &devices, Leaving::Removal).await?;
         }
         for id in devices {
             self.set_duty(id, Duty::Removed, force).await?;
         }
-        self.order(Command::RevokeHost { id: host }).await?;
-        if !self.until_vote_ends(host, node).await? {
+        if !self.revoke(host, record).await? {
             return Ok(still_voting(node));
         }
-        Ok(format!("{node} was removed from the cluster and can be unplugged"))
+        let warning = if record.roles.has(Role::Meta) { KEYS_LEFT } else { "" };
+        Ok(format!("{node} was removed from the cluster and can be unplugged{warning}"))
+    }
+
+    /// Revokes a host, and waits [until its vote ends](Self::until_vote_ends).
+    async fn revoke(&self, id: HostId, host: &Host) -> Result<bool, AdminError> {
+        let health = self.health().await?;
+        let live = Liveness::new(&self.topology, &health);
+        let up = health
+            .voters
+            .iter()
+            .filter(|other| **other != id.0 && live.is_member_up(HostId(**other)))
+            .count();
+        // A revoked host exits, so one whose vote is needed for its own removal must lose that vote first.
+        if health.voters.contains(&id.0) && 2 * up <= health.voters.len() {
+            self.order(Command::ChangeRoles { id, roles: host.roles.without(Role::Meta) }).await?;
+            if !self.until_vote_ends(id, &host.name).await? {
+                let text = format!(
+                    "{} is leaving the metadata group: run \"holdfast node remove\" for it on another member",
+                    host.name
+                );
+                return fail(Code::Conflict, text);
+            }
+        }
+        self.order(Command::RevokeHost { id }).await?;
+        self.until_vote_ends(id, &host.name).await
+    }
+
+    fn check_gateways_left(&self, id: HostId, name: &str) -> Result<(), AdminError> {
+        let gateways =
+            self.topology.hosts.iter().filter(|(_, host)| !host.revoked && host.roles.has(Role::Gateway));
+        if gateways.map(|(id, _)| *id).ne([id]) {
+            return Ok(());
+        }
+        let text = format!(
+            "{name} is the only gateway, so no client could connect without it. First add another. To go on regardless, \
+             pass --skip-checks"
+        );
+        fail(Code::Conflict, text)
     }
 
     /// Revokes the identity of a stopped host and leaves its devices as they are. Returns its roles.
@@ -380,22 +421,19 @@ impl Cluster {
         }
         self.check_members_left(id, host).await?;
         let roles = record.roles.without(Role::Meta);
-        let is_last_role = roles == Roles::NONE;
-        self.order(if is_last_role {
-            Command::RevokeHost { id }
+        let (has_left, text) = if roles == Roles::NONE {
+            (self.revoke(id, record).await?, ", and from the cluster because it had no other role")
         } else {
-            Command::ChangeRoles { id, roles }
+            self.order(Command::ChangeRoles { id, roles }).await?;
+            let next = ". Stop it, remove meta from its `roles` and its own address from `members`, move DATA/meta away, and \
+                        start it";
+            (self.until_vote_ends(id, host).await?, next)
+        };
+        Ok(if has_left {
+            format!("{host} was removed from the metadata group{text}")
+        } else {
+            still_voting(host)
         })
-        .await?;
-        if !self.until_vote_ends(id, host).await? {
-            return Ok(still_voting(host));
-        }
-        if is_last_role {
-            return Ok(format!(
-                "{host} was removed from the metadata group, and from the cluster because it had no other role"
-            ));
-        }
-        Ok(format!("{host} was removed from the metadata group: remove the role meta from its configuration"))
     }
 
     async fn change_settings(&self, change: impl Fn(&mut Settings)) -> Result<(), AdminError> {

@@ -83,15 +83,17 @@ impl Cluster {
             self.partitions.records.iter().filter(|(id, record)| !id.is_root() && record.is_running())
         {
             let voters = voters(*id, record, health, live);
-            let up = voters.iter().filter(|(other, runs)| **other != host && **runs).count();
+            // A host that was just removed may still seem to run.
+            let stays = |other: HostId| other != host && self.topology.members().any(|(id, _)| id == other);
+            let up = voters.iter().filter(|(other, runs)| stays(**other) && **runs).count();
             // The host cannot be counted on to vote for its own removal.
             if voters.contains_key(&host) && 2 * up <= voters.len() {
                 let (name, all) = (live.host_name(host), voters.len());
                 return fail(
                     Code::QuorumAtRisk,
                     format!(
-                        "without {name}, only {up} of the {all} members of partition {id} would be up. Start the others or add a \
-                         metadata host first; see \"holdfast partition list\""
+                        "without {name}, only {up} of the {all} members of partition {id} would be up. Start those that are \
+                         down, wait until removed ones are replaced, or add a metadata host; see \"holdfast partition list\""
                     ),
                 );
             }

@@ -1,8 +1,11 @@
 //! Commands that must stay safe when they run at the same time, or one right after the other.
 
 use crate::{
-    common::hosts::{Operator, length, operate},
-    hosts::{check, fill},
+    common::{
+        eventually,
+        hosts::{Operator, length, operate},
+    },
+    hosts::{check, device_in, fill},
 };
 
 /// Runs two commands at once, and returns how many succeeded.
@@ -46,4 +49,30 @@ fn simultaneous_changes_see_each_other_and_members_leave_down_to_one() {
         }
     }
     check(&client);
+}
+
+#[test]
+fn a_cluster_shrinks_to_one_host_and_takes_a_removed_disk_back() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let (operator, mut hosts) = Operator::of_three_hosts(dir.path(), "");
+    let (disk, id) = (hosts[0].disk(1), device_in(&hosts[0].disk(1)));
+    operator.order(&["device", "remove", &id, "--force", "--skip-checks"]);
+    hosts[0].stop();
+    hosts[0].configure("", 1);
+    hosts[0].start(&[]);
+    eventually("the disk is added", || {
+        operate(&operator.dir, &["device", "add", "h1", &disk.display().to_string()]).0
+    });
+    let devices = operator.json(&["device", "list"]);
+    assert!(
+        devices.as_array().expect("a list").iter().all(|device| device["duty"] == "serving"),
+        "{devices}"
+    );
+
+    operator.until_healthy();
+    for host in &mut hosts[1..] {
+        operator.order(&["node", "remove", &host.name, "--force", "--skip-checks"]);
+        host.kill();
+    }
+    operator.order(&["user", "create", "ada"]);
 }
