@@ -122,7 +122,6 @@ fn a_database_and_its_journals_come_from_one_side() {
         // One side has applied the log, and the other has changed the database.
         ("1 d=x 2 d-wal=w", "1 d=y", "1 d=z 2 d-wal=w", "C=y d-wal=w d=z"),
         ("1 d=x 2 d-wal=w", "1 d=z 2 d-wal=w", "1 d=y", "C-wal=w C=z d=y"),
-        ("1 d=x", "1 d=x 100 d-wal=w", "", "C-wal=w C=x"),
         ("1 d=x 2 d-wal=w", "", "1 d=x 2 d-wal=v", "d-wal=v d=x"),
         ("", "100 d=x 101 d-wal=w", "1 d=y", "C-wal=w C=x d=y"),
         // Changes on one side only are no conflict.
@@ -147,6 +146,8 @@ fn a_database_and_its_journals_come_from_one_side() {
         let again = merge(first.trees, Conflicts::Copy, Label("L"), first.next_fresh);
         assert_eq!(arrived(&again), expected, "{case}, again");
     }
+    let deleted_there = merged("1 d=x", "1 d=x 100 d-wal=w", "");
+    assert_eq!(deleted_there, "d (conflicted copy, L)-wal=w d (conflicted copy, L)=x");
     let long = "n".repeat(228);
     let copies =
         merged(&format!("1 {long}=x"), &format!("1 {long}=x 100 {long}-journal=j"), &format!("1 {long}=y"));

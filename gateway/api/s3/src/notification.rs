@@ -170,8 +170,8 @@ pub async fn put_bucket_notification_configuration(
     let usage = door.ask(UsageOf { bucket: id }).await?.unwrap_or_default();
     for new in wanted.iter().filter(|wanted| !has(&known, wanted)) {
         let mut start = [usage.journal_next, next_version];
-        // A rule that replaces others for the same target takes over their waiting events.
-        for old in known.iter().filter(|old| old.target == new.target && !has(&wanted, old)) {
+        // A rule that is renamed, narrowed or split keeps its waiting events.
+        for old in known.iter().filter(|old| old.covers(new) && !has(&wanted, old)) {
             for (name, start) in <[String; 2]>::from(cursors(&old.id)).into_iter().zip(&mut start) {
                 *start = door.ask(CursorOf { bucket: id, name }).await?.map_or(*start, |at| at.min(*start));
             }

@@ -60,6 +60,15 @@ impl Subscription {
             && self.events.iter().any(|one| other.events.iter().any(|other| same(one, other)))
     }
 
+    /// Whether it sends everything that `other` sends, to the same target.
+    pub fn covers(&self, other: &Self) -> bool {
+        let has = |event: &String| self.wants(event, &format!("{}{}", self.prefix, self.suffix));
+        self.target == other.target
+            && other.prefix.starts_with(&self.prefix)
+            && other.suffix.ends_with(&self.suffix)
+            && other.events.iter().all(has)
+    }
+
     /// Whether it is about an event, as `ObjectCreated:Put`, of a key.
     pub fn wants(&self, event: &str, key: &str) -> bool {
         let named = |wanted: &String| match wanted.strip_suffix('*') {

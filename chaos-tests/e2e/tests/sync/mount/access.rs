@@ -99,6 +99,7 @@ fn a_mount_does_not_follow_its_name_to_another_persons_space() {
         return;
     }
     let world = World::new();
+    world.operate(&["user", "create", "bob", "--password-stdin"]);
     let (alice, bob) = (world.device("laptop"), world.device_of("bob", "bobs"));
     alice.run(&["spaces", "create", "lab"]);
     let mount = Mount::at(&alice, "cloud");

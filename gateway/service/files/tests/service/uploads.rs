@@ -59,12 +59,14 @@ async fn staged(service: &Service, user: &str, space: &Space, name: &str) -> Chu
 async fn an_upload_follows_its_folder() {
     let service = Service::start().await;
     let docs = service.docs().await;
-    let make = || docs.apply(vec![Change::MakeDirectory { path: "client".into() }]);
+    let make = || docs.apply(vec![Change::MakeDirectory { path: "client/".into() }]);
     let node = make().await.expect("a folder")[0].node;
     let file = NewUpload { bytes: TEXT.len() as u64, mtime_ns: None, on_conflict: OnConflict::KeepBoth };
     let upload = docs.start_upload(b"client/offer", file).await.expect("an upload");
     upload.write_piece(1, None, body(TEXT)).await.expect("a piece");
-    docs.apply(vec![Change::Move { node, from: "client".into(), to: "acme".into() }]).await.expect("a move");
+    docs.apply(vec![Change::Move { node, from: "client/".into(), to: "acme/".into() }])
+        .await
+        .expect("a move");
     make().await.expect("another folder of that name");
     upload.complete().await.expect("the file");
     assert_eq!(content(&docs, "acme/offer").await, TEXT);
