@@ -32,7 +32,7 @@ use leadership::Leadership;
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{
-        Arc, OnceLock,
+        Arc, Mutex, OnceLock, PoisonError,
         atomic::{AtomicBool, Ordering},
     },
     time::{Duration, Instant},
@@ -75,12 +75,22 @@ pub struct Steward {
     leadership: Leadership,
     /// A command of this round was rejected, so the round must be repeated.
     was_rejected: AtomicBool,
+    /// When each device without a heartbeat was first noticed. One that was just added has had no time to send any.
+    unheard_since: Mutex<BTreeMap<DeviceId, Instant>>,
 }
 
 impl Steward {
     pub fn new(meta: MetaHandle, beats: Beats, peers: Arc<NetPeers>, config: StewardConfig) -> Self {
         let leadership = Leadership { meta: meta.clone(), beats: beats.clone() };
-        Self { meta, beats, peers, config, leadership, was_rejected: AtomicBool::new(false) }
+        Self {
+            meta,
+            beats,
+            peers,
+            config,
+            leadership,
+            was_rejected: AtomicBool::new(false),
+            unheard_since: Mutex::default(),
+        }
     }
 
     /// Works until the future is dropped.
@@ -290,7 +300,11 @@ impl Steward {
         for (id, device) in &topology.devices {
             let (silent, beat) = self.beats.device(*id);
             // What was said to members before this one led, it may not have heard.
-            let silent = silent.min(leading_since.elapsed());
+            let mut silent = silent.min(leading_since.elapsed());
+            if beat.is_none() {
+                let mut unheard = self.unheard_since.lock().unwrap_or_else(PoisonError::into_inner);
+                silent = silent.min(unheard.entry(*id).or_insert_with(Instant::now).elapsed());
+            }
             let alive = beat.is_some_and(|beat| beat.incarnation == device.incarnation.as_bytes());
             match device.duty {
                 Duty::Serving | Duty::Draining
