@@ -9,6 +9,7 @@
 use crate::{Meta, MetaError};
 use holdfast_core::{seats::address_of, text::in_one_line};
 use holdfast_meta_raft_machine::{
+    attached::{AttachedChange, Holder},
     cluster_version::AUDIT_LOG,
     command::{Command, Outcome, Request},
     records::{AuditClass, AuditEvent},
@@ -219,6 +220,15 @@ fn is_operator(actor: &str) -> bool {
     actor.split(':').next() == Some(OPERATOR)
 }
 
+/// The start of the names of the attached records by which administrators' changes take turns.
+pub const ADMIN_LEASES: &str = "admin-lease/";
+
+/// Whether a command only takes, renews or releases such a lease. The change under it has its own entry.
+fn is_lease(command: &Command) -> bool {
+    let Command::Attached(change) = command else { return false };
+    matches!(&**change, AttachedChange::Edit { holder: Holder::Cluster, edits } if edits.iter().all(|edit| edit.name.starts_with(ADMIN_LEASES)))
+}
+
 /// Makes sure that each request of an operator has an event, with the actor and address that this member
 /// sees. Returns the events that cannot be stored at `version`, with the positions of their requests.
 pub(crate) fn attribute_to_operator(requests: &mut [Request], version: u32) -> Vec<(usize, AuditEvent)> {
@@ -234,7 +244,7 @@ pub(crate) fn attribute_to_operator(requests: &mut [Request], version: u32) -> V
             }
             continue;
         }
-        if command.is_routing_step() {
+        if command.is_routing_step() || is_lease(command) {
             continue;
         }
         // Only the name of the variant: its fields can be secret.

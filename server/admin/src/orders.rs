@@ -238,7 +238,7 @@ impl Cluster {
         }
         self.check_members_left(host, node).await?;
         if !skip_checks {
-            self.check_gateways_left(host, node)?;
+            self.check_gateways_left(host, node).await?;
             self.check_leaving(&format!("host {node}"), &devices, Leaving::Removal).await?;
         }
         for id in devices {
@@ -275,10 +275,12 @@ impl Cluster {
         self.until_vote_ends(id, &host.name).await
     }
 
-    fn check_gateways_left(&self, id: HostId, name: &str) -> Result<(), AdminError> {
+    async fn check_gateways_left(&self, id: HostId, name: &str) -> Result<(), AdminError> {
         let gateways =
             self.topology.hosts.iter().filter(|(_, host)| !host.revoked && host.roles.has(Role::Gateway));
-        if gateways.map(|(id, _)| *id).ne([id]) {
+        if gateways.map(|(id, _)| *id).ne([id])
+            || !Liveness::new(&self.topology, &self.health().await?).is_host_up(id)
+        {
             return Ok(());
         }
         let text = format!(

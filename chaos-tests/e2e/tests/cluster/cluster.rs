@@ -360,7 +360,8 @@ fn only_hosts_with_a_good_token_join_and_revoked_ones_are_refused() {
     assert_eq!(std::os::unix::fs::PermissionsExt::mode(&identity.permissions()) & 0o077, 0);
     // A gateway that was revoked can do nothing any more, though it runs and has its certificate.
     assert_eq!(cluster.client(0).get("/box/x"), b"x");
-    cluster.order(&["node", "remove", "gateway-1"]);
+    assert!(cluster.refused(&["node", "remove", "gateway-1"]).contains("the only gateway"));
+    cluster.order(&["node", "remove", "gateway-1", "--skip-checks"]);
     common::eventually("the revoked gateway is refused", || {
         cluster.client(0).request("GET", "/box/x", &[], b"").status >= 500
     });

@@ -9,7 +9,7 @@ use holdfast_gateway_identity::{
     IdentityError,
     attached::{Attached, Holder},
 };
-use holdfast_meta_raft_server::Meta;
+use holdfast_meta_raft_server::{Meta, audit_log::ADMIN_LEASES};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout};
@@ -43,7 +43,7 @@ pub fn resource_of(method: &Method, path: &str) -> Option<String> {
 pub async fn run<T>(meta: &Meta, resource: &str, work: impl Future<Output = T>) -> Result<T, AdminError> {
     let lock = Lock {
         records: Attached::new(meta, Holder::Cluster),
-        name: format!("admin-lease/{resource}"),
+        name: format!("{ADMIN_LEASES}{resource}"),
         holder: rand::random(),
     };
     match lock.acquire().await {
