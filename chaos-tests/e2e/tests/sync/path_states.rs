@@ -103,14 +103,11 @@ fn a_file_is_shown_as_synced_only_if_the_server_has_its_content() {
                 }
                 laptop.run(&["sync", "resume"]);
                 laptop.wait();
-                let states = laptop.json(&["state", &laptop.path(file), &laptop.path("in")]);
-                assert!(
-                    states.as_array().expect("a list").iter().all(|row| row["state"] == "synced"),
-                    "{states}"
-                );
-                // The top folder shows any work of the daemon, also a look at a late event.
-                eventually("the top is synced", || {
-                    laptop.json(&["state", &laptop.path("")])[0]["state"] == "synced"
+                // After a late event, the daemon reads a file again that it had read within a tick of its last change.
+                eventually("the file and its folders are synced", || {
+                    let states =
+                        laptop.json(&["state", &laptop.path(file), &laptop.path("in"), &laptop.path("")]);
+                    states.as_array().expect("a list").iter().all(|row| row["state"] == "synced")
                 });
             }
         }
