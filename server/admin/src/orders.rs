@@ -285,7 +285,7 @@ impl Cluster {
         }
         let text = format!(
             "{name} is the only gateway, so no client could connect without it. First add another. To go on regardless, \
-             pass --skip-checks"
+             pass --force --skip-checks"
         );
         fail(Code::Conflict, text)
     }

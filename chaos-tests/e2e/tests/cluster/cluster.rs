@@ -361,7 +361,7 @@ fn only_hosts_with_a_good_token_join_and_revoked_ones_are_refused() {
     // A gateway that was revoked can do nothing any more, though it runs and has its certificate.
     assert_eq!(cluster.client(0).get("/box/x"), b"x");
     assert!(cluster.refused(&["node", "remove", "gateway-1"]).contains("the only gateway"));
-    cluster.order(&["node", "remove", "gateway-1", "--skip-checks"]);
+    cluster.order(&["node", "remove", "gateway-1", "--force", "--skip-checks"]);
     common::eventually("the revoked gateway is refused", || {
         cluster.client(0).request("GET", "/box/x", &[], b"").status >= 500
     });
