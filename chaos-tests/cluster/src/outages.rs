@@ -89,7 +89,9 @@ pub fn settle(it: &mut Scenario<'_>) -> Result<(), String> {
         let is_at_rest = || {
             let status = it.lab.status()?;
             let serves = |disk: &Value| disk["up"] == true && disk["duty"] == "serving";
-            Some(status["devices"].as_array()?.iter().all(serves) && is_clean(&status)?)
+            // A restore of the site leaves the records of the lost disks.
+            let mut disks = status["devices"].as_array()?.iter().filter(|disk| disk["duty"] != "removed");
+            Some(disks.all(serves) && is_clean(&status)?)
         };
         let is_planned =
             || Some(it.lab.order_json(&["repair", "plan"]).ok()?["changes"].as_array()?.is_empty());
