@@ -8,6 +8,29 @@ use crate::{
 };
 use holdfast_boxed::boxed;
 use holdfast_meta_raft_server::Meta;
+use serde::{Deserialize, Serialize};
+
+/// The start of the name of each [`Claim`]. The address follows, in lower case.
+pub(crate) const CLAIMS: &str = "signon/claim/";
+
+/// A provider has given a user the address that another of its users has. One of them has probably left, but some directories
+/// let people choose their addresses. So the holder keeps it, and nothing is shared by it.
+#[derive(Serialize, Deserialize)]
+struct Claim {
+    user: String,
+    /// The claim ends when the user gets another address than this.
+    own_address: Option<String>,
+}
+
+/// The user who has a claim to another user's address.
+pub(crate) fn claimant(identities: &Identities, address: &str) -> Option<String> {
+    let text = identities.records.get(&format!("{CLAIMS}{}", address.to_lowercase()))?;
+    let Claim { user, own_address } = serde_json::from_str(&text).ok()?;
+    identities
+        .user(&user)
+        .is_some_and(|known| !known.user.disabled && known.user.email == own_address)
+        .then_some(user)
+}
 
 /// The limit of RFC 5321.
 const BYTES_MAX: usize = 254;
@@ -63,7 +86,11 @@ pub(crate) fn take_from_provider(
     let holders: Vec<String> = holders.filter(|holder| holder != name).collect();
     if holders.iter().any(|holder| !before.is_guest(holder) && Status::of(records, holder).removed.is_none())
     {
-        return Ok(());
+        if before.users_with_email(address).all(|known| known.user.external.is_none()) {
+            return Ok(());
+        }
+        let claim = Claim { user: name.to_owned(), own_address: records.require::<User>(name)?.email };
+        return write(records, format!("{CLAIMS}{}", address.to_lowercase()), &claim);
     }
     for (user, email) in holders.iter().map(|holder| (holder.as_str(), None)).chain([(name, Some(address))]) {
         let record = User { email: email.map(str::to_owned), ..records.require(user)? };

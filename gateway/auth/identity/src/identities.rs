@@ -397,9 +397,18 @@ impl Identities {
     /// [`resolve_subject`](Self::resolve_subject) for giving access.
     ///
     /// # Errors
-    /// If the text can mean a user or that user's [successor](Self::successor).
+    /// If the text can mean a user or that user's [successor](Self::successor), or a provider has given the address to two users.
     pub fn resolve_recipient(&self, text: &str) -> Result<String, IdentityError> {
         let subject = self.resolve_subject(text);
+        if subject != text
+            && let Some(other) = crate::address::claimant(self, text)
+        {
+            return invalid(format!(
+                "two users have had the address {text}: enter {subject} for {}, or {other} for {}",
+                self.display_name(&subject),
+                self.display_name(&other)
+            ));
+        }
         let Some(holder) = self.successor(&subject).filter(|_| subject == text) else { return Ok(subject) };
         let address = self.active_user(&subject).and_then(|known| known.user.email.clone());
         // A guest is known only by the address.

@@ -160,6 +160,7 @@ static KINDS: &[Kind] = &[
     Kind { name: "scim/of/", is_readable: any, restore: Undo },
     Kind { name: "scim/deleted/", is_readable: any, restore: Undo },
     Kind { name: "signon/login/", is_readable: any, restore: Undo },
+    Kind { name: crate::address::CLAIMS, is_readable: is_object, restore: Undo },
     Kind { name: "external/", is_readable: any, restore: Undo },
     Kind { name: "root-access/", is_readable: any, restore: Undo },
     Kind { name: CLUSTER_SECRETS, is_readable: any, restore: Undo },

@@ -364,6 +364,9 @@ fn an_address_comes_from_the_provider_and_leaves_only_a_removed_user() {
     enter(&mut identities, &with_address("1", "ann"), 1).expect("admitted");
     enter(&mut identities, &with_address("2", "bob"), 1).expect("admitted");
     assert_eq!(holder(&identities), "ann");
+    let refusal = identities.resolve_recipient("A@example.org").expect_err("it is not known who is meant");
+    assert!(refusal.to_string().contains("or bob for"), "{refusal}");
+    assert_eq!(identities.resolve_recipient("ann").expect("a login"), "ann");
     provision_ann(&mut identities, false);
     let emails = json!([{"value": "home@example.com"}, {"Value": "a@example.org", "type": "work"}]);
     let fields = UserFields {
@@ -372,6 +375,7 @@ fn an_address_comes_from_the_provider_and_leaves_only_a_removed_user() {
     };
     commit(&mut identities, |records, before| scim::insert(records, before, &fields, 2)).expect("a user");
     assert_eq!(holder(&identities), "bob");
+    assert_eq!(identities.resolve_recipient("a@example.org").expect("one user has it"), "bob");
 }
 
 #[test]
