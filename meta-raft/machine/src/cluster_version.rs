@@ -334,3 +334,9 @@ pub const APPEND_AND_RENAME: u32 = 30;
 
 /// Disks queue background writes apart from those of clients, so moves can send many at once.
 pub const BATCHED_MOVES: u32 = 30;
+
+/// The pool of a storage class can move to another class of devices.
+pub const POOL_DEVICES: u32 = 30;
+
+/// A restore from the trash is an event without a new version, and sequencers keep growing after a recovery.
+pub const RESTORE_EVENTS: u32 = 30;

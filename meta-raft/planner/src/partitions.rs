@@ -128,6 +128,10 @@ fn follow_pool(id: PartitionId, own: &Topology, wanted: &PoolShown<'_>) -> Optio
             }
         });
     };
+    if current.on != wanted.on {
+        let change = PoolChange::SetDevices { class: wanted.on.map(str::to_owned) };
+        return Some(Command::ChangePool { id: wanted.id, change });
+    }
     let (layout, rewrites) =
         (own.layout(wanted.id), (current.pool.profile, current.pool.domain) != (profile, domain));
     // As in the root, the full groups spread over new devices before empty ones are added.

@@ -53,6 +53,8 @@ pub struct PoolUpdate {
     pub domain: Option<FailureDomain>,
     pub groups: Option<u32>,
     pub class: Option<String>,
+    /// The device class. It is empty for the devices without one.
+    pub on: Option<String>,
 }
 
 /// A line that warns if the outage of one failure domain stops writes to these groups; otherwise empty.
@@ -186,6 +188,9 @@ impl Cluster {
                 None => fail(Code::NoPool, "there is no pool yet: create one with \"holdfast pool create\""),
             };
         };
+        if let Some(on) = &wanted.on {
+            return self.move_pool(&shown, wanted, Some(on.as_str()).filter(|on| !on.is_empty())).await;
+        }
         let serving = shown.devices.values().filter(|device| device.duty == Duty::Serving).count();
         let pool = target(shown.pool, wanted, serving)?;
         let summary = format!("{}, with {} placement groups", describe(&pool), pool.pg_count);
@@ -224,6 +229,37 @@ impl Cluster {
             false => "",
         };
         Ok(format!("the pool is now {summary}{rest}{warning}"))
+    }
+
+    /// Moves a pool to the devices of the class `on`. As in a drain, a group that does not fit there stays where it is.
+    async fn move_pool(
+        &self,
+        shown: &PoolShown<'_>,
+        wanted: &PoolUpdate,
+        on: Option<&str>,
+    ) -> Result<String, AdminError> {
+        if shown.class.is_none() {
+            return fail(
+                Code::InvalidRequest,
+                "the first pool must use the devices that have no class: --on needs --class",
+            );
+        }
+        if wanted.profile.is_some() || wanted.domain.is_some() || wanted.groups.is_some() {
+            return fail(
+                Code::InvalidRequest,
+                "change the pool's devices and its layout with separate commands",
+            );
+        }
+        self.require_version(cluster_version::POOL_DEVICES, "moving a pool to other devices").await?;
+        let devices = self.topology.devices_of(on);
+        let warning = write_warning(shown.pool, &devices, &groups_of(shown.id, shown.pool, &devices)?);
+        let change = PoolChange::SetDevices { class: on.map(str::to_owned) };
+        self.order(Command::ChangePool { id: shown.id, change }).await?;
+        let place = on.map_or("without a class".to_owned(), |on| format!("of the class {on}"));
+        Ok(format!(
+            "the pool now uses the devices {place}. Its data moves there in the background: \"holdfast status\" shows the \
+             progress{warning}"
+        ))
     }
 
     /// Refuses a table whose devices are down or too small. All data on the pool's devices counts as the pool's.
@@ -279,7 +315,7 @@ fn target(current: &Pool, wanted: &PoolUpdate, devices: usize) -> Result<Pool, A
     if wanted.profile.is_none() && wanted.domain.is_none() && wanted.groups.is_none() {
         return fail(
             Code::InvalidRequest,
-            "nothing to change: give a profile, a domain or a number of groups",
+            "nothing to change: give a profile, a domain, a number of groups or a device class",
         );
     }
     if wanted.groups.is_some_and(|groups| !(1..=GROUPS_MAX).contains(&groups)) {

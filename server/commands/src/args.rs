@@ -555,6 +555,9 @@ pub struct PoolSetArgs {
     /// S3 storage class of the pool to change; omit it for the first pool
     #[arg(long, value_name = "CLASS", value_parser = storage_class)]
     pub class: Option<String>,
+    /// Move the pool to the devices of this class, or without a name to those that have no class
+    #[arg(long, value_name = "CLASS", requires = "class", num_args = 0..=1, default_missing_value = "")]
+    pub on: Option<String>,
 }
 
 #[derive(Debug, ClapArgs)]

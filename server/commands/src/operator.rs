@@ -187,7 +187,7 @@ impl Connection {
                 match self.json {
                     true => say(json!({ "join": address, "token": token })),
                     false => say(format!(
-                        "{node} can join again within an hour, and keeps its disks. Run there:\n  \
+                        "{node} can join again within an hour, and keeps its disks. Move any DATA/meta away there, and run:\n  \
                          holdfast server --config FILE --join {address} --token {token}"
                     )),
                 }
@@ -203,8 +203,8 @@ impl Connection {
                 let order = PoolOrder { profile: text(profile), domain: text(domain), groups, class, on };
                 self.change(Method::POST, "/v1/pools", &order).await
             }
-            PoolCommand::Set(PoolSetArgs { profile, domain, groups, class }) => {
-                let order = PoolSetOrder { profile: text(profile), domain: text(domain), groups, class };
+            PoolCommand::Set(PoolSetArgs { profile, domain, groups, class, on }) => {
+                let order = PoolSetOrder { profile: text(profile), domain: text(domain), groups, class, on };
                 self.change(Method::PATCH, "/v1/pools", &order).await
             }
         }

@@ -178,6 +178,9 @@ pub struct PoolSetOrder {
     pub groups: Option<u32>,
     /// The storage class of the pool to change; without one it is the first pool.
     pub class: Option<String>,
+    /// The device class to move the pool to; empty for the devices without a class.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub on: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]

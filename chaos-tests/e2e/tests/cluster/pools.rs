@@ -204,6 +204,37 @@ fn a_slow_reader_goes_on_over_a_move() {
 }
 
 #[test]
+fn the_devices_of_a_class_retire_after_its_pool_has_moved_off_them() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let server = Server::start(&dir.path().join("data"), &["--ec", "2+1", "--devices", "6"]);
+    let (client, retiring) = (server.client(), ["3", "4", "5"]);
+    retiring.iter().for_each(|device| drop(server.order(&["device", "class", device, "hdd"])));
+    server.order(&[
+        "pool",
+        "create",
+        "--class",
+        "GLACIER",
+        "--on",
+        "hdd",
+        "--profile",
+        "2+1",
+        "--groups",
+        "4",
+    ]);
+    client.create_bucket("box");
+    put(&client, "/box/cold", "GLACIER", &noise(1, 150_000));
+
+    let succeeds = |args: &[&str]| common::hosts::operate(&dir.path().join("data"), args).0;
+    assert!(!succeeds(&["pool", "set", "--class", "GLACIER", "--on", "tape"]));
+    server.order(&["pool", "set", "--class", "GLACIER", "--on"]);
+    for device in retiring {
+        server.order(&["device", "drain", device]);
+        eventually("the device is empty", || succeeds(&["device", "remove", device]));
+    }
+    assert!(client.get("/box/cold") == noise(1, 150_000));
+}
+
+#[test]
 fn a_cluster_keeps_classes_on_devices_of_their_own() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let options = ["--meta", "1", "--storage", "6", "--gateways", "1", "--racks", "6", "--profile", "2+1"];

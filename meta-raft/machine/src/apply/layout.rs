@@ -28,6 +28,11 @@ impl<V: View + ?Sized> Tx<'_, V> {
                     self.write_pool(id, pool)?;
                 }
             }
+            PoolChange::SetDevices { class } => {
+                let known: ClassPool = self.read(&keys::class_pool(id))?.ok_or(Rejection::Malformed)?;
+                self.write(keys::class_pool(id), &ClassPool { devices: class, ..known });
+                layout.revision = self.index;
+            }
             PoolChange::Archived { changed_at } => layout.awaits_archive &= changed_at != layout.changed_at,
             PoolChange::DropRetired { first } => {
                 let Some(at) = layout.retired.iter().position(|retired| retired.first == first) else {

@@ -32,7 +32,7 @@ impl Command {
                 DirectoryChange::Add { .. } | DirectoryChange::Close { .. } | DirectoryChange::Reserve { .. } | DirectoryChange::ReserveIn { .. }
             ),
             Self::Partition(change) => !change.makes_bucket(),
-            Self::ChangePool { change, .. } => !matches!(change, PoolChange::Set { .. }),
+            Self::ChangePool { change, .. } => !matches!(change, PoolChange::Set { .. } | PoolChange::SetDevices { .. }),
             // Upkeep
             Self::HoldLease { .. }
             | Self::DropLease { .. }

@@ -173,6 +173,9 @@ impl Command {
             Self::SetAuditRetention { .. } => cluster_version::AUDIT_LOG,
             Self::UpdateHost { .. } | Self::ReplaceFoundingKey { .. } => cluster_version::HOST_UPDATES,
             Self::RestoreDevice { .. } => cluster_version::RESUMED_DRAINS,
+            Self::ChangePool { change: super::PoolChange::SetDevices { .. }, .. } => {
+                cluster_version::POOL_DEVICES
+            }
             Self::ChangePool { .. } => cluster_version::POOL_CHANGES,
             Self::SwapExpiring { .. } => cluster_version::EXPIRING_RECORDS,
             Self::MakeUploadLink { .. } => cluster_version::UPLOAD_LINKS,

@@ -20,4 +20,6 @@ pub enum PoolChange {
     Archived { changed_at: u64 },
     /// Removes the retired groups that start at this number, if they hold no packs.
     DropRetired { first: u32 },
+    /// Moves the pool of a storage class to the devices of this class, or to those without one.
+    SetDevices { class: Option<String> },
 }

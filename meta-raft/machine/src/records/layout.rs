@@ -16,7 +16,7 @@ pub struct Layout {
     pub retired: Vec<Retired>,
     /// The raft index at which groups were last added; 0 if never.
     pub changed_at: u64,
-    /// The raft index at which groups were last added or dropped.
+    /// The raft index at which groups were last added, dropped or given another device class.
     pub revision: u64,
     /// The metadata archive does not know the new groups yet. Recovery could not find what moves there, so no pack of the
     /// pool is deleted.

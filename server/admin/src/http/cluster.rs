@@ -139,7 +139,7 @@ async fn create_pool(State(admin): State<Admin>, Json(wanted): Json<PoolOrder>) 
     Ok(Json(Said { message }))
 }
 
-/// Changes a pool's profile, failure domain or number of placement groups.
+/// Changes a pool's profile, failure domain, number of placement groups or device class.
 #[utoipa::path(patch, path = "/v1/pools", request_body = PoolSetOrder,
     responses((status = 200, body = Said), (status = 404, body = Problem), (status = 409, body = Problem)))]
 async fn set_pool(State(admin): State<Admin>, Json(wanted): Json<PoolSetOrder>) -> Answer<Said> {
@@ -148,7 +148,7 @@ async fn set_pool(State(admin): State<Admin>, Json(wanted): Json<PoolSetOrder>) 
     let domain = wanted.domain.map(|text| text.parse()).transpose();
     let domain = domain.map_err(|error| AdminError::invalid(format!("{error}")))?;
     let class = wanted.class.as_deref().map(storage_class).transpose().map_err(AdminError::invalid)?;
-    let wanted = PoolUpdate { profile, domain, groups: wanted.groups, class };
+    let wanted = PoolUpdate { profile, domain, groups: wanted.groups, class, on: wanted.on };
     Ok(Json(Said { message: admin.look().await?.set_pool(&wanted).await? }))
 }
 

@@ -524,6 +524,14 @@ impl Host {
                     self.peers.iter().for_each(|peers| peers.set_from(&topology, &[], |_| None));
                     return Ok(topology);
                 }
+                Err(MetaError::Refused(why)) if self.peers.is_some() && why.contains("was revoked") => {
+                    let meta = self.config.data.join("meta");
+                    let fix = format!(
+                        "to join again with a token of \"holdfast node rejoin\", first move {} away",
+                        meta.display()
+                    );
+                    return Err(SystemError::Cluster(format!("{why}: {fix}")));
+                }
                 // As a host that was revoked is: it need not wait.
                 Err(MetaError::Refused(why)) => return Err(SystemError::Cluster(why)),
                 Err(error) => {
