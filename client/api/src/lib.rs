@@ -27,12 +27,12 @@ use holdfast_client_link::{Connection, Fingerprint, LinkError, PATIENCE, Stream,
 use holdfast_core::ids::ChunkId;
 use holdfast_proto::sync::{
     Call, ChangePassword, Changes, ChunkRef, Commit, CommitChunks, Device, Emptied, EmptyTrash, Fetch,
-    FilePart, FindRestricted, FindVersions, FoundVersion, Have, IncomingFile, KeepSegments, Link,
-    ListDevices, ListDirectory, ListLinks, ListNames, ListShares, ListSpaces, ListTrash, ListVersions,
-    MadeLink, MakeCode, MakeLink, MakeSpace, Manifest, NameChange, NameVersion, NamedVersion, Names, Outcome,
-    Pair, Paired, PairingCode, Range, ReadChanges, ReadManifest, ReadSignatures, RemoveLink, RemoveSpace,
-    Restore, RestoreTo, Restored, RevokeDevice, Share, ShareFolder, SignIn, SignedIn, SoughtFile, Spaces,
-    Stage, Trash, Version, VersionOf, call::Call as Asked, failure::Code, name_change, reply::Reply,
+    FilePart, FindFolders, FindVersions, FoundVersion, Have, IncomingFile, KeepSegments, Link, ListDevices,
+    ListDirectory, ListLinks, ListNames, ListShares, ListSpaces, ListTrash, ListVersions, MadeLink, MakeCode,
+    MakeLink, MakeSpace, Manifest, NameChange, NameVersion, NamedVersion, Names, Outcome, Pair, Paired,
+    PairingCode, Range, ReadChanges, ReadManifest, ReadSignatures, RemoveLink, RemoveSpace, Restore,
+    RestoreTo, Restored, RevokeDevice, Share, ShareFolder, SignIn, SignedIn, SoughtFile, Spaces, Stage,
+    Trash, Version, VersionOf, call::Call as Asked, failure::Code, find_folders, name_change, reply::Reply,
 };
 use limits::Limits;
 pub use outgoing::{ChunkSource, Outgoing};
@@ -601,17 +601,17 @@ impl Server for Api {
         }
     }
 
-    async fn find_restricted(
+    async fn find_folders(
         &self,
         space: &str,
         paths: Vec<Vec<u8>>,
-        with_closed: bool,
+        kind: find_folders::Kind,
     ) -> Result<Vec<bool>> {
-        let call = FindRestricted { space: space.to_owned(), paths, with_closed };
-        match self.call(Asked::FindRestricted(call)).await {
+        let call = FindFolders { space: space.to_owned(), paths, kind: kind.into() };
+        match self.call(Asked::FindFolders(call)).await {
             Ok(Reply::Had(found)) => Ok(found.known),
             Ok(_) => unexpected(),
-            // An older server does not know the call, and has no restricted folders.
+            // An older server does not know the call.
             Err(error) if error.code() == Some(Code::Malformed) => Ok(Vec::new()),
             Err(error) => Err(error),
         }

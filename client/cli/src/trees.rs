@@ -7,7 +7,7 @@ use holdfast_client_engine::{
     disk::INTERNAL,
     error::{Result, at, plain},
     names::Rules,
-    server::Server,
+    server::{FolderKind, Server},
 };
 use holdfast_client_platform::paths;
 use holdfast_proto::sync::{
@@ -121,11 +121,17 @@ async fn walk(
 pub async fn check_copy(api: &Api, from: &Place, to: &Place) -> Result<()> {
     let key = |path: &str| format!("{path}/").into_bytes();
     for some in walk(api, from, async |_, _| Ok(())).await?.chunks(CHANGES) {
-        let found =
-            api.find_restricted(&from.space, some.iter().map(|(path, _)| key(path)).collect(), false).await?;
+        let found = api
+            .find_folders(
+                &from.space,
+                some.iter().map(|(path, _)| key(path)).collect(),
+                FolderKind::Restricted,
+            )
+            .await?;
         for ((path, _), _) in some.iter().zip(found).filter(|(_, is_restricted)| *is_restricted) {
             let copy = below(&to.path, path[from.path.len()..].trim_start_matches('/'));
-            if api.find_restricted(&to.space, vec![key(copy.trim_end_matches('/'))], true).await? != [true] {
+            let paths = vec![key(copy.trim_end_matches('/'))];
+            if api.find_folders(&to.space, paths, FolderKind::RestrictedOrClosed).await? != [true] {
                 return plain(format!(
                     "{}:{path} is a restricted folder, and its copy would be open: first create and restrict {}:{copy}",
                     from.space, to.space

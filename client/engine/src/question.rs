@@ -14,12 +14,14 @@ pub enum QuestionKind {
     AccessRestored,
     /// A restricted folder is gone on one side, and its files may be uploaded into an open one.
     RestrictedFolderGone,
+    /// A folder with local changes was deleted on the server, and a shared one has its name.
+    FolderReplaced,
 }
 
 impl QuestionKind {
     /// Whether the answer is to send all local changes, or to take them back.
     pub fn is_about_sending(self) -> bool {
-        matches!(self, Self::AccessRestored | Self::RestrictedFolderGone)
+        matches!(self, Self::AccessRestored | Self::RestrictedFolderGone | Self::FolderReplaced)
     }
 }
 

@@ -10,6 +10,8 @@ use holdfast_proto::sync::{
 };
 use std::{sync::Arc, time::Duration};
 
+pub use sync::find_folders::Kind as FolderKind;
+
 /// A server that somebody is signed in at.
 ///
 /// Errors are the network's and the server's: [`Error::code`](crate::error::Error::code) says which.
@@ -50,13 +52,8 @@ pub trait Server: Send + Sync {
     /// Which of these files the space's history holds. A server that cannot tell finds none.
     async fn find_versions(&self, space: &str, files: Vec<SoughtFile>) -> Result<Vec<FoundVersion>>;
 
-    /// Which of these folders are restricted, and open to the user unless `with_closed`. A server without restricted folders gives no answers.
-    async fn find_restricted(
-        &self,
-        _space: &str,
-        _paths: Vec<Vec<u8>>,
-        _with_closed: bool,
-    ) -> Result<Vec<bool>> {
+    /// Which of these folders are of a kind. An older server gives no answers.
+    async fn find_folders(&self, _space: &str, _paths: Vec<Vec<u8>>, _kind: FolderKind) -> Result<Vec<bool>> {
         Ok(Vec::new())
     }
 

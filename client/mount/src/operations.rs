@@ -13,7 +13,10 @@ use crate::{
 };
 use bytes::Bytes;
 use fuser::FileAttr;
-use holdfast_client_engine::error::Result;
+use holdfast_client_engine::{
+    error::Result,
+    server::{FolderKind, Server},
+};
 use std::{
     collections::HashMap,
     ffi::OsStr,
@@ -173,6 +176,9 @@ impl Operations {
 
     pub async fn rename(&self, from: (u64, &[u8]), to: (u64, &[u8]), may_replace: bool) -> Result<()> {
         let moved = self.child(from.0, from.1, 0).await?;
+        if let Some(folder) = moved.as_ref().filter(|entry| entry.kind == Kind::Folder) {
+            self.keep_restricted_in_space(folder, Entry::id_of(to.0)).await?;
+        }
         // A crash must not leave an empty file in place of the old one.
         if self.prepare_removal(to.0, to.1).await?
             && let Some(draft) = moved.and_then(|entry| self.tree.drafts.loaded(entry.inode()))
@@ -181,6 +187,33 @@ impl Operations {
         }
         let (from, to) = ((Entry::id_of(from.0), from.1), (Entry::id_of(to.0), to.1));
         self.tree.store.change(|store| store.rename(from, to, may_replace))
+    }
+
+    /// Programs answer EXDEV with a copy, which would be open to everyone in the other space.
+    async fn keep_restricted_in_space(&self, folder: &Entry, parent: i64) -> Result<()> {
+        let leaving = self.tree.store.read(|store| match store.entry(parent)? {
+            Some(parent) if parent.space != folder.space && !folder.is_root() => store.locate(folder.id),
+            Some(_) | None => Ok(None),
+        })?;
+        let Some((space, path)) = leaving else { return Ok(()) };
+        let call = self.tree.api.find_folders(
+            &space.remote,
+            vec![[&path, &b"/"[..]].concat()],
+            FolderKind::HasRestricted,
+        );
+        match self.tree.while_online(call).await {
+            Ok(found) if found == [true] => {
+                self.tree.uploads.report(format!(
+                    "{} is or contains a restricted folder, and would be open in another space: restrict a folder there, and \
+                     move the files into it",
+                    String::from_utf8_lossy(&path)
+                ));
+                refuse(libc::EPERM)
+            }
+            // Nothing shows offline that the folder is restricted.
+            Err(error) if !error.is_broken_link() => Err(error),
+            Ok(_) | Err(_) => Ok(()),
+        }
     }
 
     pub async fn setattr(

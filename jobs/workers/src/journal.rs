@@ -113,12 +113,7 @@ pub struct Taken {
 
 impl Page {
     pub fn entries(&self) -> impl Iterator<Item = Entry<'_>> {
-        self.records.iter().zip(&self.versions).map(|((number, line), version)| Entry {
-            number: *number,
-            record: &line.record,
-            version: version.as_ref(),
-            made: line.made.as_ref(),
-        })
+        self.records.iter().zip(&self.versions).map(Entry::new)
     }
 
     /// Where the cursor is then.

@@ -16,7 +16,7 @@ use delivery::{Failure, Sender, TIMEOUT};
 use futures::future::join_all;
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_bucket::{
-    events::{Event, Fresh, events, message, minio},
+    events::{Event, Fresh, events, message, minio, sequencer_base},
     notification::{Subscription, cursors, subscriptions},
 };
 use holdfast_gateway_common::{
@@ -25,7 +25,7 @@ use holdfast_gateway_common::{
 };
 use holdfast_gateway_identity::targets::{EventFormat, Webhook};
 use holdfast_meta_raft_machine::{
-    ask::CursorOf,
+    ask::{CursorOf, HeaderNow},
     command::{Command, Request},
     records::{Bucket, BucketConfig},
 };
@@ -78,6 +78,7 @@ struct Teller {
     webhook: Option<(u64, Option<Arc<Sender>>)>,
     /// How often records were refused for what they are.
     refusals: BTreeMap<u64, u32>,
+    sequencer_base: u64,
     progress: Progress,
 }
 
@@ -142,6 +143,7 @@ impl Follows for Notifier {
                 ahead: Ahead::default(),
                 webhook: None,
                 refusals: BTreeMap::new(),
+                sequencer_base: 0,
                 progress: Progress::default(),
             }
         };
@@ -180,6 +182,8 @@ impl Follower for Teller {
     async fn take(&mut self, page: &Page) -> Result<Taken, MetaError> {
         let (bucket, name) = (self.bucket.id, self.fresh.clone());
         let fresh_from = self.meta.ask(CursorOf { bucket, name: name.clone() }).await?.unwrap_or(0);
+        self.sequencer_base =
+            sequencer_base(&self.bucket, &self.meta.ask(HeaderNow {}).await?.unwrap_or_default());
         let webhook = self.webhook(page.identities).await?;
         let mut gone = self.gone.take();
         let (mut refused, mut new) = (None, Fresh::from([(0, fresh_from)]));
@@ -336,10 +340,14 @@ impl Teller {
         let (bucket, subscription) = (&self.bucket.name, &self.subscription.id);
         let object = format!("{bucket}/{}", String::from_utf8_lossy(&event.record.key));
         let body = match sender.format() {
-            EventFormat::S3 => message(&self.bucket, &self.config, event, subscription),
-            EventFormat::Minio => {
-                minio::message(&self.bucket, &self.config, event, minio::Reader::Target(subscription))
-            }
+            EventFormat::S3 => message(&self.bucket, &self.config, event, self.sequencer_base, subscription),
+            EventFormat::Minio => minio::message(
+                &self.bucket,
+                &self.config,
+                event,
+                self.sequencer_base,
+                minio::Reader::Target(subscription),
+            ),
         };
         let (posted, error) = match sender.send(&object, &body).await {
             Ok(()) => return Posted::Taken,

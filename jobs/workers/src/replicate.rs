@@ -21,6 +21,7 @@ use existing::Scan;
 use futures::future::join_all;
 use holdfast_gateway_bucket::{
     BucketView, Gateway,
+    events::renamed::lost_marker,
     remote::{Fault, RemoteBucket},
     replication::{
         COMPLETED, CURSOR, DOCUMENT, Destination, FAILED, REPLICA, SINCE, STATUS,
@@ -97,14 +98,17 @@ struct Task<'a> {
     record: &'a JournalRecord,
     version: &'a Version,
     extra: &'a Extra,
+    /// A person has taken the version out of the trash.
+    is_restored: bool,
 }
 
 impl<'a> Task<'a> {
     /// With its key; `None` where the version is gone.
     fn of(entry: &Entry<'a>) -> Option<(&'a [u8], Self)> {
-        let Entry { number, record, version, .. } = *entry;
+        let Entry { number, record, version, acted, .. } = *entry;
+        let is_restored = record.change == Change::Put && acted.is_some_and(|acted| acted.restores);
         let (version, extra) = version?;
-        Some((record.key.as_slice(), Self { number, record, version, extra }))
+        Some((record.key.as_slice(), Self { number, record, version, extra, is_restored }))
     }
 
     /// Whether it comes from the scan of existing objects, and not from the journal.
@@ -262,7 +266,17 @@ impl Follower for Copier {
             let takes_away = matches!(entry.record.change, Change::Delete | Change::Leave | Change::Move);
             entry.number >= since || !takes_away
         };
-        let entries: Vec<Entry<'_>> = page.entries().filter(counts).collect();
+        // A person's deletion counts even if its marker is gone by now. An S3 client's removal of a version does not.
+        let lost = |Entry { record, version, acted, .. }: Entry<'_>| {
+            (record.change == Change::Delete && version.is_none() && acted.is_some())
+                .then(|| lost_marker(record.node, record.version))
+        };
+        let markers = Vec::from_iter(page.entries().map(lost));
+        let entries = page
+            .entries()
+            .zip(&markers)
+            .map(|(entry, marker)| Entry { version: entry.version.or(marker.as_ref()), ..entry });
+        let entries: Vec<Entry<'_>> = entries.filter(counts).collect();
         let (mut done, mut ahead) = (Done::default(), std::mem::take(&mut self.ahead));
         for part in parts(&entries) {
             done.add(match part {
@@ -341,7 +355,9 @@ impl Copier {
             let tasks = moved.flat_map(|Moved { records, object, .. }| {
                 let (version, extra) = (&object.version, &object.extra);
                 let key = records.last().map(|record| record.key.as_slice()).unwrap_or_default();
-                records.iter().map(move |record| (key, Task { number, record, version, extra }))
+                records
+                    .iter()
+                    .map(move |record| (key, Task { number, record, version, extra, is_restored: false }))
             });
             done = self.work_all(&lanes(tasks)).await?;
             if !done.refused.is_empty() {

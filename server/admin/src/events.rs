@@ -5,8 +5,8 @@ use holdfast_gateway_bucket::versions::version_id;
 pub use holdfast_gateway_identity::targets::EventFormat;
 use holdfast_gateway_identity::{change, history_id, targets::Webhook};
 use holdfast_meta_raft_machine::{
-    ask::{BucketNamed, JournalFrom},
-    records::{Change, JournalRecord},
+    ask::{BucketNamed, JournalLines, UsageOf},
+    records::{Change, JournalLine},
 };
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
@@ -74,13 +74,16 @@ pub struct ChangeShown {
     /// that is in it.
     pub change: String,
     pub key: String,
+    /// The earlier key of a move.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub from: Option<String>,
     pub version: String,
     /// The raft entry that made it.
     pub index: u64,
 }
 
 /// A line of the journal, if it is about an object, or moves some.
-fn show((number, record): &(u64, JournalRecord)) -> Option<ChangeShown> {
+fn show((number, JournalLine { record, dated, .. }): &(u64, JournalLine)) -> Option<ChangeShown> {
     let change = match record.change {
         Change::Put => "put",
         Change::Delete | Change::Expire => "delete",
@@ -99,6 +102,9 @@ fn show((number, record): &(u64, JournalRecord)) -> Option<ChangeShown> {
         number: *number,
         change: change.to_owned(),
         key: String::from_utf8_lossy(&record.key).into_owned(),
+        from: dated
+            .as_ref()
+            .and_then(|dated| Some(String::from_utf8_lossy(dated.from.as_ref()?).into_owned())),
         version: version_id(record.version),
         index: record.index,
     })
@@ -166,20 +172,20 @@ impl Admin {
         let limit = wanted.limit.unwrap_or(PAGE_MAX).clamp(1, PAGE_MAX);
         let until = Instant::now() + Duration::from_secs(wanted.wait.min(WAIT_MAX_S));
         let mut ticks = tokio::time::interval(LOOK_EVERY);
-        let page = loop {
+        let (lines, end) = loop {
             ticks.tick().await;
-            let page = meta.ask(JournalFrom { bucket, from: wanted.from, limit }).await;
-            let page = page?;
-            if !page.records.is_empty() || Instant::now() >= until {
-                break page;
+            // In this order, no change comes between an empty page and the end.
+            let end = meta.ask(UsageOf { bucket }).await?.ok_or_else(missing)?.journal_next;
+            let lines = meta.ask(JournalLines { bucket, from: wanted.from, limit }).await?;
+            if !lines.is_empty() || Instant::now() >= until {
+                break (lines, end);
             }
         };
-        let first = page.records.first().map_or(page.next, |(number, _)| *number);
         Ok(Changes {
-            changes: page.records.iter().filter_map(show).collect(),
-            next: page.records.last().map_or(page.next, |(number, _)| number + 1),
+            changes: lines.iter().filter_map(show).collect(),
+            next: lines.last().map_or(end, |(number, _)| number + 1),
             // Or the bucket is another one of that name.
-            gap: first > wanted.from || wanted.from > page.next,
+            gap: lines.first().map_or(end, |(number, _)| *number) != wanted.from,
             journal: format!("{:x}-{:x}", history_id::current(&meta).await?, bucket.0),
         })
     }

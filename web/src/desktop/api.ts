@@ -53,7 +53,7 @@ export interface Folder {
 }
 
 export interface Question {
-  kind: 'mass-deletion' | 'space-replaced' | 'access-restored' | 'restricted-folder-gone';
+  kind: 'mass-deletion' | 'space-replaced' | 'access-restored' | 'restricted-folder-gone' | 'folder-replaced';
   summary: string;
 }
 

@@ -61,6 +61,47 @@ fn a_new_bucket_of_the_same_name_has_another_journal() {
 }
 
 #[test]
+fn the_last_events_of_a_deleted_bucket_arrive_and_its_namesake_has_higher_sequencers() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let (_server, hook, client) = told(dir.path(), &[]);
+    for round in 1..=2 {
+        let rules = "<Event>s3:ObjectCreated:*</Event><Event>s3:ObjectRemoved:*</Event>";
+        assert_eq!(configure(&client, "news", "hook", rules), 200);
+        client.put("/news/key", b"x");
+        eventually("the upload is told", || hook.events().len() == 2 * round - 1);
+        client.delete("/news/key");
+        assert_eq!(client.request("DELETE", "/news", &[], b"").status, 204);
+        assert_eq!(hook.events().len(), 2 * round);
+        client.create_bucket("news");
+    }
+    let taken = hook.taken.lock().expect("a lock");
+    let sequencers = Vec::from_iter(
+        taken.iter().map(|(_, event)| event["Records"][0]["s3"]["object"]["sequencer"].to_string()),
+    );
+    assert!(sequencers.is_sorted_by(|earlier, later| earlier < later), "{sequencers:?}");
+}
+
+#[test]
+fn a_restore_at_the_quota_is_an_event_and_the_feed_names_the_source_of_a_move() {
+    let (world, hook) = (World::new(), Hook::start("127.0.0.1:0"));
+    let (laptop, client) = (world.device("laptop"), world.client());
+    laptop.run(&["spaces", "create", "docs"]);
+    world.operate(&["webhook", "create", "hook", &format!("http://{}/", hook.address)]);
+    assert_eq!(configure(&client, "docs", "hook", "<Event>s3:ObjectCreated:*</Event>"), 200);
+    world.operate(&["quota", "bucket", "docs", "--size", "6000"]);
+    client.put("/docs/old/a", &[7; 5000]);
+    laptop.run(&["rm", "docs/old/a"]);
+    laptop.run(&["restore", "docs/old/a"]);
+    eventually("the restore is told", || hook.events() == [0; 2].map(|_| pair("ObjectCreated:Put", "old/a")));
+
+    laptop.run(&["mv", "docs/old", "docs/new"]);
+    let page = world.try_operate(&["webhook", "changes", "docs", "--json"]).stdout;
+    let page: serde_json::Value = serde_json::from_slice(&page).expect("JSON");
+    let last = page["changes"].as_array().and_then(|changes| changes.last()).expect("a change");
+    assert_eq!([&last["from"], &last["key"]], ["old/", "new/"]);
+}
+
+#[test]
 fn a_password_in_a_targets_url_is_sent_and_never_shown() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let (server, hook, client) = told(dir.path(), &[]);

@@ -369,6 +369,34 @@ fn a_renamed_directory_is_renamed_there() {
 }
 
 #[test]
+fn a_replica_that_is_behind_follows_what_was_purged_or_restored_since() {
+    let world = World::new();
+    let (laptop, far) = (world.device("laptop"), Server::start(&world.dir.path().join("there"), &[]));
+    laptop.run(&["spaces", "create", "docs"]);
+    let (client, other) = (world.client(), far.client());
+    keep_versions(&other, "copy");
+    remember(&world.data(), "far", &far, &["--user", "alice"]);
+    assert_eq!(configure(&client, "docs", "arn:aws:s3:far::copy", "", "").status, 200);
+    for key in ["deleted", "folder/renamed"] {
+        client.put(&format!("/docs/{key}"), b"text");
+    }
+    eventually("all are copied", || other.list("copy", "").len() == 2);
+    world.operate(&["quota", "bucket", "docs", "--size", "6000"]);
+
+    world.operate(&["remote", "delete", "far"]);
+    // The quota has no room for a second version.
+    client.put("/docs/restored", &[7; 5000]);
+    laptop.run(&["rm", "docs/restored"]);
+    laptop.run(&["restore", "docs/restored"]);
+    laptop.run(&["mv", "docs/folder", "docs/moved"]);
+    laptop.run(&["rm", "-r", "docs/moved"]);
+    laptop.run(&["rm", "docs/deleted"]);
+    laptop.run(&["trash", "docs", "--empty"]);
+    remember(&world.data(), "far", &far, &["--user", "alice"]);
+    eventually("only the restored file is left there", || other.list("copy", "") == ["restored"]);
+}
+
+#[test]
 fn a_deletion_does_not_hide_what_was_written_after_it() {
     let Pair { dir: _dir, there, near, far, .. } = Pair::both_ways();
     let (client, other) = (near.client(), far.client());

@@ -1,5 +1,6 @@
 //! No rewind, restore, move or deletion shows a person or a link what was written in a place that they may not read.
 
+mod namesakes;
 mod random;
 mod reader;
 mod restricted;

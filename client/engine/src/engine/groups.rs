@@ -57,6 +57,6 @@ pub(super) struct DeleteGuard {
     pub asks_about_access: bool,
     /// The user has allowed those changes to be sent.
     pub may_send: bool,
-    /// Directories that are gone on one side, and that are not restricted or were confirmed by the user.
+    /// Directories that are gone on one side, and that need no question or were confirmed by the user.
     pub cleared: BTreeSet<Id>,
 }

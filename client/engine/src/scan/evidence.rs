@@ -75,7 +75,7 @@ impl Scan<'_> {
     }
 
     /// Whether the birth time shows that it is the node's file, or that it is a later one. `None` if it shows neither.
-    fn has_same_birth(&self, local: &Local, path: &[Vec<u8>], stat: &Stat) -> Option<bool> {
+    pub(super) fn has_same_birth(&self, local: &Local, path: &[Vec<u8>], stat: &Stat) -> Option<bool> {
         if stat.class == Class::Directory {
             return (self.disk.has_lasting_inodes() && stat.born_ns != 0)
                 .then_some(stat.born_ns == local.info.mtime_ns);

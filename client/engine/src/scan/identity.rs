@@ -215,6 +215,10 @@ impl Scan<'_> {
                 self.store.put_local(id, &local)?;
                 self.touched(id, local, stat)
             }
+            Some((before, local)) if self.is_another_directory(before, &local, stat)? => {
+                self.store.detach(before)?;
+                self.made(place, stat)
+            }
             // Editors write another file in its place.
             Some((id, local)) if local.class == stat.class => {
                 let unread = stat.class != Class::Directory;

@@ -1,4 +1,4 @@
-//! Recognizes a new file or link as the replacement of one that was deleted or moved away.
+//! Recognizes whether a new file, directory or link replaces one that was deleted or moved away.
 
 use super::{GONE_MAX, Scan, identity::SAVED_NS};
 use crate::{
@@ -52,6 +52,28 @@ impl Scan<'_> {
             && (extends_name(&from.name, &place.name) || is_temporary(&from.name))
             && stat.ctime_ns.abs_diff(stat.mtime_ns) < SAVED_NS
             && self.recently_deleted.has(place, Class::File)
+    }
+
+    /// Whether a directory in the place of a known one was created later, and has none of its names. It must not get that
+    /// one's shares and links. A directory that was rebuilt or restored from a backup keeps some names.
+    pub(super) fn is_another_directory(&self, id: Id, known: &Local, stat: &Stat) -> Result<bool> {
+        if (known.class, stat.class) != (Class::Directory, Class::Directory) {
+            return Ok(false);
+        }
+        let (path, mut page) = (self.store.path(&known.place)?, self.store.local_behind(id, b"")?);
+        if page.is_empty() || self.has_same_birth(known, &path, stat) != Some(false) {
+            return Ok(false);
+        }
+        let is_gone = |name: &Vec<u8>| {
+            matches!(self.disk.stat(&[&path, std::slice::from_ref(name)].concat()), Ok(None))
+        };
+        while let Some((_, last)) = page.last() {
+            if !page.iter().all(|(_, inside)| is_gone(&inside.place.name)) {
+                return Ok(false);
+            }
+            page = self.store.local_behind(id, &last.place.name)?;
+        }
+        Ok(true)
     }
 
     /// Whether a synced directory with contents was moved out of the synced folder, and a link was left in its place.

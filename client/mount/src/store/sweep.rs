@@ -89,6 +89,30 @@ impl Store {
         Ok(())
     }
 
+    /// The folders around these entries that the server has deleted, each with the path at which it would be created again.
+    pub fn deleted_folders_around(&self, ids: &[i64]) -> Result<Vec<(i64, Vec<u8>)>> {
+        let (mut seen, mut found) = (HashSet::new(), Vec::new());
+        for &id in ids {
+            let Some(entry) = self.entry(id)?.filter(|entry| seen.insert(entry.parent)) else { continue };
+            let chain = self.ancestry(entry.parent)?;
+            let Some(known) =
+                chain.iter().position(|above| above.server.is_some()).filter(|known| *known > 0)
+            else {
+                continue;
+            };
+            let Some((_, mut path)) = self.locate(chain[known].id)? else { continue };
+            path.extend((!path.is_empty()).then_some(b'/'));
+            // A folder that was created or renamed here goes where the user has put it.
+            for folder in chain[..known].iter().rev().take_while(|folder| !folder.has(change::PLACE)) {
+                path.extend(folder.name.iter().chain(b"/"));
+                found.push((folder.id, path.clone()));
+            }
+        }
+        found.sort_unstable();
+        found.dedup();
+        Ok(found)
+    }
+
     /// Deletes an entry with what exists only on this computer below it.
     fn delete_shown(&mut self, top: &Entry) -> Result<()> {
         let mut queue = vec![top.clone()];

@@ -9,7 +9,7 @@ use crate::{
 };
 use holdfast_client_engine::{
     error::{Error, Result},
-    server::Server,
+    server::{FolderKind, Server},
 };
 use holdfast_proto::{
     LinkError,
@@ -44,6 +44,7 @@ impl Committer {
     ) -> Result<bool> {
         // This also notices if the space's name now leads to another bucket.
         tree.while_online(follow::catch_up(tree, space)).await?;
+        hold_replaced_folders(tree, space, ids).await?;
         let label = label(tree).await?;
         let mut commits = tree.commits.write().await;
         let Some(space) = tree.store.read(|store| store.space(space))? else {
@@ -142,6 +143,23 @@ impl Committer {
         }
         refuse_step(tree, step, &error, prepared, label)
     }
+}
+
+/// Keeps the work in a folder that the server has deleted out of a new, shared folder of the same name.
+async fn hold_replaced_folders(tree: &Tree, space: u64, ids: &[i64]) -> Result<()> {
+    let (space, folders) =
+        tree.store.read(|store| Ok((store.space(space)?, store.deleted_folders_around(ids)?)))?;
+    let Some(space) = space.filter(|_| !folders.is_empty()) else { return Ok(()) };
+    let paths = folders.iter().map(|(_, path)| path.clone()).collect();
+    let shared = tree.while_online(tree.api.find_folders(&space.remote, paths, FolderKind::Shared)).await?;
+    for ((id, path), _) in folders.iter().zip(shared).filter(|(_, is_shared)| *is_shared) {
+        let text = format!(
+            "{} was deleted on the server, and a new shared folder has its name: move your files to another folder",
+            String::from_utf8_lossy(path)
+        );
+        tree.uploads.fail(*id, &Error::Plain(text));
+    }
+    Ok(())
 }
 
 /// The author and the date for the names of conflicted copies.

@@ -463,7 +463,7 @@ impl Session {
             Asked::MakeSpace(make) => self.make_space(stream, make).await,
             Asked::RemoveSpace(remove) => self.remove_space(stream, remove).await,
             Asked::ResolvePath(resolve) => self.resolve_path(stream, resolve).await,
-            Asked::FindRestricted(find) => self.find_restricted(stream, find).await,
+            Asked::FindFolders(find) => self.find_folders(stream, find).await,
             Asked::ListDevices(_) => self.list_devices(stream).await,
             Asked::RevokeDevice(revoke) => self.revoke_device(stream, revoke).await,
             Asked::ChangePassword(change) => self.change_password(stream, change).await,

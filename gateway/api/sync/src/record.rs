@@ -12,7 +12,7 @@ macro_rules! name_of {
 
 pub fn operation(call: &Call) -> &'static str {
     name_of!(call,
-        ChangePassword Commit CommitStaged EmptyTrash Fetch FetchFiles FindRestricted FindVersions
+        ChangePassword Commit CommitStaged EmptyTrash Fetch FetchFiles FindFolders FindVersions
         Have KeepSegments ListClientPackages ListDevices ListDirectory ListLinks ListNames ListShares
         ListSpaces ListTrash ListTrashItems ListVersions MakeCode MakeLink MakeSpace
         NameVersion Pair PurgeTrashItem ReadChanges ReadManifest ReadSignatures ReadThumbnail RemoveLink

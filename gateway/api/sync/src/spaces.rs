@@ -4,8 +4,8 @@ use crate::{Answer, Session, say, say_done};
 use holdfast_client_link::Stream;
 use holdfast_gateway_files::{NewSpace, SpaceInfo, SpaceLabel, SpaceList};
 use holdfast_proto::sync::{
-    FindRestricted, Had, ListSpaces, MakeSpace, RemoveSpace, RenameSpace, ResolvePath, ResolvedPath, Space,
-    Spaces, reply::Reply,
+    FindFolders, Had, ListSpaces, MakeSpace, RemoveSpace, RenameSpace, ResolvePath, ResolvedPath, Space,
+    Spaces, find_folders::Kind, reply::Reply,
 };
 
 impl Session {
@@ -39,9 +39,14 @@ impl Session {
         say(stream, Reply::ResolvedPath(ResolvedPath { path })).await
     }
 
-    pub(super) async fn find_restricted(&self, stream: &mut Stream, call: FindRestricted) -> Answer {
-        let at = self.at(&call.space).await?;
-        let known = call.paths.iter().map(|path| at.is_restricted_folder(path, call.with_closed)).collect();
+    pub(super) async fn find_folders(&self, stream: &mut Stream, call: FindFolders) -> Answer {
+        let (at, paths) = (self.at(&call.space).await?, call.paths.iter());
+        let known = match call.kind() {
+            Kind::Restricted => paths.map(|path| at.is_restricted_folder(path, false)).collect(),
+            Kind::RestrictedOrClosed => paths.map(|path| at.is_restricted_folder(path, true)).collect(),
+            Kind::HasRestricted => paths.map(|path| at.has_restricted_folder(path)).collect(),
+            Kind::Shared => at.are_shared_folders(&call.paths).await?,
+        };
         say(stream, Reply::Had(Had { known })).await
     }
 

@@ -7,12 +7,13 @@ use holdfast_core::chunker::ChunkerProfile;
 use holdfast_gateway_common::REGION;
 use holdfast_gateway_pipeline::{Engine, EngineError};
 use holdfast_meta_raft_machine::{
-    ask::{UploadsAfter, UsageOf},
+    ask::{CursorOf, UploadsAfter, UsageOf},
     cluster_version::LARGE_CHUNKS,
     command::{Command, Request, UPLOADS_ENDED_MAX},
-    records::{BucketConfig, BucketUsage},
+    records::{BucketConfig, BucketUsage, READERS},
 };
 use holdfast_meta_raft_server::{Meta, MetaError};
+use std::time::Duration;
 
 /// The document that says in which region a bucket was asked to be. There is one, under any name: tools hold it against their
 /// settings.
@@ -20,6 +21,10 @@ pub const LOCATION: &str = "location";
 
 /// Uploads that are given up at once.
 const UPLOADS_A_TIME: u32 = 1000;
+
+/// How often, and how many times, the removal of a bucket checks whether its last changes were delivered.
+const DELIVERY_PAUSE: Duration = Duration::from_millis(100);
+const DELIVERY_POLLS: u32 = 50;
 
 /// Why a bucket is not created if [`supports_chunker`] is false.
 pub const LARGE_CHUNKS_NEED_UPGRADE: &str =
@@ -59,6 +64,29 @@ pub fn region_of(config: &BucketConfig) -> String {
     }
 }
 
+/// Gives webhooks and replicas a moment to receive the deletions that emptied a bucket. Its journal ends with it.
+async fn await_delivery(meta: &Meta, view: &BucketView) -> Result<(), MetaError> {
+    let Some(readers) = view.config.documents.get(READERS) else { return Ok(()) };
+    let (bucket, mut polls) = (view.bucket.id, 0..DELIVERY_POLLS);
+    let Some(usage) = meta.ask(UsageOf { bucket }).await?.filter(|usage| usage.objects == 0) else {
+        return Ok(());
+    };
+    for name in readers.lines() {
+        while meta.ask(CursorOf { bucket, name: name.to_owned() }).await?.unwrap_or(0) < usage.journal_next {
+            if polls.next().is_none() {
+                tracing::warn!(
+                    bucket = view.bucket.name,
+                    cursor = name,
+                    "deleting a bucket with undelivered changes"
+                );
+                break;
+            }
+            tokio::time::sleep(DELIVERY_PAUSE).await;
+        }
+    }
+    Ok(())
+}
+
 /// Removes a bucket in which nothing is.
 ///
 /// # Errors
@@ -74,6 +102,7 @@ pub async fn remove(engine: &Engine, view: &BucketView) -> Result<(), EngineErro
         let aborts: Vec<Request> = uploads.into_iter().map(abort).collect();
         meta.submit(aborts).await?;
     }
+    await_delivery(meta, view).await?;
     let removed = engine.run(match view.config.number == 0 {
         // What earlier versions know is said as they understand it.
         true => Command::DeleteBucket { name: view.bucket.name.clone() },

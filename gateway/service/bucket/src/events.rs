@@ -6,8 +6,11 @@ pub mod renamed;
 use crate::{origin::Origin, versions::version_id};
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_common::clock::{rfc3339_ms, unix_ms};
-use holdfast_meta_raft_machine::records::{
-    Bucket, BucketConfig, Change, Extra, JournalRecord, Made, Version,
+use holdfast_meta_raft_machine::{
+    cluster_version::RESTORE_EVENTS,
+    records::{
+        Acted, Bucket, BucketConfig, Change, Extra, Header, JournalLine, JournalRecord, Made, Version,
+    },
 };
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
@@ -29,6 +32,28 @@ pub struct Entry<'a> {
     pub version: Option<&'a (Version, Extra)>,
     /// The details of the new version, if the journal has them.
     pub made: Option<&'a Made>,
+    /// Absent for S3 requests and lifecycle rules.
+    pub acted: Option<&'a Acted>,
+}
+
+impl<'a> Entry<'a> {
+    pub fn new(((number, line), version): (&'a (u64, JournalLine), &'a Option<(Version, Extra)>)) -> Self {
+        let (made, acted) = (line.made.as_ref(), line.acted.as_ref());
+        Self { number: *number, record: &line.record, version: version.as_ref(), made, acted }
+    }
+}
+
+/// What is added to a journal's numbers to make sequencers. The numbers repeat in a new bucket of the same name and after a
+/// recovery, and receivers drop an event whose sequencer is not above the last one of its key.
+pub fn sequencer_base(bucket: &Bucket, header: &Header) -> u64 {
+    /// No journal grows faster.
+    const RECORDS_PER_MS: u64 = 1024;
+    /// A recovery skips more bucket ids than this, while new buckets seldom cross a multiple of it.
+    const SKIPPED_IDS_MIN: u64 = 1 << 20;
+    if header.cluster_version < RESTORE_EVENTS {
+        return 0;
+    }
+    bucket.created_ms * RECORDS_PER_MS + header.next_bucket / SKIPPED_IDS_MIN * SKIPPED_IDS_MIN
 }
 
 /// What happened to a key, as S3 calls it.
@@ -99,12 +124,18 @@ fn name_of(
 }
 
 /// An event as S3 writes it ("Event message structure", Amazon S3 user guide).
-pub fn message(bucket: &Bucket, config: &BucketConfig, event: &Event<'_>, subscription: &str) -> Value {
+pub fn message(
+    bucket: &Bucket,
+    config: &BucketConfig,
+    event: &Event<'_>,
+    sequencer_base: u64,
+    subscription: &str,
+) -> Value {
     let key = String::from_utf8_lossy(&event.record.key).into_owned();
     let owner = |canonical: &str| holdfast_gateway_identity::shown(canonical).to_owned();
     let mut object = json!({
         "key": utf8_percent_encode(&key, KEY).to_string().replace("%20", "+").replace("%2F", "/"),
-        "sequencer": format!("{:016X}", event.number),
+        "sequencer": format!("{:016X}", sequencer_base + event.number),
     });
     if let (Some(made), true) = (&event.made, event.name.starts_with("ObjectCreated")) {
         object["size"] = made.bytes.into();
@@ -159,6 +190,14 @@ pub fn message(bucket: &Bucket, config: &BucketConfig, event: &Event<'_>, subscr
 /// Versions are new from this one on, after each record that tells of a new one.
 pub type Fresh = BTreeMap<u64, u64>;
 
+/// Whether a record brings a file back from the trash as it was. A save or a rename in the same command has its own event.
+fn is_restored(entry: &Entry<'_>, later: &[Entry<'_>]) -> bool {
+    let mut same_command = later.iter().take_while(|next| next.record.index == entry.record.index);
+    entry.record.change == Change::Put
+        && entry.acted.is_some_and(|acted| acted.restores)
+        && same_command.all(|next| next.record.node != entry.record.node)
+}
+
 /// What records tell of, and which of it is new.
 pub fn events<'a>(
     entries: &[Entry<'a>],
@@ -166,9 +205,10 @@ pub fn events<'a>(
     gone: &mut Option<(NodeId, u64)>,
 ) -> Vec<Event<'a>> {
     let mut fresh_from = fresh.values().next_back().copied().unwrap_or_default();
-    let events = entries.iter().filter_map(|entry| {
-        let Entry { number, record, version, made: told } = *entry;
+    let events = entries.iter().enumerate().filter_map(|(at, entry)| {
+        let Entry { number, record, version, made: told, .. } = *entry;
         let of = (record.node, record.index);
+        let is_restored = is_restored(entry, &entries[at + 1..]);
         let follows = *gone == Some(of);
         // Directories that go, come or lose their time with a name are told of in between.
         if ![Change::Make, Change::Vanish, Change::TouchDirectory].contains(&record.change) {
@@ -179,15 +219,17 @@ pub fn events<'a>(
         if is_new {
             fresh_from = record.version.0 + 1;
             fresh.insert(number, fresh_from);
-        } else if !is_apart && follows {
+        } else if !is_apart && follows && !is_restored {
             // What its key names since then is no news.
             return None;
         }
         // An older journal record lacks the details, so they come from the version while it exists.
         let told = told.cloned().or_else(|| version.map(|(version, extra)| Made::of(version, extra)));
-        let name = name_of(record, version, told.as_ref(), is_apart || is_new)?;
+        let is_own = is_apart || is_new || is_restored;
+        let name =
+            if is_restored { "ObjectCreated:Put" } else { name_of(record, version, told.as_ref(), is_own)? };
         let version = version.map(|(version, extra)| (version, extra));
-        Some(Event { number, record, name, version, made: told, is_own: is_apart || is_new })
+        Some(Event { number, record, name, version, made: told, is_own })
     });
     events.collect()
 }
@@ -208,7 +250,7 @@ mod tests {
         };
         for between in [Change::Make, Change::TouchDirectory] {
             let lines = [line(Change::Remove, 2, 6), line(between, 1, 0), line(Change::Put, 2, 5)];
-            let entry = |(number, record)| Entry { number, record, version: None, made: None };
+            let entry = |(number, record)| Entry { number, record, version: None, made: None, acted: None };
             let entries: Vec<Entry<'_>> = (1..).zip(&lines).map(entry).collect();
             let told = events(&entries, &mut Fresh::from([(0, 7)]), &mut None);
             assert_eq!(told.iter().map(|event| event.number).collect::<Vec<_>>(), [1], "{between:?}");

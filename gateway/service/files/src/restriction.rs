@@ -89,6 +89,13 @@ impl Space {
             && (with_closed && is_only_named || self.is_allowed(Operation::Read, Some(&key)))
     }
 
+    /// Whether a copy of the folder at `path`, which ends with a slash, would open a restricted folder.
+    pub fn has_restricted_folder(&self, path: &[u8]) -> bool {
+        self.restricted_below(&self.to_key(path))
+            .into_iter()
+            .any(|key| self.is_allowed(Operation::Read, Some(key)))
+    }
+
     /// The restricted folders at and below the key of a folder that are not in the trash.
     pub(crate) fn restricted_below(&self, key: &[u8]) -> Vec<&[u8]> {
         let all = self.bucket.restricted.iter().flat_map(|folders| folders.below(key));

@@ -86,6 +86,11 @@ impl Copier {
             .into_iter()
             .find(|rule| rule.to == self.to);
         let excluded = rule.and_then(|rule| exclusion(&self.bucket, rule, task.extra));
+        if task.is_restored
+            && let Some(rule) = rule.filter(|_| excluded.is_none())
+        {
+            return self.copy_restored(task, key, rule).await;
+        }
         if task.record.change == Change::Put && !task.is_existing() && !self.to.awaits(task.extra) {
             return Ok(excluded
                 .filter(|_| Some(task.number) >= self.since)
@@ -116,6 +121,19 @@ impl Copier {
             self.complete(task, key, target).await
         } else {
             self.put(task, key, rule, target, task.record.change != Change::Move).await
+        }
+    }
+
+    /// Copies a restored version above the destination's delete marker. A restore adds a new version instead, unless the quota
+    /// has no room for that.
+    async fn copy_restored(&self, task: &Task<'_>, key: &str, rule: &Rule) -> Result<Copied, Fault> {
+        if self.status_of(task).is_none() || !self.is_latest(task).await? {
+            return Ok(Copied::Never);
+        }
+        match self.copy_existing(task, key, rule, self.target()?).await {
+            // Deletions do not reach a destination that cannot be read either.
+            Err(Fault::Refused(Refusal { status: 403, .. })) => Ok(Copied::Never),
+            copied => copied,
         }
     }
 

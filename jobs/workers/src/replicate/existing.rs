@@ -167,7 +167,13 @@ impl Copier {
         }
         self.check_backup().await?;
         let tasks = objects.iter().map(|(record, object)| {
-            let task = Task { number: NUMBER, record, version: &object.version, extra: &object.extra };
+            let task = Task {
+                number: NUMBER,
+                record,
+                version: &object.version,
+                extra: &object.extra,
+                is_restored: false,
+            };
             (record.key.as_slice(), task)
         });
         let lanes = lanes(tasks);

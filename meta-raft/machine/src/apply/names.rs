@@ -383,7 +383,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
     }
 
     /// Renames a deleted folder within the trash. False if it is not at `from`, or `to` is taken.
-    fn set_aside(
+    pub(super) fn set_aside(
         &mut self,
         bucket: BucketId,
         node: NodeId,

@@ -53,6 +53,9 @@ impl<V: View + ?Sized> Tx<'_, V> {
         if known.as_ref().map(|known| known.node).or(live) != expected {
             return Err(Rejection::PreconditionFailed.into());
         }
+        if live.is_some() {
+            self.set_restricted_trash_aside(bucket, &path)?;
+        }
         let node = match (known, members) {
             (None, None) => return Err(Rejection::NoSuchKey.into()),
             (Some(known), None) => {
@@ -71,6 +74,45 @@ impl<V: View + ?Sized> Tx<'_, V> {
             self.journal(bucket, Change::TouchDirectory, (node, VersionId(0)), parent, &path)?;
         }
         self.note_new_members(bucket)
+    }
+
+    /// The deleted, restricted folder whose path a write has given to a new one, with its first version after the deletion.
+    fn displaced_restriction(&self, bucket: BucketId, path: &[u8]) -> Step<Option<(Restriction, VersionId)>> {
+        let Some((_, folder)) = self.deleted_folder(bucket, path)? else { return Ok(None) };
+        Ok(of_node(&self.kv, bucket, folder.node)?.map(|record| (record, folder.next_version)))
+    }
+
+    /// Runs before a folder's list changes, so that no restore puts the files of its deleted namesake into it.
+    fn set_restricted_trash_aside(&mut self, bucket: BucketId, path: &[u8]) -> Step<()> {
+        let Some((record, next_version)) = self.displaced_restriction(bucket, path)? else { return Ok(()) };
+        if !self.config(bucket)?.object_lock {
+            let to = [&path[..path.len() - 1], format!(" (deleted {})/", next_version.0).as_bytes()].concat();
+            self.set_aside(bucket, record.node, (path, &to), &mut { BELOW_MAX })?;
+        }
+        Ok(())
+    }
+
+    /// Whether a restore would put what was deleted in a restricted folder into a namesake with another list. That remains
+    /// possible under Object Lock, where nothing can be set aside.
+    pub(super) fn restore_would_open(
+        &self,
+        bucket: BucketId,
+        path: &[u8],
+        next_version: VersionId,
+    ) -> Step<bool> {
+        if !self.config(bucket)?.documents.contains_key(RESTRICTED) {
+            return Ok(false);
+        }
+        for folder in folders_of(path) {
+            if let Some((old, deleted_before)) = self.displaced_restriction(bucket, folder)?
+                && next_version <= deleted_before
+                && self.live_folder(bucket, folder)?.is_some()
+                && self.restriction_at(bucket, folder)?.is_none_or(|new| new.members != old.members)
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// See [`ShareChange::RestrictHistory`](crate::command::ShareChange::RestrictHistory).
@@ -240,13 +282,15 @@ impl<V: View + ?Sized> Tx<'_, V> {
         self.place_restriction(bucket, record, Some(path.to_vec()), false)
     }
 
-    /// The node for a new folder at `path`, if a restricted one is in the trash there. Programs replace a folder by deleting
-    /// it and creating it again, which must not open it. The old folder's shares and links end.
+    /// The node for a folder that a rewind creates at `path`, if a restricted one is in the trash there.
+    ///
+    /// Any other new folder gets its own node, and a copy of the list at the end of the command. A change of that list then
+    /// does not open the old folder's history.
     pub(super) fn continue_restricted(&mut self, bucket: BucketId, path: &[u8]) -> Step<Option<NodeId>> {
         let Some(record) = self.restriction_at(bucket, path)?.filter(|record| record.is_deleted) else {
             return Ok(None);
         };
-        if record.reserved_until_ms.is_some() {
+        if record.reserved_until_ms.is_some() || self.cause.rewound.is_none() {
             self.check_restrictions_later(bucket, path);
             return Ok(None);
         }

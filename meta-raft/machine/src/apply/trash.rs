@@ -190,6 +190,9 @@ impl<V: View + ?Sized> Tx<'_, V> {
         path: &[u8],
         next_version: VersionId,
     ) -> Step<bool> {
+        if self.restore_would_open(bucket, path, next_version)? {
+            return Ok(false);
+        }
         let present = self.walk(Tree::Live, bucket, path)?.depth();
         for end in (0..path.len()).filter(|end| path[*end] == b'/').skip(present) {
             let path = &path[..=end];

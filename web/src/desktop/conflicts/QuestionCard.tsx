@@ -32,6 +32,7 @@ const TEXTS: Record<Question['kind'], { title: string; text: string; confirm: st
   },
   'access-restored': { title: t('Your access has returned'), ...SENDING },
   'restricted-folder-gone': { title: t('A restricted folder is gone'), ...SENDING },
+  'folder-replaced': { title: t('A shared folder has replaced yours'), ...SENDING },
 };
 
 export function QuestionCard({ folder, question }: { folder: Folder; question: Question }) {

@@ -223,6 +223,32 @@ fn a_folder_that_takes_the_name_of_a_restricted_one_is_restricted() {
 }
 
 #[test]
+fn the_list_of_a_new_folder_does_not_open_a_deleted_one_of_its_name() {
+    for is_created_by_s3 in [false, true] {
+        let company = Company::new();
+        let Company { alice, hana, bob, .. } = &company;
+        alice.put("plans", "office/HR/notes", b"secret!");
+        delete(alice, "plans", "office/HR");
+        if is_created_by_s3 {
+            hana.s3.put("/plans/office/HR/notes", b"new");
+        } else {
+            hana.web.put("plans", "office/HR/notes", b"new");
+        }
+        assert_ne!(bob.web.get("/content", &[("space", "plans"), ("path", "office/HR/notes")]).status, 200);
+        ok(alice.send("DELETE", "/restrictions?space=plans&path=office/HR", b""));
+        assert_eq!(history(&bob.web, "plans", "office/HR/notes"), ["new"]);
+        for web in [&bob.web, &hana.web, alice] {
+            web.json(
+                "POST",
+                "/files/undelete",
+                json!({ "space": "plans", "paths": ["office/HR/secret-pay"] }),
+            );
+        }
+        company.assert_closed();
+    }
+}
+
+#[test]
 fn a_file_leaves_a_restricted_folder_without_its_past() {
     let company = Company::new();
     let Company { alice, bob, .. } = &company;

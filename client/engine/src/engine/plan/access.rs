@@ -1,16 +1,17 @@
 //! Holds back local changes until the user has said what to do with them: those made while the server refused access, and those
-//! that may take files out of a restricted folder.
+//! that may take files out of a restricted folder or into a shared one.
 
 use crate::{
     disk::INTERNAL,
     engine::{Dirty, Engine},
     error::{Error, Result, at},
     question::{Question, QuestionKind},
+    server::FolderKind,
     state::{key_of, shown},
     store::Store,
     system::Names,
 };
-use holdfast_client_sync::{Base, Id};
+use holdfast_client_sync::{Base, Id, Place};
 use std::{collections::BTreeSet, io::ErrorKind};
 
 /// The directory in `.holdfast` for files that the user chose not to send. It is never emptied.
@@ -52,11 +53,39 @@ fn restricted_folder_returns(names: &Names) -> Question {
     }
 }
 
+fn folder_replaced(names: &Names) -> Question {
+    Question {
+        kind: QuestionKind::FolderReplaced,
+        summary: format!(
+            "you have changed files in {:?}, which was deleted on the server, and a new shared folder has its name",
+            shown(names)
+        ),
+        advice: "run \"hf sync confirm\" to upload your changes for everyone who can open the new folder, or \"hf sync confirm \
+                 --undo\" to keep the server's files. Your new and edited files then move to .holdfast/unsent in this folder"
+            .to_owned(),
+    }
+}
+
 /// The side on which a synced directory is gone.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Gone {
     Here,
     There,
+    /// On the server, where another has its name.
+    Replaced,
+}
+
+/// The path of a local directory, if the server has something there.
+fn path_if_taken(store: &Store, id: Id) -> Result<Option<Names>> {
+    if store.local(id)?.is_none() {
+        return Ok(None);
+    }
+    let (names, mut parent) = (store.disk_names(id)?, Id::Root);
+    for name in &names {
+        let Some(found) = store.remote_at(&Place { parent, name: name.clone() })? else { return Ok(None) };
+        parent = found;
+    }
+    Ok(Some(names))
 }
 
 /// Where the server had a directory that it no longer shows, if its files may be uploaded to another path. That is so if it
@@ -120,7 +149,7 @@ impl Engine {
             self.store.keep()?;
         }
         if question.is_none() {
-            question = self.restriction_question(may_send).await?;
+            question = self.folder_question(may_send).await?;
         }
         if let Some(question) = question {
             self.guard.question = None;
@@ -130,27 +159,35 @@ impl Engine {
         Ok(())
     }
 
-    /// Asks before the files of a restricted folder are uploaded into a new one, which would be open to the whole space.
-    async fn restriction_question(&mut self, mut is_confirmed: bool) -> Result<Option<Question>> {
-        for gone in [Gone::Here, Gone::There] {
-            let Some(names) = self.find_restricted(gone, false).await? else { continue };
+    /// Asks before the files of a folder that is gone are uploaded into a new one, which more people can open.
+    async fn folder_question(&mut self, mut is_confirmed: bool) -> Result<Option<Question>> {
+        for gone in [Gone::Here, Gone::There, Gone::Replaced] {
+            let Some(names) = self.find_gone(gone, false).await? else { continue };
             // An answer covers one question.
             if !std::mem::take(&mut is_confirmed) {
-                let ask = if gone == Gone::Here { restricted_folder_gone } else { restricted_folder_returns };
-                return Ok(Some(ask(&names)));
+                return Ok(Some(match gone {
+                    Gone::Here => restricted_folder_gone(&names),
+                    Gone::There => restricted_folder_returns(&names),
+                    Gone::Replaced => folder_replaced(&names),
+                }));
             }
-            self.find_restricted(gone, true).await?;
+            self.find_gone(gone, true).await?;
         }
         Ok(None)
     }
 
-    /// The first restricted directory that is gone, and whose files may be uploaded elsewhere. The others are cleared,
+    /// The first directory that is gone, and whose files may be uploaded for more people. The others are cleared,
     /// and with `is_confirmed` all.
-    async fn find_restricted(&mut self, gone: Gone, is_confirmed: bool) -> Result<Option<Names>> {
+    async fn find_gone(&mut self, gone: Gone, is_confirmed: bool) -> Result<Option<Names>> {
         let page_after = if gone == Gone::Here {
             Store::directories_deleted_here
         } else {
             Store::directories_deleted_there
+        };
+        let kind = match gone {
+            Gone::Here => FolderKind::Restricted,
+            Gone::There => FolderKind::RestrictedOrClosed,
+            Gone::Replaced => FolderKind::Shared,
         };
         let mut page = page_after(&self.store, Id::Root)?;
         let has_new_nodes = !page.is_empty() && self.store.has_new_nodes()?;
@@ -163,23 +200,36 @@ impl Engine {
                     Gone::Here => return Ok(None),
                     // A move counts more than the server's deletion, so the folder would be created again.
                     Gone::There => path_before_move(&self.store, id, has_new_nodes)?,
+                    Gone::Replaced => path_if_taken(&self.store, id)?,
                 };
                 asked.extend(path.map(|names| (id, names)));
             }
             if !is_confirmed && !asked.is_empty() {
                 let paths = asked.iter().map(|(_, names)| key_of(names, true)).collect();
-                let found =
-                    self.means.api.find_restricted(&self.means.space, paths, gone == Gone::There).await?;
-                if let Some(((_, names), _)) =
-                    asked.iter().zip(found).find(|(_, is_restricted)| *is_restricted)
-                {
-                    return Ok(Some(names.clone()));
+                let found = self.means.api.find_folders(&self.means.space, paths, kind).await?;
+                for ((id, names), _) in asked.iter().zip(found).filter(|(_, is_found)| *is_found) {
+                    if gone != Gone::Replaced || self.has_uploads_in(*id)? {
+                        return Ok(Some(names.clone()));
+                    }
                 }
             }
             self.guard.cleared.extend(asked.into_iter().map(|(id, _)| id));
             page = page_after(&self.store, last)?;
         }
         Ok(None)
+    }
+
+    fn has_uploads_in(&self, directory: Id) -> Result<bool> {
+        let mut page = self.store.open_after(Id::Root)?;
+        while let Some(&last) = page.last() {
+            for id in page {
+                if self.store.is_in(id, directory)? && self.local_change(id)?.is_some() {
+                    return Ok(true);
+                }
+            }
+            page = self.store.open_after(last)?;
+        }
+        Ok(false)
     }
 
     async fn access_question(&mut self) -> Result<Option<Question>> {

@@ -47,6 +47,7 @@ struct Listener {
     door: S3Door,
     scene: Arc<Scene>,
     client: mpsc::Sender<Bytes>,
+    sequencer_base: u64,
 }
 
 fn wants(query: &Query, event: &str, key: &str) -> bool {
@@ -79,13 +80,7 @@ impl Listener {
             let first = std::mem::replace(&mut from, last + 1);
             let wanted = lines.iter().map(|(_, line)| (line.record.node, line.record.version)).collect();
             let versions = meta.ask(VersionsOf { bucket: bucket.id, wanted }).await.ok()?;
-            let entries =
-                Vec::from_iter(lines.iter().zip(&versions).map(|((number, line), version)| Entry {
-                    number: *number,
-                    record: &line.record,
-                    version: version.as_ref(),
-                    made: line.made.as_ref(),
-                }));
+            let entries = Vec::from_iter(lines.iter().zip(&versions).map(Entry::new));
             for part in Vec::from_iter(parts(&entries)) {
                 match part {
                     Part::Others(entries) => {
@@ -150,8 +145,13 @@ impl Listener {
             let may_read_object = event.version.is_some_and(|(_, extra)| {
                 scene.is_allowed(Action::GetObject, Grant::Read, Some(&key), Some(extra))
             });
-            let message =
-                minio::message(&view.bucket, &view.config, &event, Reader::Listener { may_read_object });
+            let message = minio::message(
+                &view.bucket,
+                &view.config,
+                &event,
+                self.sequencer_base,
+                Reader::Listener { may_read_object },
+            );
             text.push_str(&format!("{message}\n"));
         }
         if text.is_empty() {
@@ -178,12 +178,13 @@ pub async fn listen<T: Default>(door: &S3Door, scene: Arc<Scene>) -> S3Result<S3
     door.gateway.allow_listeners(scene.bucket()?).await.ok();
     let bucket = scene.bucket()?.bucket.id;
     // In this order, a version that is written in between is still new.
-    let next_version = door.ask_in(bucket, HeaderNow {}).await?.unwrap_or_default().next_version;
+    let header = door.ask_in(bucket, HeaderNow {}).await?.unwrap_or_default();
+    let sequencer_base = holdfast_gateway_bucket::events::sequencer_base(&scene.bucket()?.bucket, &header);
     let from = door.ask(UsageOf { bucket }).await?.ok_or_else(error::no_such_bucket)?.journal_next;
     Meter::current().set_waiting();
     let (client, texts) = mpsc::channel(0);
-    let follow =
-        Listener { door: door.clone(), scene, client }.follow(from, Fresh::from([(0, next_version)]));
+    let follow = Listener { door: door.clone(), scene, client, sequencer_base }
+        .follow(from, Fresh::from([(0, header.next_version)]));
     // The response drives the listener, so both end together.
     let texts = stream::select(texts, follow.map(|_| stream::empty()).flatten_stream().boxed());
     let frames = texts.map(|text| Ok::<_, StdError>(Frame::data(text)));

@@ -61,13 +61,19 @@ pub fn selected_as<'a>(event: &Event<'a>) -> Option<&'a str> {
 }
 
 /// An event as MinIO writes it.
-pub fn message(bucket: &Bucket, config: &BucketConfig, event: &Event<'_>, reader: Reader<'_>) -> Value {
+pub fn message(
+    bucket: &Bucket,
+    config: &BucketConfig,
+    event: &Event<'_>,
+    sequencer_base: u64,
+    reader: Reader<'_>,
+) -> Value {
     let (name, key) = (format!("s3:{}", name_of(event.name)), String::from_utf8_lossy(&event.record.key));
     let (rule, shown_key, may_read) = match reader {
         Reader::Target(rule) => (rule, utf8_percent_encode(&key, KEY).to_string().replace("%20", "+"), true),
         Reader::Listener { may_read_object } => ("Config", key.to_string(), may_read_object),
     };
-    let mut record = super::message(bucket, config, event, rule)["Records"][0].take();
+    let mut record = super::message(bucket, config, event, sequencer_base, rule)["Records"][0].take();
     record["eventName"] = json!(name);
     record["eventVersion"] = json!("2.0");
     record["eventSource"] = json!("minio:s3");

@@ -4,20 +4,49 @@
 //! deleted in it since has lines of its own. What was renamed again before it was its turn is looked for where it is now.
 
 use super::{COPIED, Entry, Event, Fresh};
-use holdfast_core::ids::{BucketId, NodeId};
+use holdfast_core::ids::{BucketId, NodeId, VersionId};
 use holdfast_meta_raft_machine::{
     ask::{JournalFrom, LookAt, LookedUp, Object, VersionListing},
     list::{ListRequest, VersionItem, VersionShown},
-    records::{Bucket, Change, JournalRecord, Made, VersionName},
+    records::{Attributes, Bucket, Change, Content, Etag, Extra, JournalRecord, Made, Version, VersionName},
 };
 use holdfast_meta_raft_server::{Meta, MetaError};
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// Versions that are looked at together.
 const PAGE: usize = 256;
 
 /// Lines that are read at once of what was renamed again.
 const LINES: u32 = 1024;
+
+/// Later deletions, and later writes, that a follower remembers. Beyond them, a file that is purged after the rename of its
+/// folder is missed.
+const KEYS_MAX: usize = 200_000;
+
+/// Stands in for the delete marker of a record, if that was purged or removed by a restore.
+pub fn lost_marker(node: NodeId, id: VersionId) -> (Version, Extra) {
+    let version = Version {
+        id,
+        node,
+        modified_ms: 0,
+        bytes: 0,
+        etag: Etag::Md5([0; 16]),
+        content: Content::Segments(Vec::new()),
+        attributes: Attributes::default(),
+        checksum: None,
+        parts: Vec::new(),
+        upload: None,
+    };
+    (version, Extra { named: true, marker: true, ..Extra::default() })
+}
+
+/// The last deletion of a key.
+#[derive(Clone, Copy)]
+struct Deletion {
+    number: u64,
+    node: NodeId,
+    version: VersionId,
+}
 
 /// Lines of a journal that are taken together.
 pub enum Part<'a, 'b> {
@@ -53,6 +82,8 @@ pub struct Ahead {
     renamed: VecDeque<(u64, Vec<u8>, Vec<u8>)>,
     /// What the last line says has left its name.
     left: Option<(NodeId, Vec<u8>)>,
+    deleted: BTreeMap<Vec<u8>, Deletion>,
+    written: BTreeSet<Vec<u8>>,
 }
 
 impl Ahead {
@@ -78,11 +109,36 @@ impl Ahead {
     /// Whether a file may have got to its present key only after the rename of its folder. `fresh` is as of that rename.
     pub fn may_have_entered(&self, moved: &Moved, fresh: &Fresh) -> bool {
         let is_new = fresh.values().next_back().is_some_and(|from| moved.object.version.id.0 >= *from);
-        is_new && !moved.object.extra.marker || self.renamed.iter().any(|(.., to)| moved.key.starts_with(to))
+        let is_written = self.written.contains(&moved.key) || self.written.len() == KEYS_MAX;
+        is_new && (!moved.object.extra.marker || is_written)
+            || self.renamed.iter().any(|(.., to)| moved.key.starts_with(to))
+    }
+
+    /// The keys in these places that were deleted after a record, by their paths in the renamed directory.
+    fn deleted_in(&self, places: &Places, after: u64) -> BTreeMap<Vec<u8>, (Vec<u8>, Deletion)> {
+        let mut found = BTreeMap::<Vec<u8>, (Vec<u8>, Deletion)>::new();
+        for (now, was) in places {
+            let is_inside = |key: &[u8]| key == now || now.ends_with(b"/") && key.starts_with(now);
+            let inside = self.deleted.range(now.clone()..).take_while(|(key, _)| is_inside(key));
+            for (key, deletion) in inside.filter(|(_, deletion)| deletion.number > after) {
+                let path = [was, &key[now.len()..]].concat();
+                if found.get(&path).is_none_or(|(_, known)| known.number < deletion.number) {
+                    found.insert(path, (key.clone(), *deletion));
+                }
+            }
+        }
+        found
     }
 
     fn hear(&mut self, number: u64, record: JournalRecord) {
         let left = self.left.take();
+        if record.change == Change::Put && self.written.len() < KEYS_MAX {
+            self.written.insert(record.key.clone());
+        }
+        if record.change == Change::Delete && self.deleted.len() < KEYS_MAX {
+            self.deleted
+                .insert(record.key.clone(), Deletion { number, node: record.node, version: record.version });
+        }
         match (record.change, left) {
             (Change::Leave | Change::Delete, _) => self.left = Some((record.node, record.key)),
             (Change::Move, Some((node, left))) if node == record.node => {
@@ -161,6 +217,8 @@ pub struct Renamed<'a> {
     places: Places,
     /// What was looked at last of it.
     last: (Vec<u8>, Option<VersionName>),
+    /// Files that were deleted since, and that no listing has shown yet. Those that are left at the end were purged.
+    deleted: BTreeMap<Vec<u8>, (Vec<u8>, Deletion)>,
 }
 
 impl<'a> Renamed<'a> {
@@ -176,11 +234,16 @@ impl<'a> Renamed<'a> {
     ) -> Result<Self, MetaError> {
         ahead.read(&meta, bucket.id, line.number).await?;
         let mut places = Places::from([(line.record.key.clone(), Vec::new())]);
-        ahead.renamed.iter().for_each(|(_, from, to)| follow(&mut places, from, to));
+        let mut visited = places.clone();
+        for (_, from, to) in &ahead.renamed {
+            follow(&mut places, from, to);
+            visited.extend(inside(&places, to).cloned());
+        }
+        let deleted = ahead.deleted_in(&visited, line.number);
         let old = old.map(|old| old.record.key.as_slice());
         let (all, until, last) = (places.clone(), ahead.next, (Vec::new(), None));
         let Entry { number, record: line, .. } = line;
-        Ok(Self { meta, bucket, old, line, number, all, until, places, last })
+        Ok(Self { meta, bucket, old, line, number, all, until, places, last, deleted })
     }
 
     /// Whether some of it was renamed again while it was looked at, and may not have been seen.
@@ -199,7 +262,7 @@ impl<'a> Renamed<'a> {
     /// # Errors
     /// Where the metadata cannot be asked.
     pub async fn next(&mut self) -> Result<Option<Vec<Moved>>, MetaError> {
-        let Some(place @ (now, _)) = self.places.first() else { return Ok(None) };
+        let Some(place @ (now, was)) = self.places.first() else { return Ok(self.next_purged()) };
         let (after, marker) = std::mem::take(&mut self.last);
         let wanted = ListRequest { prefix: now.clone(), after, max: PAGE, ..ListRequest::default() };
         let page = self.meta.ask(VersionListing { bucket: self.bucket.id, wanted, after: marker }).await?;
@@ -211,13 +274,30 @@ impl<'a> Renamed<'a> {
         let of_place = shown.clone().take_while(|shown| !is_file || shown.key == *now);
         let mut moved = Vec::new();
         for shown in of_place.clone().filter(|shown| shown.latest) {
-            moved.extend(self.moved(place, shown).await?);
+            if let Some(found) = self.moved(place, shown).await? {
+                self.deleted.remove(&[was, &shown.key[now.len()..]].concat());
+                moved.push(found);
+            }
         }
         match of_place.last().filter(|_| page.truncated && !is_file) {
             Some(last) => self.last = (last.key.clone(), Some(last.name)),
             None => drop(self.places.pop_first()),
         }
         Ok(Some(moved))
+    }
+
+    /// Some files of which nothing is left, but which had the old key until the rename.
+    fn next_purged(&mut self) -> Option<Vec<Moved>> {
+        let (old, index) = (self.old?, self.line.index);
+        let purged = |(path, (key, Deletion { node, version, .. })): (Vec<u8>, (Vec<u8>, Deletion))| {
+            let record =
+                JournalRecord { change: Change::Delete, key: [old, &path].concat(), node, version, index };
+            // It is no marker: the file had the old key, however old the deleted version is.
+            let ((version, _), extra) = (lost_marker(node, version), Extra::default());
+            Moved { records: vec![record], object: Box::new(Object { version, extra, latest: true }), key }
+        };
+        let page = Vec::from_iter(std::iter::from_fn(|| self.deleted.pop_first()).take(PAGE).map(purged));
+        (!page.is_empty()).then_some(page)
     }
 
     async fn moved(
@@ -247,7 +327,24 @@ impl<'a> Renamed<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use holdfast_core::ids::VersionId;
+
+    #[test]
+    fn a_file_that_was_written_and_deleted_after_a_rename_may_have_entered() {
+        let (mut ahead, node, version) = (Ahead::default(), NodeId::ROOT, VersionId(9));
+        for (change, key) in [(Change::Delete, "d/old"), (Change::Put, "d/new"), (Change::Delete, "d/new")] {
+            ahead.hear(1, JournalRecord { change, key: key.into(), node, version, index: 0 });
+        }
+        let has_entered = |key: &str| {
+            let (version, extra) = lost_marker(node, version);
+            let moved = Moved {
+                records: Vec::new(),
+                object: Box::new(Object { version, extra, latest: true }),
+                key: key.into(),
+            };
+            ahead.may_have_entered(&moved, &Fresh::from([(0, 5)]))
+        };
+        assert_eq!(["d/old", "d/new"].map(has_entered), [false, true]);
+    }
 
     #[test]
     fn what_was_in_a_directory_is_followed_through_its_names() {

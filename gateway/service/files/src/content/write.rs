@@ -284,6 +284,7 @@ impl Space {
         extra.documents.extend(custom.map(|text| (CUSTOM_PROPERTIES.to_owned(), text.clone())));
         extra.documents.extend(properties.to_document().map(|text| (FILE.to_owned(), text)));
         let version = self.prepare(&destination.key, file.encryption.as_ref(), extra).await?;
+        self.replace_deleted_folder(&destination).await?;
         Ok(PendingFile { file, destination, placement, properties, version })
     }
 

@@ -187,14 +187,17 @@ impl Space {
 
     /// SQLite would apply a database's present log to the restored version, which damages it.
     pub(crate) async fn require_no_database_log(&self, key: &[u8]) -> Result<()> {
-        let log = [key, b"-wal"].concat();
         let has_changes = |found: LookedUp| found.current().is_some_and(|log| log.version.bytes > 0);
-        if self.is_allowed(Operation::Read, Some(&log)) && self.look_up(&log).await.is_ok_and(has_changes) {
-            return fail(
-                ErrorKind::Exists,
-                "this database has a log of newer changes, in the file whose name ends with -wal: open and close the \
-                 database, or delete that file, and restore again",
-            );
+        for suffix in ["-wal", "-journal"] {
+            let log = [key, suffix.as_bytes()].concat();
+            if self.is_allowed(Operation::Read, Some(&log)) && self.look_up(&log).await.is_ok_and(has_changes)
+            {
+                let text = format!(
+                    "this database has a log of newer changes, in the file whose name ends with {suffix}: open and close the \
+                     database, or delete that file, and restore again"
+                );
+                return fail(ErrorKind::Exists, text);
+            }
         }
         Ok(())
     }
@@ -214,6 +217,9 @@ impl Space {
             && let Some(id) = back.deleted
             && let Some(marker) = self.marker_over(&back.path, id).await?
         {
+            if let Some(undelete) = &back.undelete {
+                return self.restore_changes(vec![undelete.clone()]).await;
+            }
             let command = Command::DeleteVersion {
                 bucket: self.bucket.bucket.id,
                 key: back.path.clone(),
@@ -515,7 +521,7 @@ impl Space {
                     && let Some(entry) = self.deleted_file(&path).await?
                 {
                     let restore = self.authorize_undelete(&entry)?;
-                    if entry.version == Some(wanted.id) && !self.is_followed() {
+                    if entry.version == Some(wanted.id) && !self.restores_need_versions().await? {
                         change = restore;
                     } else if let TreeChange::Put { on, .. } = &mut change {
                         *on = entry.version.map(|version| (entry.node, version));

@@ -1,7 +1,10 @@
 //! What was deleted gives way to what gets its name, and is called `NAME (deleted N)` from then on. Policies go by names: nobody
 //! may take something out of their reach by that.
 
-use crate::{Operation, Space, fail};
+use crate::{
+    Operation, Space, fail,
+    tree::paths::{Destination, lost_race, with_slash},
+};
 use holdfast_gateway_bucket::{ErrorKind, Result, lifecycle::aside::MARK};
 use holdfast_meta_raft_machine::{
     command::{MoveStep, Rejection, TreeChange},
@@ -25,6 +28,24 @@ enum Had {
 }
 
 impl Space {
+    /// Creates a missing folder if a deleted one has its name, which then gives way. A folder that comes only with its first
+    /// file would share the deleted one's place in the trash, and continue the histories of its files.
+    pub(crate) async fn replace_deleted_folder(&self, destination: &Destination) -> Result<()> {
+        let Some(path) = &destination.missing_folder else { return Ok(()) };
+        let key = with_slash(&self.to_key(path));
+        if !self.has_restorable_deletes()
+            || !self.is_allowed(Operation::Write, Some(&key))
+            || self.trash_entry(&key).await?.is_none()
+        {
+            return Ok(());
+        }
+        match self.commit_guarded(vec![TreeChange::MakeDirectory { path: key }.into()]).await {
+            // Another upload has created it, or a policy keeps the deleted one in its place. The write goes on in both cases.
+            Err(error) if lost_race(&error) || error.kind() == ErrorKind::Invalid => Ok(()),
+            created => created.map(drop),
+        }
+    }
+
     /// Refuses changes that would let the caller read what it may not, as that gives way.
     pub(crate) async fn may_displace(&self, changes: &[&TreeChange]) -> Result<()> {
         if self.bucket.config.versioning == Versioning::Off {

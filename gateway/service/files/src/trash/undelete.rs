@@ -2,11 +2,15 @@
 
 use crate::{
     Operation, Space, fail,
-    trash::delete::BATCH,
-    tree::paths::{explain, lost_race, quoted, with_slash},
+    trash::{delete::BATCH, trash_names::without_slash},
+    tree::paths::{explain, lost_race, quoted, split, with_slash},
 };
-use holdfast_gateway_bucket::{ErrorKind, Result};
+use holdfast_gateway_bucket::{
+    ErrorKind, Result,
+    lifecycle::aside::{MARK, numbered},
+};
 use holdfast_meta_raft_machine::{
+    cluster_version::RESTORE_EVENTS,
     command::{Changed, TreeChange},
     records::{ENCRYPTION, REPLICATION},
     trash::TrashEntry,
@@ -34,7 +38,7 @@ impl Space {
     pub(crate) async fn undelete_paths(&self, paths: &[Vec<u8>], since_ms: Option<u64>) -> Result<u64> {
         let mut files = 0;
         for path in paths {
-            let key = self.entry_key(path)?;
+            let (key, files_before) = (self.entry_key(path)?, files);
             let (folder, since) = (with_slash(&key), Selection::Since(since_ms.unwrap_or(0)));
             let entry = self.trash_entry(&folder).await?.filter(|entry| since.contains(entry));
             let action = entry.as_ref().and_then(|entry| entry.action).filter(|_| since_ms.is_none());
@@ -46,8 +50,37 @@ impl Space {
                 continue;
             }
             files += self.undelete_below(&folder, action.map_or(since, Selection::Action)).await?;
+            if entry.is_none()
+                && files == files_before
+                && let Some(entry) = self.folder_that_gave_way(&key, since).await?
+            {
+                files += Box::pin(self.restore_item(entry.node, &self.to_path(entry.key))).await?.files;
+            }
         }
         Ok(files)
+    }
+
+    /// The last of the selected folders that were deleted at `key`, and have given way to a new one of that name.
+    async fn folder_that_gave_way(&self, key: &[u8], selection: Selection) -> Result<Option<TrashEntry>> {
+        let (parent, start) = (&key[..key.len() - split(key).1.len()], [key, MARK].concat());
+        let (mut after, mut found) = (start.clone(), Vec::new());
+        loop {
+            let page = self.trash_entries(parent, after).await?;
+            let is_folder = |entry: &TrashEntry| {
+                entry
+                    .key
+                    .strip_prefix(start.as_slice())
+                    .and_then(numbered)
+                    .is_some_and(|(_, rest)| rest == b"/")
+            };
+            found.extend(
+                page.entries.into_iter().filter(|entry| is_folder(entry) && selection.contains(entry)),
+            );
+            match page.after.filter(|next| next.starts_with(&start)) {
+                Some(next) => after = next,
+                None => return Ok(found.into_iter().max_by_key(|entry| entry.deleted_ms)),
+            }
+        }
     }
 
     /// Restores the selected entries at and below the key `root`. Returns the number of files.
@@ -78,7 +111,7 @@ impl Space {
                 Err(error) if !lost_race(&error) => return Err(explain(error)),
                 Err(_) => {
                     if self.trash_entry(&entry.key).await?.is_some() {
-                        let path = quoted(&self.to_path(entry.key.clone()));
+                        let path = quoted(without_slash(&self.to_path(entry.key.clone())));
                         return fail(
                             ErrorKind::Conflict,
                             format!("{path} cannot be restored: rename what has taken its place"),
@@ -115,12 +148,12 @@ impl Space {
         Ok(changed)
     }
 
-    /// Gives the restored file at `key` a new version where one is needed: a replica keeps its delete marker, subscribers
-    /// hear only that a marker was removed, and a space that has begun to encrypt stores its current files encrypted.
+    /// Gives the restored file at `key` a new version where one is needed: for those who follow the bucket, or because a space
+    /// that has begun to encrypt stores its current files encrypted.
     /// The file stays restored if that is refused.
     pub(crate) async fn renew_restored(&self, key: &[u8], entry: &TrashEntry) -> Result<Option<Changed>> {
         let is_unsealed = self.bucket.encryption.is_some() && !entry.extra.documents.contains_key(ENCRYPTION);
-        if entry.marker.is_none() || !(is_unsealed || self.is_followed()) {
+        if entry.marker.is_none() || !(is_unsealed || self.restores_need_versions().await?) {
             return Ok(None);
         }
         match self.rewrite_current(key).await {
@@ -134,8 +167,9 @@ impl Space {
         }
     }
 
-    /// Whether a replica or a subscriber follows the bucket's new versions.
-    pub(crate) fn is_followed(&self) -> bool {
-        self.bucket.config.documents.contains_key(REPLICATION) || self.bucket.has_event_readers()
+    /// Whether a follower could miss a restore without a new version. Replication skips versions that are older than its rule.
+    pub(crate) async fn restores_need_versions(&self) -> Result<bool> {
+        Ok(self.bucket.config.documents.contains_key(REPLICATION)
+            || self.bucket.has_event_readers() && self.gateway().is_before(RESTORE_EVENTS).await?)
     }
 }

@@ -93,6 +93,8 @@ pub(crate) struct Destination {
     pub key: Vec<u8>,
     /// Only with [`OnConflict::Replace`].
     pub existing: Option<Node>,
+    /// The path of the outermost folder that the commit would create on the way.
+    pub missing_folder: Option<Vec<u8>>,
 }
 
 impl Destination {
@@ -225,7 +227,9 @@ impl Space {
     /// Creates a folder. It never replaces anything.
     pub(crate) async fn place_folder(&self, path: &[u8], placement: Placement) -> Result<Placed> {
         for _ in 0..ATTEMPTS {
-            let Destination { path, key, .. } = self.destination(path, placement, true).await?;
+            let destination = self.destination(path, placement, true).await?;
+            self.replace_deleted_folder(&destination).await?;
+            let Destination { path, key, .. } = destination;
             let change = TreeChange::MakeDirectory { path: with_slash(&key) };
             match self.commit_guarded(vec![placement.guard(change)]).await {
                 Ok(changed) => {
@@ -297,7 +301,7 @@ impl Space {
         placement: Placement,
         is_folder: bool,
     ) -> Result<Destination> {
-        let mut candidate = path.to_vec();
+        let (mut candidate, mut missing_folder) = (path.to_vec(), None);
         for number in 2..=COPIES_MAX {
             candidate = self.resolve(&candidate).await?;
             let key = self.entry_key(&candidate)?;
@@ -319,7 +323,8 @@ impl Space {
             match (&existing, placement.on_conflict) {
                 (None, _) => {
                     self.require_no_locked_spelling(&key).await?;
-                    self.check_new(&candidate, placement.create_parents).await?;
+                    missing_folder =
+                        self.check_new(&candidate, placement.create_parents).await?.map(<[u8]>::to_vec);
                 }
                 (Some(_), OnConflict::Replace) => {}
                 (Some(_), OnConflict::Fail) => break,
@@ -328,25 +333,26 @@ impl Space {
                     continue;
                 }
             }
-            return Ok(Destination { path: candidate, key, existing });
+            return Ok(Destination { path: candidate, key, existing, missing_folder });
         }
         fail(ErrorKind::Exists, format!("{} already exists: choose another name", quoted(path)))
     }
 
-    /// Checks the names that a new path would add, and that it has a folder to go into.
-    async fn check_new(&self, mut path: &[u8], create_parents: bool) -> Result<()> {
+    /// Checks the names that a new path would add, and that it has a folder to go into. Returns the outermost missing folder.
+    async fn check_new<'a>(&self, mut path: &'a [u8], create_parents: bool) -> Result<Option<&'a [u8]>> {
+        let mut missing = None;
         loop {
             let (parent, name) = split(path);
             check_name_length(name)?;
             if parent.is_empty() || self.directory_at(&with_slash(&self.to_key(parent))).await?.is_some() {
-                return Ok(());
+                return Ok(missing);
             }
             let problem = match self.node_at(parent).await? {
-                Some(Node::Folder(_)) => return Ok(()),
+                Some(Node::Folder(_)) => return Ok(missing),
                 Some(Node::File(_)) => "is a file, not a folder",
                 None if !create_parents => "does not exist: create that folder first",
                 None => {
-                    path = parent;
+                    (path, missing) = (parent, Some(parent));
                     continue;
                 }
             };

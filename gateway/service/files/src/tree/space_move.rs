@@ -100,7 +100,12 @@ impl SpaceMove {
         let unfinished = self.find_unfinished(node, self.target.entry_key(path)?).await?;
         self.is_resumed = unfinished.is_some();
         let destination = match unfinished {
-            Some(key) => Destination { path: self.target.to_path(key.clone()), key, existing: None },
+            Some(key) => Destination {
+                path: self.target.to_path(key.clone()),
+                key,
+                existing: None,
+                missing_folder: None,
+            },
             None => self.target.destination(path, self.placement, matches!(node, Node::Folder(_))).await?,
         };
         self.to.clone_from(&destination.key);

@@ -105,17 +105,23 @@ async fn versions_and_deleted_files_are_restored() {
     assert_eq!(trash.deleted.iter().map(|file| &file.path).collect::<Vec<_>>(), [b"report"]);
     docs.restore_version(b"report", None).await.expect("it comes back");
     assert_eq!(read(&docs, "report").await.expect("its content"), "second");
-    let log = write(&docs, "report-wal", "changes").await.expect("a database's log");
-    assert!(
-        docs.restore_version(b"report", Some(first))
-            .await
-            .is_err_and(|error| error.to_string().contains("-wal"))
-    );
-    docs.apply(vec![Change::RemoveFile { path: "report-wal".into(), on: log }]).await.expect("it is deleted");
+    for suffix in ["-journal", "-wal"] {
+        let path = format!("report{suffix}");
+        let log = write(&docs, &path, "changes").await.expect("a database's log");
+        assert!(
+            docs.restore_version(b"report", Some(first))
+                .await
+                .is_err_and(|error| error.to_string().contains(suffix))
+        );
+        docs.apply(vec![Change::RemoveFile { path: path.into(), on: log }]).await.expect("it is deleted");
+    }
     docs.restore_version(b"report", Some(first)).await.expect("the first version comes back");
     assert_eq!(read(&docs, "report").await.expect("its content"), "first");
     let trash = docs.list_trash(Vec::new()).await.expect("the trash");
-    assert_eq!(trash.deleted.iter().map(|file| &file.path).collect::<Vec<_>>(), [b"report-wal"]);
+    assert_eq!(
+        trash.deleted.iter().map(|file| &file.path).collect::<Vec<_>>(),
+        [&b"report-journal"[..], b"report-wal"]
+    );
 }
 
 #[tokio::test]

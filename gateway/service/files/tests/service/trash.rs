@@ -4,6 +4,7 @@ use crate::support::{Service, kind, names, read, write};
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_files::{Change, ErrorKind, EventKind, NewLink, Role, Space, TrashItem, Via};
 use holdfast_meta_raft_machine::{
+    cluster_version::RESTORE_EVENTS,
     command::{Actor, Command, Condition, ConfigChange, Precondition, TreeChange},
     records::{NOTIFICATION, REPLICATION},
     trash::PURGE_RESERVED,
@@ -262,9 +263,13 @@ async fn a_space_with_many_deleted_folders_is_deleted_only_after_a_purge() {
 }
 
 #[tokio::test]
-async fn replicas_and_subscribers_get_a_version_for_a_restore_and_replicas_a_marker_for_a_backup() {
-    for (document, trashed) in [(REPLICATION, 1), (NOTIFICATION, 0)] {
-        let service = Service::start().await;
+async fn followers_get_a_version_for_a_restore_where_they_need_one_and_replicas_a_marker_for_a_backup() {
+    for (document, cluster_version, versions, trashed) in [
+        (REPLICATION, RESTORE_EVENTS, 2, 1),
+        (NOTIFICATION, RESTORE_EVENTS - 1, 2, 0),
+        (NOTIFICATION, RESTORE_EVENTS, 1, 0),
+    ] {
+        let service = Service::start_at(cluster_version).await;
         let docs = service.docs().await;
         let change = ConfigChange::Document(document.to_owned(), Some(String::new()));
         let command = Command::ConfigureBucket { bucket: docs.bucket().bucket.id, change };
@@ -273,7 +278,7 @@ async fn replicas_and_subscribers_get_a_version_for_a_restore_and_replicas_a_mar
         write(&docs, "a", "text").await.expect("a write");
         delete(&docs, "a").await;
         docs.undelete(&["a".into()], None).await.expect("a restore");
-        assert_eq!(docs.list_versions(b"a").await.expect("its versions").len(), 2, "{document}");
+        assert_eq!(docs.list_versions(b"a").await.expect("its versions").len(), versions, "{document}");
 
         write(&docs, "a.bak", "text").await.expect("a write");
         delete(&docs, "a.bak").await;
@@ -282,6 +287,41 @@ async fn replicas_and_subscribers_get_a_version_for_a_restore_and_replicas_a_mar
             trashed,
             "{document}"
         );
+    }
+}
+
+#[tokio::test]
+async fn a_folder_that_an_upload_creates_is_purged_without_an_earlier_one_of_its_name() {
+    let service = Service::start().await;
+    let docs = with_team(&service).await;
+    delete(&docs, "team").await;
+    let placement = holdfast_gateway_files::Placement { create_parents: true, ..Default::default() };
+    let options = holdfast_gateway_files::WriteOptions { placement, ..Default::default() };
+    let body = futures::stream::iter([Ok("junk".into())]);
+    docs.write_file(b"team/sub/b", options, body).await.expect("an upload");
+    delete(&docs, "team").await;
+    assert_eq!(listed(&docs).await, ["team 2 8", "team 1 4"]);
+
+    let [first, second] = items(&docs).await.try_into().expect("two items");
+    docs.purge_item(second.node, &second.location).await.expect("a purge");
+    docs.restore_item(first.node, &first.location).await.expect("a restore");
+    assert_eq!(read(&docs, "team/sub/b").await.expect("its content"), "three");
+    assert_eq!(sharing(&docs).await, (1, 1));
+}
+
+#[tokio::test]
+async fn a_deletion_is_undone_beside_a_new_folder_of_the_same_name() {
+    for has_time in [true, false] {
+        let service = Service::start().await;
+        let docs = with_team(&service).await;
+        let deleted = docs.delete(&["team".into()]).await.expect("it is deleted");
+        docs.create_folder(b"team/new", true).await.expect("a folder");
+        assert_eq!(
+            docs.undelete(&["team".into()], has_time.then_some(deleted.deleted_ms)).await.expect("an undo"),
+            2
+        );
+        assert_eq!(names(&docs, "team (restored)").await, ["a", "empty", "sub"]);
+        assert_eq!(names(&docs, "team").await, ["new"]);
     }
 }
 
