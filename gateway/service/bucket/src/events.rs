@@ -43,8 +43,8 @@ impl<'a> Entry<'a> {
     }
 }
 
-/// What is added to a journal's numbers to make sequencers. The numbers repeat in a new bucket of the same name and after a
-/// recovery, and receivers drop an event whose sequencer is not above the last one of its key.
+/// An event's sequencer is this base plus its journal number. Journal numbers repeat in a new bucket of the same name and after
+/// a recovery, and receivers drop an event whose sequencer is not above the last one of its key.
 pub fn sequencer_base(bucket: &Bucket, header: &Header) -> u64 {
     /// No journal grows faster.
     const RECORDS_PER_MS: u64 = 1024;
