@@ -105,10 +105,9 @@ struct Task<'a> {
 impl<'a> Task<'a> {
     /// With its key; `None` where the version is gone.
     fn of(entry: &Entry<'a>) -> Option<(&'a [u8], Self)> {
-        let Entry { number, record, version, acted, .. } = *entry;
-        let is_restored = record.change == Change::Put && acted.is_some_and(|acted| acted.restores);
+        let Entry { number, record, version, .. } = *entry;
         let (version, extra) = version?;
-        Some((record.key.as_slice(), Self { number, record, version, extra, is_restored }))
+        Some((record.key.as_slice(), Self { number, record, version, extra, is_restored: entry.restores() }))
     }
 
     /// Whether it comes from the scan of existing objects, and not from the journal.

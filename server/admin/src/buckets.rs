@@ -12,7 +12,7 @@ use holdfast_meta_raft_machine::{
     health::BUCKETS_MAX,
     records::{BucketConfig, BucketQuota, Versioning},
 };
-use holdfast_meta_raft_server::Meta;
+use holdfast_meta_raft_server::{Meta, audit_log::outside_action};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use utoipa::{IntoParams, ToSchema};
@@ -292,13 +292,15 @@ impl Admin {
     /// Deletes a bucket that holds no object and no version.
     pub async fn delete_bucket(&self, name: String) -> Result<(), AdminError> {
         let meta = self.metadata();
-        let bucket = find(&meta, &name).await?.bucket.id;
+        let view = find(&meta, &name).await?;
+        let bucket = view.bucket.id;
         if let Some(usage) = meta.ask(UsageOf { bucket }).await?.filter(|usage| usage.objects > 0) {
             return Err(AdminError::new(
                 Code::NotEmpty,
                 format!("{name} still holds {} objects or versions: delete them first", usage.objects),
             ));
         }
+        outside_action(buckets::prepare_removal(&meta, &view)).await?;
         submit(&meta, Command::RemoveBucket { bucket }).await
     }
 

@@ -536,7 +536,7 @@ pub enum PoolCommand {
     /// Create a pool; it cannot be removed later
     #[command(after_help = examples::POOL)]
     Create(PoolArgs),
-    /// Change a pool's failure domain, profile or number of placement groups while it serves
+    /// Change a pool's failure domain, profile, number of placement groups or device class while it serves
     #[command(after_help = examples::POOL_SET)]
     Set(PoolSetArgs),
 }

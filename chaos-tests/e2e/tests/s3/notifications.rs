@@ -1,7 +1,9 @@
 //! Events of buckets reach webhooks, whatever fails in between; and the journal as a feed.
 
 use crate::common;
-use common::{Client, Server, cluster::Cluster, devices::World, eventually, hook::Hook, suites::order};
+use common::{
+    Client, Server, backup, cluster::Cluster, devices::World, eventually, hook::Hook, suites::order,
+};
 use serde_json::Value;
 use std::{path::Path, sync::atomic::Ordering};
 
@@ -63,17 +65,49 @@ fn a_new_bucket_of_the_same_name_has_another_journal() {
 #[test]
 fn the_last_events_of_a_deleted_bucket_arrive_and_its_namesake_has_higher_sequencers() {
     let dir = tempfile::tempdir().expect("a temporary directory");
-    let (_server, hook, client) = told(dir.path(), &[]);
+    let (server, hook, client) = told(dir.path(), &[]);
     for round in 1..=2 {
         let rules = "<Event>s3:ObjectCreated:*</Event><Event>s3:ObjectRemoved:*</Event>";
         assert_eq!(configure(&client, "news", "hook", rules), 200);
         client.put("/news/key", b"x");
         eventually("the upload is told", || hook.events().len() == 2 * round - 1);
+        // The event then waits for its second attempt.
+        hook.refuses.store(1, Ordering::SeqCst);
         client.delete("/news/key");
-        assert_eq!(client.request("DELETE", "/news", &[], b"").status, 204);
+        if round == 1 {
+            assert_eq!(client.request("DELETE", "/news", &[], b"").status, 204);
+        } else {
+            server.order(&["bucket", "delete", "news"]);
+        }
         assert_eq!(hook.events().len(), 2 * round);
         client.create_bucket("news");
     }
+    assert_sequencers_grow(&hook);
+}
+
+#[test]
+fn sequencers_keep_growing_after_a_restore_of_the_site() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let ((server, hook, client), target) = (told(dir.path(), &[]), dir.path().join("target"));
+    assert_eq!(configure(&client, "news", "hook", "<Event>s3:ObjectCreated:*</Event>"), 200);
+    backup::enable(&server, &target, &[]);
+    let (offsite, then) = (backup::Offsite::of(&server, &target), backup::now(&server));
+    for _ in 0..3 {
+        client.put("/news/key", b"lost");
+    }
+    eventually("the uploads are told", || hook.events().len() == 3);
+    backup::wait(&server);
+    server.kill();
+
+    offsite.recover(&dir.path().join("restored"), &["--force", "--at", &then]);
+    let restored = Server::start(&dir.path().join("restored"), &[]);
+    backup::order(&restored, &["resume-jobs"]);
+    restored.client().put("/news/key", b"new");
+    eventually("the next upload is told", || hook.events().len() == 4);
+    assert_sequencers_grow(&hook);
+}
+
+fn assert_sequencers_grow(hook: &Hook) {
     let taken = hook.taken.lock().expect("a lock");
     let sequencers = Vec::from_iter(
         taken.iter().map(|(_, event)| event["Records"][0]["s3"]["object"]["sequencer"].to_string()),

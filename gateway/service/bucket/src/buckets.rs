@@ -65,12 +65,9 @@ pub fn region_of(config: &BucketConfig) -> String {
 }
 
 /// Gives webhooks and replicas a moment to receive the deletions that emptied a bucket. Its journal ends with it.
-async fn await_delivery(meta: &Meta, view: &BucketView) -> Result<(), MetaError> {
+async fn await_delivery(meta: &Meta, view: &BucketView, usage: BucketUsage) -> Result<(), MetaError> {
     let Some(readers) = view.config.documents.get(READERS) else { return Ok(()) };
     let (bucket, mut polls) = (view.bucket.id, 0..DELIVERY_POLLS);
-    let Some(usage) = meta.ask(UsageOf { bucket }).await?.filter(|usage| usage.objects == 0) else {
-        return Ok(());
-    };
     for name in readers.lines() {
         while meta.ask(CursorOf { bucket, name: name.to_owned() }).await?.unwrap_or(0) < usage.journal_next {
             if polls.next().is_none() {
@@ -87,27 +84,38 @@ async fn await_delivery(meta: &Meta, view: &BucketView) -> Result<(), MetaError>
     Ok(())
 }
 
+/// Ends what would keep an empty bucket from being removed, or would be lost with it. It leaves any other bucket alone.
+///
+/// # Errors
+/// If the metadata service does not answer.
+#[boxed]
+pub async fn prepare_removal(meta: &Meta, view: &BucketView) -> Result<(), MetaError> {
+    let bucket = view.bucket.id;
+    while let Some(usage) = meta.ask(UsageOf { bucket }).await?.filter(|usage| usage.objects == 0) {
+        // Uploads in progress are no objects: they go with the bucket, or before it where there are many.
+        if usage.uploads <= UPLOADS_ENDED_MAX {
+            return await_delivery(meta, view, usage).await;
+        }
+        let uploads = meta.ask(UploadsAfter { bucket, after: None, limit: UPLOADS_A_TIME }).await?;
+        let abort = |(key, id, _)| Request::idempotent(Command::AbortUpload { bucket, key, id });
+        let aborts: Vec<Request> = uploads.into_iter().map(abort).collect();
+        meta.submit(aborts).await?;
+    }
+    Ok(())
+}
+
 /// Removes a bucket in which nothing is.
 ///
 /// # Errors
 /// Where something is.
 #[boxed]
 pub async fn remove(engine: &Engine, view: &BucketView) -> Result<(), EngineError> {
-    let (meta, bucket) = (engine.meta(), view.bucket.id);
-    // Uploads in progress are no objects: they go with the bucket, or before it where there are many.
-    let has_many = |usage: BucketUsage| usage.objects == 0 && usage.uploads > UPLOADS_ENDED_MAX;
-    while meta.ask(UsageOf { bucket }).await?.is_some_and(has_many) {
-        let uploads = meta.ask(UploadsAfter { bucket, after: None, limit: UPLOADS_A_TIME }).await?;
-        let abort = |(key, id, _)| Request::idempotent(Command::AbortUpload { bucket, key, id });
-        let aborts: Vec<Request> = uploads.into_iter().map(abort).collect();
-        meta.submit(aborts).await?;
-    }
-    await_delivery(meta, view).await?;
+    prepare_removal(engine.meta(), view).await?;
     let removed = engine.run(match view.config.number == 0 {
         // What earlier versions know is said as they understand it.
         true => Command::DeleteBucket { name: view.bucket.name.clone() },
         // The one that was judged, and no other of its name.
-        false => Command::RemoveBucket { bucket },
+        false => Command::RemoveBucket { bucket: view.bucket.id },
     });
     removed.await.map(drop)
 }

@@ -41,6 +41,11 @@ impl<'a> Entry<'a> {
         let (made, acted) = (line.made.as_ref(), line.acted.as_ref());
         Self { number: *number, record: &line.record, version: version.as_ref(), made, acted }
     }
+
+    /// Whether a person has taken the version out of the trash.
+    pub fn restores(&self) -> bool {
+        self.record.change == Change::Put && self.acted.is_some_and(|acted| acted.restores)
+    }
 }
 
 /// An event's sequencer is this base plus its journal number. Journal numbers repeat in a new bucket of the same name and after
@@ -193,9 +198,7 @@ pub type Fresh = BTreeMap<u64, u64>;
 /// Whether a record brings a file back from the trash as it was. A save or a rename in the same command has its own event.
 fn is_restored(entry: &Entry<'_>, later: &[Entry<'_>]) -> bool {
     let mut same_command = later.iter().take_while(|next| next.record.index == entry.record.index);
-    entry.record.change == Change::Put
-        && entry.acted.is_some_and(|acted| acted.restores)
-        && same_command.all(|next| next.record.node != entry.record.node)
+    entry.restores() && same_command.all(|next| next.record.node != entry.record.node)
 }
 
 /// What records tell of, and which of it is new.

@@ -116,7 +116,7 @@ impl Copier {
         if task.is_amended() {
             self.amend(task, key, target).await
         } else if task.is_existing() {
-            self.copy_existing(task, key, rule, target).await
+            self.copy_existing(task, key, rule, target, self.present(task, key, target).await?).await
         } else if self.unsure && self.was_sent(task, key, target).await? {
             self.complete(task, key, target).await
         } else {
@@ -130,10 +130,11 @@ impl Copier {
         if self.status_of(task).is_none() || !self.is_latest(task).await? {
             return Ok(Copied::Never);
         }
-        match self.copy_existing(task, key, rule, self.target()?).await {
+        let target = self.target()?;
+        match self.present(task, key, target).await {
             // Deletions do not reach a destination that cannot be read either.
             Err(Fault::Refused(Refusal { status: 403, .. })) => Ok(Copied::Never),
-            copied => copied,
+            present => self.copy_existing(task, key, rule, target, present?).await,
         }
     }
 
@@ -143,8 +144,9 @@ impl Copier {
         key: &str,
         rule: &Rule,
         target: &RemoteBucket,
+        present: Option<Present>,
     ) -> Result<Copied, Fault> {
-        let (present, status) = (self.present(task, key, target).await?, self.status_of(task));
+        let status = self.status_of(task);
         if task.is_replica() {
             // The destination may be the original's site, so a replica only fills a key that has no history there.
             return match present.is_some() || super::existing::is_deleted(target, key).await? {

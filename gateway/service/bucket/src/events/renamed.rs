@@ -118,8 +118,7 @@ impl Ahead {
     fn deleted_in(&self, places: &Places, after: u64) -> BTreeMap<Vec<u8>, (Vec<u8>, Deletion)> {
         let mut found = BTreeMap::<Vec<u8>, (Vec<u8>, Deletion)>::new();
         for (now, was) in places {
-            let is_inside = |key: &[u8]| key == now || now.ends_with(b"/") && key.starts_with(now);
-            let inside = self.deleted.range(now.clone()..).take_while(|(key, _)| is_inside(key));
+            let inside = self.deleted.range(now.clone()..).take_while(|(key, _)| is_within(key, now));
             for (key, deletion) in inside.filter(|(_, deletion)| deletion.number > after) {
                 let path = [was, &key[now.len()..]].concat();
                 if found.get(&path).is_none_or(|(_, known)| known.number < deletion.number) {
@@ -153,10 +152,14 @@ impl Ahead {
 /// a directory. One name may have been that of several.
 type Places = BTreeSet<(Vec<u8>, Vec<u8>)>;
 
+/// Whether `key` is `top`, or is in the directory `top`.
+fn is_within(key: &[u8], top: &[u8]) -> bool {
+    key == top || top.ends_with(b"/") && key.starts_with(top)
+}
+
 /// What has a name or is, where that ends with a slash, in it.
 fn inside<'a>(places: &'a Places, top: &'a [u8]) -> impl Iterator<Item = &'a (Vec<u8>, Vec<u8>)> {
-    let is_inside = move |now: &[u8]| now == top || top.ends_with(b"/") && now.starts_with(top);
-    places.range((top.to_vec(), Vec::new())..).take_while(move |(now, _)| is_inside(now))
+    places.range((top.to_vec(), Vec::new())..).take_while(move |(now, _)| is_within(now, top))
 }
 
 /// Has what is in `places` go from one name to another.
