@@ -12,6 +12,9 @@ pub const RECREATE_WITHIN_MS: u64 = 10_000;
 /// The printable characters that Windows does not allow in a name, besides the slash.
 pub const FORBIDDEN_ON_WINDOWS: &str = "<>:\"\\|?*";
 
+/// What follows an SQLite database's name in the names of its journals.
+pub const JOURNALS: [&[u8]; 2] = [b"-wal", b"-journal"];
+
 /// The endings of temporary files and backups, in any case. Word's are `~WRD0001.tmp` and `~WRL0002.tmp`.
 const TEMPORARY_ENDINGS: [&[u8]; 11] = [
     b"~",
@@ -41,6 +44,18 @@ pub fn is_temporary(name: &[u8]) -> bool {
         || is_safe_save(name)
         || TEMPORARY_ENDINGS.iter().any(|end| ends_with(name, end))
         || TEMPORARY_BEGINNINGS.iter().any(|start| name.len() > start.len() && name.starts_with(start))
+}
+
+/// Whether a program gives this name to the old content of `original` when it saves: `plan.pages~`, `plan~.pages` or `plan.bak`.
+pub fn is_backup_of(name: &[u8], original: &[u8]) -> bool {
+    name != original
+        && (name.iter().filter(|byte| **byte != b'~').eq(original)
+            || name.starts_with(original) && is_temporary(name))
+}
+
+/// The database whose changes are in a file of this name, if it is one. The name may begin with its folder.
+pub fn database_of(name: &[u8]) -> Option<&[u8]> {
+    JOURNALS.into_iter().find_map(|end| name.strip_suffix(end)).filter(|base| !base.is_empty())
 }
 
 /// Whether people also choose this temporary name for a file that they want to keep: `plan.bak`, `plan~`, `~plan`, or a date.

@@ -4,7 +4,7 @@ use crate::{
     disk::{Disk, UNTIL_CLOSED, refuse_if_open},
     system::{File, read_exact_at},
 };
-use holdfast_client_sync::JOURNALS;
+use holdfast_core::file_names::JOURNALS;
 use std::io;
 
 /// How SQLite's databases begin ("Database File Format", sqlite.org).

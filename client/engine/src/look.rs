@@ -314,6 +314,14 @@ impl Forest for Looked<'_> {
     fn is_brought_along(&self, id: Id) -> Result<bool> {
         self.store.is_brought_along(id)
     }
+
+    fn unread_directories(&self, ids: &BTreeSet<Id>) -> Result<BTreeSet<Id>> {
+        let mut found = BTreeSet::new();
+        for id in ids {
+            found.extend(self.store.local(*id)?.filter(|local| local.unread).map(|local| local.place.parent));
+        }
+        Ok(found)
+    }
 }
 
 /// What was read of a file or link.

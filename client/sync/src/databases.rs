@@ -6,18 +6,13 @@ use crate::{
     merge::Merged,
     tree::{Content, Id, Kind, Place, Tree},
 };
-use holdfast_core::manifest::content_of;
+use holdfast_core::{
+    file_names::{JOURNALS, database_of},
+    manifest::content_of,
+};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What follows a database's name in the names of its journals.
-pub const JOURNALS: [&[u8]; 2] = [b"-wal", b"-journal"];
-
 pub(crate) const SUFFIX_MAX: usize = JOURNALS[1].len();
-
-/// The database whose changes are in a file of this name, if it is one.
-pub fn database_of(name: &[u8]) -> Option<&[u8]> {
-    JOURNALS.into_iter().find_map(|end| name.strip_suffix(end)).filter(|base| !base.is_empty())
-}
 
 /// A database's file and its journals, by what follows the database's name.
 pub(crate) type Files = BTreeMap<&'static [u8], (Id, Content)>;

@@ -6,6 +6,7 @@
 //! trees the one that both sides are to become; [`steps`] orders the changes that lead there so that each can be carried out
 //! when its turn comes. [`merge_part`] does so for the part of large trees that a change concerns.
 
+mod bundles;
 mod databases;
 mod merge;
 mod names;
@@ -14,7 +15,6 @@ mod steps;
 mod times;
 mod tree;
 
-pub use databases::{JOURNALS, database_of};
 pub use merge::{Base, Conflicts, Label, Merged, Trees, merge};
 pub use names::{conflicted, is_copy_of, is_marked, start_of_copies, with_suffix};
 pub use part::{Forest, Part, Side, merge_part};

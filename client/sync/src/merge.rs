@@ -6,10 +6,12 @@
 //! nodes of one name all but one get another, unless they are the same.
 
 use crate::{
-    databases::{self, JOURNALS, SUFFIX_MAX, beside, files_at},
+    bundles,
+    databases::{self, SUFFIX_MAX, beside, files_at},
     names::{NAME_MAX, conflicted, conflicted_within, is_copy_of, start_of_copies},
     tree::{Id, Kind, Node, Place, Tree, TreeError},
 };
+use holdfast_core::file_names::JOURNALS;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What a client knows of a space.
@@ -25,6 +27,8 @@ pub struct Trees {
     pub reserved: BTreeSet<Place>,
     /// Local files that the server does not have, and that were written before the two were linked.
     pub brought_along: BTreeSet<Id>,
+    /// Local directories with a file that is yet to be read. They are listed only if the server has made a backup of a directory.
+    pub unread: BTreeSet<Id>,
 }
 
 /// What both sides had alike of a node when they last agreed: each attribute by itself, as far as they ever did.
@@ -156,6 +160,7 @@ fn merge_with(
     work.tell_apart();
     work.merge_nodes();
     copies.iter().for_each(|files| work.name_database_copy(files));
+    work.name_bundle_copies();
     loop {
         let came_back = work.bring_parents_back();
         if !work.break_cycles() && !came_back {
@@ -289,6 +294,24 @@ impl Work<'_> {
             }
         }
         self.crowded.insert(place);
+    }
+
+    /// Makes conflicted copies of bundles with edits instead of backups. Each keeps its node, and so any restriction.
+    fn name_bundle_copies(&mut self) {
+        for (id, place) in bundles::conflicting(&self.trees) {
+            let others = self.wanted.iter().filter(|(other, _)| **other != id).map(|(_, node)| &node.place);
+            let taken: BTreeSet<&Place> = others.chain(&self.trees.reserved).collect();
+            let copy = |number| Place {
+                parent: place.parent,
+                name: conflicted(&place.name, true, self.label.0, number),
+            };
+            let mut places = std::iter::once(place.clone()).chain((1..u32::MAX).map(copy));
+            let free = places.find(|place| !taken.contains(place));
+            if let (Some(node), Some(free)) = (self.wanted.get_mut(&id), free) {
+                node.place = free;
+            }
+            self.crowded.insert(place);
+        }
     }
 
     /// Whether a local file or link is all that it was when both sides agreed.

@@ -5,11 +5,13 @@
 //! taken in, and merged again.
 
 use crate::{
-    databases::{JOURNALS, beside, database_of},
+    bundles::{BUNDLE_NODES_MAX, backups},
+    databases::beside,
     merge::{Base, Conflicts, Label, Merged, Trees, merge},
     names::start_of_copies,
     tree::{Id, Node, Place, Tree, TreeError},
 };
+use holdfast_core::file_names::{JOURNALS, database_of};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Which of the two trees that are trees.
@@ -45,6 +47,9 @@ pub trait Forest {
 
     /// Whether a local file was written before the two sides were linked.
     fn is_brought_along(&self, id: Id) -> Result<bool, Self::Error>;
+
+    /// The local directories of those files among `ids` that are yet to be read.
+    fn unread_directories(&self, ids: &BTreeSet<Id>) -> Result<BTreeSet<Id>, Self::Error>;
 }
 
 /// A part of the trees, merged.
@@ -74,7 +79,10 @@ pub fn merge_part<F: Forest>(
     // What is aside already is in nobody's way.
     gathered.take(forest.inside(Side::Local, Id::Root, b"\0")?)?;
     loop {
-        let before = gathered.trees();
+        let mut before = gathered.trees();
+        if backups(&before, &before.remote).next().is_some() {
+            before.unread = forest.unread_directories(&gathered.ids)?;
+        }
         let merged = merge(before.clone(), conflicts, label, next_fresh);
         let missing = gathered.missing(&before, &merged)?;
         if !gathered.reserve(&merged)? && missing.is_empty() {
@@ -134,6 +142,7 @@ impl<F: Forest> Gathered<'_, F> {
             synced,
             reserved,
             brought_along: self.brought_along.clone(),
+            unread: BTreeSet::new(),
         }
     }
 
@@ -180,8 +189,15 @@ impl<F: Forest> Gathered<'_, F> {
                 let comes_back =
                     !before.local.contains(id) && was_at.is_some_and(|place| *place != node.place);
                 if is_another || comes_back || !merged.tree.contains(now) {
-                    self.all_in(side, id, &mut missing)?;
+                    self.all_in(side, id, &mut missing, usize::MAX)?;
                 }
+            }
+            for (id, left) in backups(before, tree) {
+                let Some(replacement) = self.forest.at(side, left)? else { continue };
+                let (other, mut inside) =
+                    (if side == Side::Local { Side::Remote } else { Side::Local }, BTreeSet::new());
+                self.all_in(other, id, &mut inside, BUNDLE_NODES_MAX)?;
+                missing.extend(inside.into_iter().take(BUNDLE_NODES_MAX).chain([replacement]));
             }
             for (id, node) in merged.tree.iter() {
                 let before = *was.get(&id).filter(|_| side == Side::Local).unwrap_or(&id);
@@ -210,9 +226,16 @@ impl<F: Forest> Gathered<'_, F> {
         Ok(missing.into_iter().filter(|id| !self.ids.contains(id)).collect())
     }
 
-    fn all_in(&self, side: Side, directory: Id, found: &mut BTreeSet<Id>) -> Result<(), F::Error> {
+    /// Adds what is in a directory to `found`, and stops early once that has `enough` nodes.
+    fn all_in(
+        &self,
+        side: Side,
+        directory: Id,
+        found: &mut BTreeSet<Id>,
+        enough: usize,
+    ) -> Result<(), F::Error> {
         let mut open = vec![directory];
-        while let Some(id) = open.pop() {
+        while let Some(id) = open.pop().filter(|_| found.len() < enough) {
             for inside in self.forest.inside(side, id, b"")? {
                 if found.insert(inside) {
                     open.push(inside);
@@ -265,6 +288,10 @@ impl Forest for Trees {
 
     fn is_brought_along(&self, id: Id) -> Result<bool, TreeError> {
         Ok(self.brought_along.contains(&id))
+    }
+
+    fn unread_directories(&self, ids: &BTreeSet<Id>) -> Result<BTreeSet<Id>, TreeError> {
+        Ok(&self.unread & ids)
     }
 }
 

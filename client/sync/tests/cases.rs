@@ -157,6 +157,48 @@ fn a_database_and_its_journals_come_from_one_side() {
 }
 
 #[test]
+fn an_edit_does_not_follow_a_bundle_to_its_backup() {
+    let (synced, edited) = ("1 z/ 2 z/a=x", "1 z/ 2 z/a=edit");
+    let (saved_there, saved_here) = ("1 z~/ 2 z~/a=x 3 z/ 4 z/a=new", "1 z~/ 2 z~/a=x 100 z/ 101 z/a=new");
+    let expected = "z (conflicted copy, L)/ z (conflicted copy, L)/a=edit z/ z/a=new";
+    for (local, remote) in [(edited, saved_there), (saved_here, edited)] {
+        let trees = trees(synced, local, remote);
+        for seed in [1, 2].map(|node| Id::Known(NodeId(node))) {
+            let part = merge_part(&trees, [seed], Conflicts::Copy, Label("L"), 1000).expect("trees");
+            assert_eq!(
+                arrived(&part.merged),
+                expected.trim_end_matches(" z/a=new"),
+                "{local}, from {seed:?}"
+            );
+        }
+        let first = merge(trees, Conflicts::Copy, Label("L"), 1000);
+        assert_eq!(arrived(&first), expected, "{local}");
+        // The client stops when only one side has renamed the bundle.
+        let id = Id::Known(NodeId(1));
+        let copy = first.tree.get(id).expect("it keeps its node").place.clone();
+        for side in [Side::Local, Side::Remote] {
+            let mut trees = first.trees.clone();
+            let tree = if side == Side::Local { &mut trees.local } else { &mut trees.remote };
+            tree.relocate(id, copy.clone()).expect("a free name");
+            assert_eq!(
+                arrived(&merge(trees, Conflicts::Copy, Label("M"), 2000)),
+                expected,
+                "{local}, {side:?}"
+            );
+        }
+    }
+    let moved_in = merged("1 z/ 5 b=y", "1 z/ 5 z/b=y", "1 z~/ 3 z/ 5 b=y");
+    assert_eq!(moved_in, "z (conflicted copy, L)/ z (conflicted copy, L)/b=y z/");
+    let (id, mut being_read) = (Id::Known(NodeId(1)), trees("1 z/", "1 z/", "1 z~/ 3 z/"));
+    being_read.unread.insert(id);
+    let part = merge_part(&being_read, [id], Conflicts::Copy, Label("L"), 1000).expect("trees");
+    assert_eq!(arrived(&part.merged), "z (conflicted copy, L)/ z/");
+    assert_eq!(merged(synced, synced, saved_there), "z/ z/a=new z~/ z~/a=x");
+    assert_eq!(merged(synced, edited, "1 z~/ 2 z~/a=x"), "z~/ z~/a=edit");
+    assert_eq!(merged(synced, edited, "1 20260101/ 2 20260101/a=x 3 z/"), "20260101/ 20260101/a=edit z/");
+}
+
+#[test]
 fn three_names_go_round() {
     assert_eq!(merged("1 a=x 2 b=y 3 c=z", "1 b=x 2 c=y 3 a=z", "1 a=x 2 b=y 3 c=z"), "a=z b=x c=y");
 }

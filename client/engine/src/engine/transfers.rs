@@ -14,7 +14,8 @@ use crate::{
     store::Left,
 };
 use futures::future::BoxFuture;
-use holdfast_client_sync::{Content, Id, Place, Side, database_of};
+use holdfast_client_sync::{Content, Id, Place, Side};
+use holdfast_core::file_names::database_of;
 use std::{
     collections::BTreeMap,
     future::poll_fn,

@@ -2,7 +2,11 @@
 
 use super::{delete, files, restricted::try_restrict, share};
 use crate::client::{Web, ok};
-use holdfast_e2e::{devices::World, eventually, mounted::has_fuse};
+use holdfast_e2e::{
+    devices::{World, agree},
+    eventually,
+    mounted::has_fuse,
+};
 use serde_json::json;
 
 /// Deletes `client`, and shares a new folder of that name with bob.
@@ -84,4 +88,36 @@ fn a_folder_that_is_created_again_offline_keeps_its_share_only_with_some_of_its_
         assert_eq!(share_count(&alice), shares, "{names}");
         assert_eq!(alice.names("docs", "site").join(" "), names);
     }
+}
+
+#[test]
+fn an_offline_edit_of_a_replaced_bundle_becomes_a_conflicted_copy_that_stays_restricted() {
+    let world = World::new();
+    let [mut laptop, mut desk] = world.devices(["laptop", "desk"]);
+    let alice = Web::sign_in(world.web(), "alice");
+    laptop.shell("mkdir plan.pages; echo old | tee plan.pages/text plan.pages/image a b c d e f g h");
+    agree(&[&laptop, &desk]);
+    ok(try_restrict(&alice, "docs", "plan.pages", &[]));
+    desk.kill();
+    desk.shell("echo offline >plan.pages/image");
+    let mut save = || {
+        laptop.kill();
+        laptop.shell("rm -rf plan.pages~; cp -r plan.pages new; echo saved >>new/text; mv plan.pages plan.pages~; mv new plan.pages");
+        laptop.start();
+        laptop.wait();
+    };
+    save();
+    desk.start();
+    desk.wait();
+    save();
+    agree(&[&laptop, &desk]);
+    let present = files(&alice, "docs", "");
+    let (path, _) = present.iter().find(|(_, text)| *text == "offline\n").expect("the edit is kept");
+    let copy = path.strip_suffix("/image").expect("its name");
+    assert!(copy.starts_with("plan.pages (conflicted copy"), "{present:?}");
+    assert_eq!(
+        [&present[&format!("{copy}/text")], &present["plan.pages/text"]],
+        ["old\n", "old\nsaved\nsaved\n"]
+    );
+    assert_eq!(ok(alice.get("/files/entry", &[("space", "docs"), ("path", copy)]))["restricted"], "editor");
 }

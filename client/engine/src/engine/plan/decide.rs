@@ -8,8 +8,8 @@ use crate::{
     state::{Chunks, State, key_of},
     store::Life,
 };
-use holdfast_client_sync::{Conflicts, Content, Id, Label, Part, Place, Step, database_of, merge_part};
-use holdfast_core::{ids::NodeId, manifest::content_of};
+use holdfast_client_sync::{Conflicts, Content, Id, Label, Part, Place, Step, merge_part};
+use holdfast_core::{file_names::database_of, ids::NodeId, manifest::content_of};
 use holdfast_proto::sync::VersionOf;
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -16,7 +16,7 @@ use crate::{
     system::Names,
 };
 use holdfast_client_sync::{
-    Base, Content, Id, Kind, Node, Place, Side, Step, Tree, Trees, is_copy_of, start_of_copies,
+    Base, Content, Id, Kind, Node, Place, Side, Step, Tree, Trees, is_copy_of, is_marked, start_of_copies,
 };
 use holdfast_core::ids::{ChunkId, NodeId};
 use holdfast_proto::sync::{
@@ -457,6 +457,10 @@ impl Engine {
                 let (id, names) = (id_of(step), disk_names(&self.state.trees.local, id_of(step)));
                 let becomes_again = match error.code() {
                     Some(Code::Denied) => self.gives_way(step, &names, &error),
+                    // The merge has chosen that name, and would choose it again.
+                    Some(Code::Invalid) if matches!(step, Step::Move { to, .. } if is_marked(&to.name)) => {
+                        Ok(true)
+                    }
                     Some(Code::Overtaken) => Ok(matches!(step, Step::Remove { .. }) && self.has_unkept(id)?),
                     _ => Ok(false),
                 };
