@@ -249,6 +249,27 @@ fn the_list_of_a_new_folder_does_not_open_a_deleted_one_of_its_name() {
 }
 
 #[test]
+fn under_object_lock_a_deleted_file_returns_only_to_a_folder_with_its_list() {
+    let Company { admin, alice, .. } = &Company::new();
+    ok(admin.admin(
+        "POST",
+        "/buckets",
+        json!({ "name": "locked", "owner": "group:design", "object_lock": true }),
+    ));
+    alice.put("locked", "HR/pay", b"secret!");
+    let restrict = |role| ok(try_restrict(alice, "locked", "HR", &[("group:design", role)]));
+    restrict("editor");
+    delete(alice, "locked", "HR");
+    alice.put("locked", "HR/new", b"new");
+    restrict("viewer");
+    let restore = || alice.json("POST", "/files/undelete", json!({ "space": "locked", "paths": ["HR/pay"] }));
+    assert!(refused(restore(), 409).contains("the list that it had"));
+    restrict("editor");
+    ok(restore());
+    assert_eq!(alice.names("locked", "HR"), ["new", "pay"]);
+}
+
+#[test]
 fn a_file_leaves_a_restricted_folder_without_its_past() {
     let company = Company::new();
     let Company { alice, bob, .. } = &company;

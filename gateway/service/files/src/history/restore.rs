@@ -2,7 +2,7 @@
 
 use crate::{Failure, Foreseen, Operation, Space, content::no_such_file, fail};
 use holdfast_boxed::boxed;
-use holdfast_core::ids::VersionId;
+use holdfast_core::{file_names::JOURNALS, ids::VersionId};
 use holdfast_gateway_bucket::{
     ErrorKind, GatewayError, Result,
     lifecycle::{
@@ -188,8 +188,8 @@ impl Space {
     /// SQLite would apply a database's present log to the restored version, which damages it.
     pub(crate) async fn require_no_database_log(&self, key: &[u8]) -> Result<()> {
         let has_changes = |found: LookedUp| found.current().is_some_and(|log| log.version.bytes > 0);
-        for suffix in ["-wal", "-journal"] {
-            let log = [key, suffix.as_bytes()].concat();
+        for suffix in JOURNALS {
+            let (log, suffix) = ([key, suffix].concat(), String::from_utf8_lossy(suffix));
             if self.is_allowed(Operation::Read, Some(&log)) && self.look_up(&log).await.is_ok_and(has_changes)
             {
                 let text = format!(

@@ -1,7 +1,7 @@
 //! Restores entries of the trash in place. The same files and folders return, with their ids, shares and links.
 
 use crate::{
-    Operation, Space, fail,
+    Operation, Properties, Space, fail,
     trash::{delete::BATCH, trash_names::without_slash},
     tree::paths::{explain, lost_race, quoted, split, with_slash},
 };
@@ -12,7 +12,7 @@ use holdfast_gateway_bucket::{
 use holdfast_meta_raft_machine::{
     cluster_version::RESTORE_EVENTS,
     command::{Changed, TreeChange},
-    records::{ENCRYPTION, REPLICATION},
+    records::{ENCRYPTION, Extra, FILE, REPLICATION},
     trash::TrashEntry,
 };
 
@@ -87,14 +87,31 @@ impl Space {
     pub(crate) async fn undelete_below(&self, root: &[u8], selection: Selection) -> Result<u64> {
         let (mut space, mut files, mut after) = (self.clone(), 0, Vec::new());
         loop {
-            let mut page = space.trash_entries(root, after).await?;
-            page.entries.retain(|entry| selection.contains(entry));
-            for batch in page.entries.chunks(BATCH) {
+            let (page, mut wanted) = (space.trash_entries(root, after).await?, Vec::new());
+            for entry in page.entries.into_iter().filter(|entry| selection.contains(entry)) {
+                if entry.key == root || !space.is_stale_log(&entry).await? {
+                    wanted.push(entry);
+                }
+            }
+            for batch in wanted.chunks(BATCH) {
                 files += space.undelete_batch(batch).await?;
             }
             let Some(next) = page.after else { return Ok(files) };
             (after, space) = (next, self.reopen_in_place().await?);
         }
+    }
+
+    /// Whether a file is an SQLite log that was deleted before its database, which has later changes. It would undo those.
+    async fn is_stale_log(&self, log: &TrashEntry) -> Result<bool> {
+        let Some(key) = log.key.strip_suffix(b"-wal").filter(|key| !split(key).1.is_empty()) else {
+            return Ok(false);
+        };
+        let mtime = |extra: &Extra| Properties::parse(extra.documents.get(FILE).map(String::as_str)).mtime_ns;
+        let database_ns = match self.trash_entry(key).await? {
+            Some(database) => mtime(&database.extra).filter(|_| database.deleted_ms > log.deleted_ms),
+            None => self.look_up(key).await?.current().and_then(|database| mtime(&database.extra)),
+        };
+        Ok(database_ns.zip(mtime(&log.extra)).is_some_and(|(database_ns, log_ns)| database_ns > log_ns))
     }
 
     /// Skips entries that somebody else has restored or purged meanwhile.
@@ -112,10 +129,14 @@ impl Space {
                 Err(_) => {
                     if self.trash_entry(&entry.key).await?.is_some() {
                         let path = quoted(without_slash(&self.to_path(entry.key.clone())));
-                        return fail(
-                            ErrorKind::Conflict,
-                            format!("{path} cannot be restored: rename what has taken its place"),
-                        );
+                        let advice = match self.bucket.config.object_lock {
+                            // Nothing can be renamed there.
+                            true => {
+                                "delete what has taken its place, or give its restricted folder the list that it had"
+                            }
+                            false => "rename what has taken its place",
+                        };
+                        return fail(ErrorKind::Conflict, format!("{path} cannot be restored: {advice}"));
                     }
                 }
             }

@@ -326,6 +326,29 @@ async fn a_deletion_is_undone_beside_a_new_folder_of_the_same_name() {
 }
 
 #[tokio::test]
+async fn a_folder_returns_without_a_log_that_its_database_has_taken_in() {
+    let service = Service::start().await;
+    let docs = service.docs().await;
+    for (name, mtime_ns) in
+        [("closed", 2), ("closed-wal", 1), ("crashed-wal", 2), ("crashed", 1), ("hot-journal", 1), ("hot", 2)]
+    {
+        let path = format!("app/{name}");
+        let on = write(&docs, &path, name).await.expect("a write");
+        docs.apply(vec![Change::SetFileTime { path: path.into(), on, mtime_ns }]).await.expect("a time");
+    }
+    let journals = ["app/closed-wal", "app/crashed-wal", "app/hot-journal"].map(Vec::from);
+    let since_ms = docs.delete(&journals).await.expect("a deletion").deleted_ms;
+    write(&docs, "clock", "").await.expect("a write");
+    service.moment(&docs, "clock").await;
+    delete(&docs, "app").await;
+    for _ in ["first", "repeated"] {
+        docs.undelete(&["app".into()], Some(since_ms)).await.expect("a restore");
+        assert_eq!(names(&docs, "app").await, ["closed", "crashed", "crashed-wal", "hot", "hot-journal"]);
+    }
+    assert_eq!(docs.undelete(&["app/closed-wal".into()], None).await.expect("it is asked for"), 1);
+}
+
+#[tokio::test]
 async fn a_folder_returns_beside_one_that_a_write_created() {
     let service = Service::start().await;
     let docs = with_team(&service).await;
