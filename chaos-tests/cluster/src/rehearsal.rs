@@ -17,7 +17,7 @@ mod standby;
 
 use crate::{
     Client, Lab,
-    lab::until,
+    lab::{S3, until},
     lasting::{LASTING, Scenario},
     layout::Layout,
     load::Load,
@@ -139,6 +139,11 @@ fn create_key(lab: &Lab, user: &str) -> Result<(String, String), String> {
     let key = lab.order_json(&["key", "create", "--user", user])?;
     let text = |field: &str| key[field].as_str().map(str::to_owned);
     text("access_key").zip(text("secret_key")).ok_or_else(|| "`key create` printed no key".to_owned())
+}
+
+/// A client of the load balancer, which reaches whichever site serves.
+fn balanced_client(lab: &Lab, access: &str, secret: &str) -> Client {
+    Client::with_keys(&format!("{}:{S3}", lab.own_address()), access, secret)
 }
 
 impl Year {

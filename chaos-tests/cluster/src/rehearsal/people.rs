@@ -1,14 +1,14 @@
 //! Events of people: they join, leave and get infected. The steps are the manual's.
 
 use super::{
-    Year, create_key,
+    Year, balanced_client, create_key,
     office::{Computer, Kind, Office, PASSWORD, SPACE, SharedOffice, retry, with_password},
 };
 use crate::{
     Client, Lab,
     client::{Response, exchange, timestamp},
     harness::process::pause,
-    lab::{S3, SYNC, WEB},
+    lab::{SYNC, WEB},
     retention::put,
 };
 use rand::{SeedableRng, rngs::StdRng};
@@ -25,7 +25,7 @@ fn create_user(lab: &Lab, user: &str) -> Result<(), String> {
 /// A client with a new key of the user, through the load balancer.
 pub fn s3_client(lab: &Lab, user: &str) -> Result<Client, String> {
     let (access, secret) = create_key(lab, user)?;
-    Ok(Client::with_keys(&format!("{}:{S3}", lab.own_address()), &access, &secret))
+    Ok(balanced_client(lab, &access, &secret))
 }
 
 fn new_computer(lab: &Lab, hf: &Path, user: &str, name: &str, kind: Kind) -> Result<Computer, String> {

@@ -1,8 +1,8 @@
 //! Events of the whole site: its upgrade, new keys, its loss and its restore. The steps are the manual's.
 
-use super::Year;
+use super::{Year, balanced_client};
 use crate::{
-    Client, Lab,
+    Lab,
     harness::process::{Daemon, pause},
     lab::{command, run, until},
     nemesis::empty,
@@ -124,7 +124,7 @@ pub fn replace_keys(year: &mut Year) -> Result<(), String> {
     if lab.command(&["user", "list", "--operator", &stolen]).is_ok() {
         return Err("the old operator identity still works".to_owned());
     }
-    year.revoked.push(("the old root key", Client::with_keys(&lab.gateways()[0], &access, &secret)));
+    year.revoked.push(("the old root key", balanced_client(lab, &access, &secret)));
     year.note("the cluster's keys and an encryption key are replaced");
     year.backup = enable_backup(&year.lab, "backup-2")?;
     year.note("a new backup has all data");

@@ -1,6 +1,6 @@
 //! What a hypervisor does to a host. The cluster must go on with the newest history, without an operator.
 
-use super::{Year, create_key};
+use super::{Year, balanced_client, create_key};
 use crate::{
     Client, Lab,
     harness::process::pause,
@@ -61,7 +61,8 @@ pub fn revert(year: &mut Year) -> Result<(), String> {
     if was_accepted {
         return Err("the reverted host accepted a key that was revoked after the snapshot".to_owned());
     }
-    year.revoked.push(("a key that was revoked after a snapshot", client));
+    year.revoked
+        .push(("a key that was revoked after a snapshot", balanced_client(&year.lab, &access, &secret)));
     fs::remove_dir_all(saved).map_err(|error| error.to_string())?;
     year.scenario(settle)
 }

@@ -35,9 +35,9 @@ pub fn move_there_and_back(year: &mut Year) -> Result<(), String> {
             &year.backup,
             &["--config", &standby.config(), "--domain", "device"],
         )?;
-        standby.start().map_err(|error| error.to_string())?;
         check_refuses_writes(&year.lab.client(0))?;
         (0..year.lab.hosts.len()).for_each(|at| year.lab.stop(at));
+        standby.start().map_err(|error| error.to_string())?;
         let order = |args: &[&str]| year.lab.command(&[args, &["--data", &data]].concat());
         finish_restore(order)?;
         let mut office = year.office.lock();
@@ -59,13 +59,13 @@ pub fn move_there_and_back(year: &mut Year) -> Result<(), String> {
                 .and_then(|()| fs::remove_file(host.server.path("data/identity.toml")))
                 .map_err(|error| error.to_string())?;
         }
-        start_restored(&mut year.lab)?;
         check_refuses_writes(&Client::with_keys(
             &format!("{address}:{S3}"),
             &year.lab.key.0,
             &year.lab.key.1,
         ))?;
-        standby.stop().map_err(|error| error.to_string())
+        standby.stop().map_err(|error| error.to_string())?;
+        start_restored(&mut year.lab)
     })?;
     year.note("the site moves to a standby on one host, serves there, and comes back onto its old disks");
     finish_restore(|args| year.lab.order(args))?;
