@@ -9,6 +9,7 @@ struct Device {
     device: u32,
     /// `ZONE/RACK/HOST`
     place: String,
+    duty: String,
 }
 
 #[derive(Deserialize)]
@@ -26,10 +27,12 @@ impl Spread {
     pub fn read(lab: &Lab) -> Result<Self, String> {
         let devices = serde_json::from_value(lab.order_json(&["device", "list"])?);
         let groups = serde_json::from_value(lab.order_json(&["pg", "list"])?);
-        let spread = Self {
+        let mut spread = Self {
             devices: devices.map_err(|error| format!("`device list`: {error}"))?,
             groups: groups.map_err(|error| format!("`pg list`: {error}"))?,
         };
+        // A restore leaves the records of the former site's disks.
+        spread.devices.retain(|it| it.duty != "removed");
         if spread.groups.is_empty() { Err("`pg list` has no groups".to_owned()) } else { Ok(spread) }
     }
 
@@ -72,7 +75,11 @@ mod tests {
 
     /// Checks one group on two zones with two hosts of three disks each. Host 0 has the disks 0 to 2, and so on.
     fn check(devices: &[u32]) -> Result<(), String> {
-        let disk = |device| Device { device, place: format!("z{}/r/h{}", device / 6, device / 3) };
+        let disk = |device| Device {
+            device,
+            place: format!("z{}/r/h{}", device / 6, device / 3),
+            duty: "serving".to_owned(),
+        };
         Spread { devices: (0..12).map(disk).collect(), groups: vec![Group { devices: devices.to_vec() }] }
             .check_even()
     }
