@@ -22,6 +22,7 @@ mod rename;
 mod replication;
 mod replication_backlog;
 mod replication_guards;
+mod replication_restores;
 mod replication_status;
 mod request_forms;
 mod signatures;
